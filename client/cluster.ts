@@ -17,7 +17,7 @@ import { type Clock, sleep, systemClock } from "../lib/async/clock.ts";
 import { EncodeError } from "../protocol/codec/writer.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
-import { Metadata, type MetadataResponse } from "../protocol/messages/03_metadata.ts";
+import { Metadata } from "../protocol/messages/03_metadata.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
@@ -457,4 +457,3 @@ export class ClusterClient {
 
 export { type Address, AddressError, type Node, parseAddress } from "./address.ts";
 export { ConnectionError };
-export type { MetadataResponse };

@@ -2,7 +2,7 @@
  * Repairs the configs of internal topics, and reports what it cannot repair (ADR 22). Every node
  * runs it, because a dedicated controller may not know the audit topic or the brokers' defaults.
  */
-import { requireNoError } from "../client/cluster.ts";
+import { topicResource, writeConfigs } from "../client/admin/configs.ts";
 import {
   ConfigResourceType,
   configsOf,
@@ -22,8 +22,6 @@ import {
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
-import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
-import { OperationType } from "../broker/configs/operations.ts";
 import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
 import type { Problem } from "../services/host.ts";
 
@@ -124,15 +122,7 @@ export class InternalTopicMonitor {
     const { controller, clock } = this.options;
     this.attempts.set(id, null);
     try {
-      const { responses: [response] } = await controller.request(IncrementalAlterConfigs, {
-        resources: [{
-          resourceType: ConfigResourceType.TOPIC,
-          resourceName: name,
-          configs: Object.entries(configs)
-            .map(([name, value]) => ({ name, configOperation: OperationType.SET, value })),
-        }],
-      });
-      requireNoError(response.errorCode, response.errorMessage);
+      await writeConfigs(controller, topicResource(name), Object.entries(configs));
     } catch (error) {
       if (!this.isStopped) this.failure.log({ topic: name, error: String(error) });
     }

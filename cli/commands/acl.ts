@@ -1,10 +1,6 @@
 /** `acl list|add|remove`: manages access control lists. */
-import type { ClusterClient } from "../../client/cluster.ts";
-import { requireNoError } from "../../client/cluster.ts";
+import { type AclBinding, createAcls, deleteAcls, describeAcls } from "../../client/admin/acls.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { DescribeAcls } from "../../protocol/messages/29_describe_acls.ts";
-import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
-import { DeleteAcls } from "../../protocol/messages/31_delete_acls.ts";
 import {
   AclOperation,
   CLUSTER_NAME,
@@ -58,16 +54,6 @@ function parseOperation(text: string): number {
   );
 }
 
-interface AclBinding {
-  readonly resourceType: number;
-  readonly resourceName: string;
-  readonly patternType: number;
-  readonly principal: string;
-  readonly host: string;
-  readonly operation: number;
-  readonly permissionType: number;
-}
-
 /** Builds one ACL for each combination of resource and operation on the command line. */
 function aclsFrom(args: Arguments): AclBinding[] {
   const [user, operations, ...extra] = args.positional;
@@ -100,20 +86,6 @@ function aclsFrom(args: Arguments): AclBinding[] {
   );
 }
 
-async function describe(cluster: ClusterClient): Promise<AclBinding[]> {
-  const { errorCode, errorMessage, resources } = await cluster.request(DescribeAcls, {
-    resourceTypeFilter: ResourceType.ANY,
-    resourceNameFilter: null,
-    patternTypeFilter: PatternType.ANY,
-    principalFilter: null,
-    hostFilter: null,
-    operation: AclOperation.ANY,
-    permissionType: PermissionType.ANY,
-  });
-  requireNoError(errorCode, errorMessage);
-  return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
-}
-
 const columnsOf = (binding: AclBinding) => ({
   principal: binding.principal,
   permission: binding.permissionType === PermissionType.DENY ? "deny" : "allow",
@@ -131,7 +103,7 @@ export const aclList: Command = {
   run(args) {
     noArguments(args);
     return withCluster(args, async (cluster) => {
-      const rows = (await describe(cluster)).map(columnsOf);
+      const rows = (await describeAcls(cluster)).map(columnsOf);
       rows.sort((a, b) => JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
       if (args.has("json")) { for (const row of rows) printLine(JSON.stringify(row)); }
       else if (rows.length > 0) {
@@ -168,17 +140,12 @@ export const aclAdd: Command = {
         } matches no client. Use an IP address or a CIDR range.`,
       );
     }
-    const creations = acls.map(({ patternType, ...binding }) => ({
-      ...binding,
-      resourcePatternType: patternType,
-    }));
     return withCluster(args, async (cluster) => {
-      const { results } = await cluster.request(CreateAcls, { creations });
-      for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
+      await createAcls(cluster, acls);
       printResult(
         args,
         { added: acls.map(columnsOf) },
-        `Added ${pluralize(creations.length, "ACL")}.`,
+        `Added ${pluralize(acls.length, "ACL")}.`,
       );
       return ExitCode.OK;
     });
@@ -192,22 +159,9 @@ export const aclRemove: Command = {
   options: ACL_OPTIONS,
   notes: NOTES,
   run(args) {
-    const filters = aclsFrom(args).map((binding) => ({
-      resourceTypeFilter: binding.resourceType,
-      resourceNameFilter: binding.resourceName,
-      patternTypeFilter: binding.patternType,
-      principalFilter: binding.principal,
-      hostFilter: binding.host,
-      operation: binding.operation,
-      permissionType: binding.permissionType,
-    }));
+    const filters = aclsFrom(args);
     return withCluster(args, async (cluster) => {
-      const { filterResults } = await cluster.request(DeleteAcls, { filters });
-      for (const { errorCode, errorMessage } of filterResults) {
-        requireNoError(errorCode, errorMessage);
-      }
-      const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls);
-      for (const { errorCode, errorMessage } of removed) requireNoError(errorCode, errorMessage);
+      const removed = await deleteAcls(cluster, filters);
       printResult(
         args,
         { removed: removed.map(columnsOf) },

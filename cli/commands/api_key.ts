@@ -1,5 +1,6 @@
 /** `api-key create|list|revoke`: manages the keys that authenticate HTTP clients. */
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { brokerResource, readConfigs, writeConfigs } from "../../client/admin/configs.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
 import {
   API_KEY_NAME_RULE,
   apiKeyConfig,
@@ -13,8 +14,6 @@ import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { parseDurationMs } from "../../lib/text/units.ts";
 import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { createApiKey, looksLikeApiKey } from "../../security/api_keys.ts";
 import { parsePrincipal, type Principal } from "../../security/principal.ts";
 import { redactSecrets } from "../../security/redact.ts";
@@ -32,11 +31,6 @@ import { printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
-/** The cluster-wide broker config resource. */
-const ALL_BROKERS = { resourceType: 4, resourceName: "" };
-const SET = 0;
-const DELETE = 1;
-
 /** Bounds the retries against a broker whose metadata may lag behind the controller. */
 const LOOKUPS_MAX = 10;
 const LOOKUP_BACKOFF_MS = 100;
@@ -44,13 +38,7 @@ const LOOKUP_BACKOFF_MS = 100;
 type NamedKey = ApiKeyInfo & { readonly name: string };
 
 async function describe(cluster: ClusterClient): Promise<NamedKey[]> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
-    DescribeConfigs,
-    {
-      resources: [{ ...ALL_BROKERS, configurationKeys: null }],
-    },
-  );
-  requireNoError(errorCode, errorMessage);
+  const configs = await readConfigs(cluster, brokerResource());
   return configs.flatMap(({ name: config, value }) => {
     const name = apiKeyNameOf(config);
     return name === null || value === null ? [] : [{ name, ...JSON.parse(value) as ApiKeyInfo }];
@@ -64,22 +52,6 @@ async function exists(cluster: ClusterClient, name: string, expected: boolean): 
     if (isListed === expected || lookups === LOOKUPS_MAX) return isListed;
     await sleep(systemClock, LOOKUP_BACKOFF_MS);
   }
-}
-
-async function alter(
-  cluster: ClusterClient,
-  name: string,
-  configOperation: number,
-  value: string | null,
-): Promise<void> {
-  const configs = [{ name: apiKeyConfig(name), configOperation, value }];
-  const { responses: [{ errorCode, errorMessage }] } = await cluster.request(
-    IncrementalAlterConfigs,
-    {
-      resources: [{ ...ALL_BROKERS, configs }],
-    },
-  );
-  requireNoError(errorCode, errorMessage);
 }
 
 /** Returns the key name argument. Throws `ArgumentError` if it is invalid. */
@@ -167,7 +139,7 @@ export const apiKeyCreate: Command = {
       if (await exists(cluster, name, false)) {
         throw new InputError(`API key ${name} already exists; revoke it first`);
       }
-      await alter(cluster, name, SET, JSON.stringify(value));
+      await writeConfigs(cluster, brokerResource(), [[apiKeyConfig(name), JSON.stringify(value)]]);
       const { role, principal, created, expires } = value;
       printResult(args, { name, key, role, principal, created, expires }, key);
       printError("Save this key now. The cluster stores only its hash and cannot show it again.");
@@ -207,7 +179,7 @@ export const apiKeyRevoke: Command = {
     return withCluster(args, async (cluster) => {
       const existed = await exists(cluster, name, true);
       // Stale metadata must never prevent a revocation.
-      await alter(cluster, name, DELETE, null);
+      await writeConfigs(cluster, brokerResource(), [[apiKeyConfig(name), null]]);
       if (!existed) throw new InputError(`API key ${redactSecrets(name)} not found`);
       printResult(args, { name, revoked: true }, `Revoked API key ${name}.`);
       return ExitCode.OK;

@@ -1,12 +1,13 @@
 /** `group configs|alter`. */
-import { allGroupConfigs, GROUP_RESOURCE } from "../../client/admin/group_configs.ts";
+import { groupResource } from "../../client/admin/configs.ts";
+import { allGroupConfigs } from "../../client/admin/group_configs.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
-import { alterConfigs } from "./topic.ts";
+import { applyConfigOptions } from "./topic.ts";
 
 export const groupShowConfigs: Command = {
   name: "group configs",
@@ -55,7 +56,7 @@ export const groupAlter: Command = {
       throw new ArgumentError("nothing to alter; specify --config or --delete-config");
     }
     return withCluster(args, async (cluster) => {
-      const changes = await alterConfigs(cluster, GROUP_RESOURCE, groupId, args);
+      const changes = await applyConfigOptions(cluster, groupResource(groupId), args);
       printResult(args, { group: groupId, ...changes }, `Altered group ${groupId}.`);
       return ExitCode.OK;
     });

@@ -1,13 +1,17 @@
 /** `topic create|list|describe|delete|alter`. */
+import {
+  type ConfigResource,
+  configValues,
+  describeConfigs,
+  topicResource,
+  writeConfigs,
+} from "../../client/admin/configs.ts";
+import { createTopics } from "../../client/admin/create_topic.ts";
+import { createPartitions, deleteTopics } from "../../client/admin/topics.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import {
   type Command,
   ExitCode,
@@ -23,15 +27,8 @@ import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
 import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
 
-const TIMEOUT_MS = 30_000;
-
 export const TOPIC_RESOURCE = 2;
 const TOPIC_CONFIG_SOURCE = 1;
-const SET = 0;
-const DELETE = 1;
-
-/** Selects the broker's default partition count or replication factor. */
-const BROKER_DEFAULT = -1;
 
 const CONFIG_OPTION = {
   value: "KEY=VALUE",
@@ -72,33 +69,28 @@ export const topicCreate: Command = {
     withCluster(args, async (cluster) => {
       const name = onlyArgument(args, "topic name");
       const configs = configsFrom(args);
-      const response = await cluster.request(CreateTopics, {
-        topics: [{
-          name,
-          numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
-          replicationFactor: args.integer("replication-factor", 1) ?? BROKER_DEFAULT,
-          configs: configs.map(([name, value]) => ({ name, value })),
-        }],
-        timeoutMs: TIMEOUT_MS,
-      });
-      const [{ errorCode, errorMessage, topicId, numPartitions, replicationFactor }] =
-        response.topics;
-      if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && args.has("if-not-exists")) {
+      const [{ error, id, partitions, replicationFactor }] = await createTopics(cluster, [{
+        name,
+        partitions: args.integer("partitions", 1),
+        replicationFactor: args.integer("replication-factor", 1),
+        configs,
+      }]);
+      if (error?.errorName === "TOPIC_ALREADY_EXISTS" && args.has("if-not-exists")) {
         printResult(args, { name, created: false }, `Topic ${name} already exists.`);
         return ExitCode.OK;
       }
-      requireNoError(errorCode, errorMessage);
+      if (error !== null) throw error;
       printResult(
         args,
         {
           name,
           created: true,
-          id: topicId,
-          partitions: numPartitions,
+          id,
+          partitions,
           replicationFactor,
           configs: Object.fromEntries(configs),
         },
-        `Created topic ${name} with ${pluralize(numPartitions, "partition")}.`,
+        `Created topic ${name} with ${pluralize(partitions, "partition")}.`,
       );
       return ExitCode.OK;
     }),
@@ -137,13 +129,6 @@ export function configOverridesOf(
     configs.filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE)
       .map(({ name, value }) => [name, value ?? ""]),
   );
-}
-
-export async function describeConfigs(cluster: ClusterClient, name: string) {
-  const response = await cluster.request(DescribeConfigs, {
-    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
-  });
-  return response.results[0];
 }
 
 /**
@@ -185,17 +170,17 @@ export const topicDescribe: Command = {
       return await forEach(topics, async (topic) => {
         requireNoError(topic.errorCode);
         const name = topic.name!;
-        const { errorCode, errorMessage, configs } = await describeConfigs(monitored.cluster, name);
-        const isTiered = configs.some((each) =>
-          each.name === "remote.storage.enable" && each.value === "true"
-        );
+        const [{ error, configs }] = await describeConfigs(monitored.cluster, [
+          topicResource(name),
+        ]);
+        const isTiered = configValues(configs)["remote.storage.enable"] === "true";
         const { partitions, warnings } = await partitionStatuses(monitored, nodes, topic, isTiered);
-        const overrides = errorCode === ErrorCode.NONE ? configOverridesOf(configs) : null;
+        const overrides = error === null ? configValues(configs, "topic") : null;
         const status = { name, id: topic.topicId, configs: overrides, partitions };
         if (args.has("json")) printJson(status);
         else printTopicStatus(status);
         for (const warning of warnings) printError(`${PROGRAM}: ${warning}`);
-        requireNoError(errorCode, errorMessage);
+        if (error !== null) throw error;
       });
     }),
 };
@@ -212,18 +197,12 @@ export const topicDelete: Command = {
   run: (args) =>
     withCluster(args, async (cluster) => {
       if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
-      const response = await cluster.request(DeleteTopics, {
-        topics: args.positional.map((name) => ({ name })),
-        topicNames: [],
-        timeoutMs: TIMEOUT_MS,
-      });
-      return await forEach(response.responses, ({ name, errorCode, errorMessage }) => {
-        const missing = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-        if (missing && args.has("if-exists")) {
+      return await forEach(await deleteTopics(cluster, args.positional), ({ name, error }) => {
+        if (error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION" && args.has("if-exists")) {
           if (args.has("json")) printJson({ name, deleted: false });
           return;
         }
-        requireNoError(errorCode, errorMessage);
+        if (error !== null) throw error;
         printResult(args, { name, deleted: true }, `Deleted topic ${name}.`);
       });
     }),
@@ -236,27 +215,16 @@ export interface ConfigChanges {
 }
 
 /** Applies `--config` and `--delete-config` to a topic or a group. */
-export async function alterConfigs(
+export async function applyConfigOptions(
   cluster: ClusterClient,
-  resourceType: number,
-  name: string,
+  resource: ConfigResource,
   args: Arguments,
 ): Promise<ConfigChanges> {
   const values = configsFrom(args);
-  const changes = {
-    configs: Object.fromEntries(values),
-    deletedConfigs: args.texts("delete-config"),
-  };
-  const set = values.map(([name, value]) => ({ name, value, configOperation: SET }));
-  const deleted = changes.deletedConfigs
-    .map((name) => ({ name, value: null, configOperation: DELETE }));
-  const configs = [...set, ...deleted];
-  if (configs.length === 0) return changes;
-  const response = await cluster.request(IncrementalAlterConfigs, {
-    resources: [{ resourceType, resourceName: name, configs }],
-  });
-  requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
-  return changes;
+  const deletedConfigs = args.texts("delete-config");
+  const edits = [...values, ...deletedConfigs.map((name) => [name, null] as const)];
+  if (edits.length > 0) await writeConfigs(cluster, resource, edits);
+  return { configs: Object.fromEntries(values), deletedConfigs };
 }
 
 export const topicAlter: Command = {
@@ -285,14 +253,8 @@ export const topicAlter: Command = {
           "nothing to alter; specify --partitions, --config or --delete-config",
         );
       }
-      const changes = await alterConfigs(cluster, TOPIC_RESOURCE, name, args);
-      if (count !== undefined) {
-        const response = await cluster.request(CreatePartitions, {
-          topics: [{ name, count, assignments: null }],
-          timeoutMs: TIMEOUT_MS,
-        });
-        requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
-      }
+      const changes = await applyConfigOptions(cluster, topicResource(name), args);
+      if (count !== undefined) await createPartitions(cluster, name, count);
       printResult(args, { name, partitions: count, ...changes }, `Altered topic ${name}.`);
       return ExitCode.OK;
     }),

@@ -1,11 +1,7 @@
 /** `user list|add|remove`: manages SCRAM credentials. */
 import {
-  DescribeUserScramCredentials,
-} from "../../protocol/messages/50_describe_user_scram_credentials.ts";
-import { requireNoError } from "../../client/cluster.ts";
-import {
+  describeUsers,
   removeUser,
-  SCRAM_MECHANISMS,
   setPassword,
   type UserChange,
 } from "../../client/admin/scram_passwords.ts";
@@ -28,16 +24,10 @@ export const userList: Command = {
   run(args) {
     noArguments(args);
     return withCluster(args, async (cluster) => {
-      const { errorCode, errorMessage, results } = await cluster.request(
-        DescribeUserScramCredentials,
-        { users: null },
-      );
-      requireNoError(errorCode, errorMessage);
-      for (const { user, credentialInfos } of results.sort((a, b) => a.user < b.user ? -1 : 1)) {
-        const mechanisms = credentialInfos.map(({ mechanism }) =>
-          SCRAM_MECHANISMS.find(({ code }) => code === mechanism)?.name
-        );
-        printLine(args.has("json") ? JSON.stringify({ name: user, mechanisms }) : user);
+      const users = (await describeUsers(cluster)).sort((a, b) => a.name < b.name ? -1 : 1);
+      for (const { name, credentials } of users) {
+        const mechanisms = credentials.map(({ mechanism }) => mechanism);
+        printLine(args.has("json") ? JSON.stringify({ name, mechanisms }) : name);
       }
       return ExitCode.OK;
     });

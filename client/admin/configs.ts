@@ -37,13 +37,13 @@ const VALUE_TYPES = [
 ] as const;
 
 /** Indexed by Kafka's `AlterConfigOp.OpType`. */
-export const CONFIG_OPERATIONS = ["SET", "DELETE"] as const;
+export const EDIT_OPERATIONS = ["SET", "DELETE"] as const;
 
 /** Bounds the size of a request and its response. */
 export const RESOURCES_PER_REQUEST = 500;
 
 export type ConfigOrigin = typeof SOURCES[number];
-export type ConfigOperation = typeof CONFIG_OPERATIONS[number];
+export type ConfigOperation = typeof EDIT_OPERATIONS[number];
 
 export interface ConfigResource {
   readonly type: keyof typeof RESOURCE_TYPES;
@@ -163,7 +163,7 @@ export async function alterConfigs(
   const resources = changes.map(([resource, edits]) => ({
     ...toProtocol(resource),
     configs: Array.from(edits, ([name, value, operation = value === null ? "DELETE" : "SET"]) => (
-      { name, value, configOperation: CONFIG_OPERATIONS.indexOf(operation) }
+      { name, value, configOperation: EDIT_OPERATIONS.indexOf(operation) }
     )),
   }));
   const { responses } = await cluster.request(IncrementalAlterConfigs, { resources, validateOnly });

@@ -13,13 +13,9 @@ import {
   withoutConfigs,
 } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
-
-const TOPIC_RESOURCE = 2;
-const SET_OPERATION = 0;
-const TOPIC_CONFIG_SOURCE = 1;
+import type { ClusterClient } from "../cluster.ts";
+import { configValues, describeConfigs, topicResource, writeConfigs } from "./configs.ts";
+import type { RequestSender } from "./requests.ts";
 
 /**
  * The configs that a broker may reject, in the order in which they are dropped. Apache Kafka does not tier compacted
@@ -34,14 +30,8 @@ export interface VisibleTopic extends DescribedTopic {
   readonly isKnown: boolean;
 }
 
-const describeRequest = (resourceName: string) => ({
-  resources: [{
-    resourceType: TOPIC_RESOURCE,
-    resourceName,
-    configurationKeys: [...INHERITED_KEYS],
-  }],
-  includeSynonyms: true,
-});
+/** The broker recognizes a connector's request by exactly these keys. */
+const INHERITED = { keys: INHERITED_KEYS, includeSynonyms: true };
 
 /** Unless `mayBeMissing` is set, it retries for a missing topic, because the broker's metadata may lag. */
 export function describeInherited(
@@ -50,20 +40,16 @@ export function describeInherited(
   { mayBeMissing = false } = {},
 ): Promise<VisibleTopic> {
   return cluster.withRetries(async () => {
-    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
-      DescribeConfigs,
-      describeRequest(name),
-    );
-    const isUnknown = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ||
-      (mayBeMissing && errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const [{ error, configs }] = await describeConfigs(cluster, [topicResource(name)], INHERITED);
+    const isUnknown = error?.errorName === "TOPIC_AUTHORIZATION_FAILED" ||
+      (mayBeMissing && error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION");
     if (isUnknown) return { name, overrides: {}, isKnown: false };
-    requireNoError(errorCode, errorMessage);
-    const overrides = configs.filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE);
+    if (error !== null) throw error;
     const brokerLimit = configs.find((each) => each.name === SIZE_LIMIT)?.synonyms
-      .find(({ source }) => source !== TOPIC_CONFIG_SOURCE)?.value;
+      .find(({ source }) => source !== "topic")?.value;
     return {
       name,
-      overrides: Object.fromEntries(overrides.map((each) => [each.name, each.value ?? ""])),
+      overrides: configValues(configs, "topic"),
       defaultSizeLimit: brokerLimit ? Number(brokerLimit) : undefined,
       lacksMasking: !configs.some((each) => each.name === MASK_SOURCES),
       isKnown: true,
@@ -97,14 +83,12 @@ export async function requireEncryptingLeader(
   topic: string,
   partition: number,
 ): Promise<void> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToLeader(
-    topic,
-    partition,
-    DescribeConfigs,
-    describeRequest(topic),
-  );
-  if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return;
-  requireNoError(errorCode, errorMessage);
+  const leader: RequestSender = {
+    request: (api, body) => cluster.sendToLeader(topic, partition, api, body),
+  };
+  const [{ error, configs }] = await describeConfigs(leader, [topicResource(topic)], INHERITED);
+  if (error?.errorName === "TOPIC_AUTHORIZATION_FAILED") return;
+  if (error !== null) throw error;
   if (configs.some(({ name, value }) => name === ENCRYPTION && value === "true")) return;
   throw new KafkaError(
     "REQUEST_TIMED_OUT",
@@ -119,24 +103,6 @@ export function awaitEncryption(cluster: ClusterClient, topic: string): Promise<
   });
 }
 
-async function setConfigs(
-  cluster: ClusterClient,
-  resourceName: string,
-  values: TopicConfigs,
-): Promise<void> {
-  const configs = Object.entries(values).map(([name, value]) => ({
-    name,
-    value,
-    configOperation: SET_OPERATION,
-  }));
-  if (configs.length === 0) return;
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configs }];
-  await cluster.withRetries(async () => {
-    const { responses: [result] } = await cluster.request(IncrementalAlterConfigs, { resources });
-    requireNoError(result.errorCode, result.errorMessage);
-  });
-}
-
 /** Adds the configs that an existing topic lacks. Returns them if the principal lacks AlterConfigs, and otherwise none. */
 export async function inheritConfigs(
   cluster: ClusterClient,
@@ -148,7 +114,11 @@ export async function inheritConfigs(
   const missing = derivedConfigs(kind, sources, existing);
   if (!existing.isKnown) return missing;
   try {
-    await withSupportedConfigs(missing, (configs) => setConfigs(cluster, name, configs));
+    await withSupportedConfigs(missing, async (configs) => {
+      const edits = Object.entries(configs);
+      if (edits.length === 0) return;
+      await cluster.withRetries(() => writeConfigs(cluster, topicResource(name), edits));
+    });
   } catch (error) {
     if (codeOf(error) !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw error;
     return missing;

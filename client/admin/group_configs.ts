@@ -1,15 +1,15 @@
 /** Reads the configs of a group. A group need not exist to have configs. */
 import { GROUP_CONFIGS } from "../../config/group_configs.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
-
-export const GROUP_RESOURCE = 32;
-const GROUP_CONFIG_SOURCE = 8;
-
-/** Bounds the size of a DescribeConfigs request and its response. */
-const GROUPS_PER_REQUEST = 500;
+import type { ClusterClient } from "../cluster.ts";
+import {
+  configValues,
+  describeConfigs,
+  groupResource,
+  listConfigResources,
+  readConfigs,
+} from "./configs.ts";
+import { requireAll } from "./requests.ts";
 
 /** KIP-1191. */
 export const DEAD_LETTER_TOPIC_CONFIG = "errors.deadletterqueue.topic.name";
@@ -27,16 +27,8 @@ export async function groupConfigs(
   groupId: string,
   names: readonly string[] | null = null,
 ): Promise<GroupConfig[]> {
-  const { results: [result] } = await cluster.request(DescribeConfigs, {
-    resources: [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configurationKeys: names }],
-  });
-  requireNoError(result.errorCode, result.errorMessage);
-  return result.configs
-    .map(({ name, value, configSource }) => ({
-      name,
-      value,
-      isSet: configSource === GROUP_CONFIG_SOURCE,
-    }))
+  return (await readConfigs(cluster, groupResource(groupId), { keys: names }))
+    .map(({ name, value, source }) => ({ name, value, isSet: source === "group" }))
     .sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
@@ -59,21 +51,9 @@ export async function allGroupConfigs(
 export async function allGroupOverrides(
   cluster: ClusterClient,
 ): Promise<Map<string, Record<string, string>>> {
-  const listed = await cluster.request(ListConfigResources, { resourceTypes: [GROUP_RESOURCE] });
-  requireNoError(listed.errorCode);
-  const overrides = new Map<string, Record<string, string>>();
-  for (let start = 0; start < listed.configResources.length; start += GROUPS_PER_REQUEST) {
-    const resources = listed.configResources.slice(start, start + GROUPS_PER_REQUEST)
-      .map((resource) => ({ ...resource, configurationKeys: null }));
-    const { results } = await cluster.request(DescribeConfigs, { resources });
-    for (const { resourceName, errorCode, errorMessage, configs } of results) {
-      requireNoError(errorCode, errorMessage);
-      const entries = configs.filter(({ configSource }) => configSource === GROUP_CONFIG_SOURCE)
-        .map(({ name, value }) => [name, value ?? ""]);
-      overrides.set(resourceName, Object.fromEntries(entries));
-    }
-  }
-  return overrides;
+  const groups = await listConfigResources(cluster, ["group"]);
+  const described = requireAll(await describeConfigs(cluster, groups));
+  return new Map(described.map(({ name, configs }) => [name, configValues(configs, "group")]));
 }
 
 /** Returns a share group's dead-letter topic, or null if it has none. Throws `KafkaError`. */

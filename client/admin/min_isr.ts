@@ -1,19 +1,17 @@
 /** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
 import { SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { ClusterClient, Node } from "../cluster.ts";
+import {
+  alterConfigs,
+  brokerResource,
+  describeConfigs,
+  readConfigs,
+  topicResource,
+} from "./configs.ts";
+import { requireAll, viaBroker } from "./requests.ts";
 
 const MIN_ISR = "min.insync.replicas";
-const ResourceType = { TOPIC: 2, BROKER: 4 } as const;
-const SET_OPERATION = 0;
-
-/** The source that DescribeConfigs reports for a value from the configuration file. */
-const STATIC_BROKER_CONFIG = 4;
-
-/** Bounds the size of a DescribeConfigs request and its response. */
-const TOPICS_PER_REQUEST = 500;
 
 /** Internal topics that are created with a topic-level minimum, and the broker config it is copied from. */
 const PINNED_TOPICS: ReadonlyMap<string, string> = new Map([
@@ -33,22 +31,9 @@ export async function readMinIsr(
   cluster: ClusterClient,
   topics: readonly string[],
 ): Promise<Map<string, number>> {
-  const values = new Map<string, number>();
-  for (let start = 0; start < topics.length; start += TOPICS_PER_REQUEST) {
-    const { results } = await cluster.request(DescribeConfigs, {
-      resources: topics.slice(start, start + TOPICS_PER_REQUEST).map((resourceName) => ({
-        resourceType: ResourceType.TOPIC,
-        resourceName,
-        configurationKeys: [MIN_ISR],
-      })),
-    });
-    for (const { resourceName, errorCode, errorMessage, configs } of results) {
-      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
-      requireNoError(errorCode, errorMessage);
-      values.set(resourceName, Number(configs[0].value));
-    }
-  }
-  return values;
+  const described = await describeConfigs(cluster, topics.map(topicResource), { keys: [MIN_ISR] });
+  const found = described.filter(({ error }) => error?.errorName !== "UNKNOWN_TOPIC_OR_PARTITION");
+  return new Map(requireAll(found).map(({ name, configs }) => [name, Number(configs[0].value)]));
 }
 
 /** Throws a retriable error if all brokers are fenced, since an empty list would look like nothing to change. */
@@ -67,22 +52,12 @@ interface BrokerMinIsr {
 }
 
 async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMinIsr> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToNode(
-    node,
-    DescribeConfigs,
-    {
-      resources: [{
-        resourceType: ResourceType.BROKER,
-        resourceName: String(node.id),
-        configurationKeys: [MIN_ISR, ...PINNED_TOPICS.values()],
-      }],
-      includeSynonyms: true,
-    },
-  );
-  requireNoError(errorCode, errorMessage);
+  const configs = await readConfigs(viaBroker(cluster, node), brokerResource(node.id), {
+    keys: [MIN_ISR, ...PINNED_TOPICS.values()],
+    includeSynonyms: true,
+  });
   const find = (key: string) => configs.find(({ name }) => name === key);
-  const inFile = find(MIN_ISR)?.synonyms
-    .find(({ source }) => source === STATIC_BROKER_CONFIG);
+  const inFile = find(MIN_ISR)?.synonyms.find(({ source }) => source === "static");
   return {
     effective: Number(find(MIN_ISR)?.value ?? 1),
     configured: Number(inFile?.value ?? 1),
@@ -135,12 +110,8 @@ export async function applyMinIsr(
   changes: readonly MinIsrChange[],
 ): Promise<void> {
   if (changes.length === 0) return;
-  const { responses } = await cluster.request(IncrementalAlterConfigs, {
-    resources: changes.map(({ topic, to }) => ({
-      resourceType: topic === null ? ResourceType.BROKER : ResourceType.TOPIC,
-      resourceName: topic ?? "",
-      configs: [{ name: MIN_ISR, value: String(to), configOperation: SET_OPERATION }],
-    })),
-  });
-  for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
+  const edits = changes.map(({ topic, to }) =>
+    [topic === null ? brokerResource() : topicResource(topic), [[MIN_ISR, String(to)]]] as const
+  );
+  requireAll(await alterConfigs(cluster, edits));
 }

@@ -1,5 +1,5 @@
 /**
- * Sets and removes SCRAM credentials (RFC 5802). Only the salted password is sent to the cluster. A
+ * Lists, sets and removes SCRAM credentials (RFC 5802). Only the salted password is sent to the cluster. A
  * request may alter each user only once, so each mechanism needs a separate request.
  */
 import { systemRandom } from "../../lib/random.ts";
@@ -13,8 +13,6 @@ import {
   type ScramMechanism,
 } from "../../security/sasl/scram_keys.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
-
-export { SCRAM_MECHANISMS, type ScramMechanism };
 
 const SALT_BYTES = 16;
 
@@ -51,15 +49,27 @@ async function deleteCredential(
   return true;
 }
 
-/** The codes of the user's mechanisms, according to a broker. */
-async function describedMechanisms(cluster: ClusterClient, name: string): Promise<number[]> {
+export interface ScramUser {
+  readonly name: string;
+  readonly credentials: { readonly mechanism: string; readonly iterations: number }[];
+}
+
+/** Returns the named users, or all. An unknown user has no credentials. Throws `KafkaError`. */
+export async function describeUsers(
+  cluster: ClusterClient,
+  names?: readonly string[],
+): Promise<ScramUser[]> {
   const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
-    users: [{ name }],
+    users: names?.map((name) => ({ name })) ?? null,
   });
   requireNoError(errorCode, errorMessage);
-  return results.flatMap(({ credentialInfos }) =>
-    credentialInfos.map(({ mechanism }) => mechanism)
-  );
+  return results.map(({ user, credentialInfos }) => ({
+    name: user,
+    credentials: credentialInfos.map(({ mechanism, iterations }) => ({
+      mechanism: SCRAM_MECHANISMS.find(({ code }) => code === mechanism)?.name ?? "UNKNOWN",
+      iterations,
+    })),
+  }));
 }
 
 /** Replaces all of the user's credentials, so that no old password stays valid. Throws `KafkaError`. */
@@ -75,10 +85,11 @@ export async function setPassword(
   }
   const { mechanism: only, iterations = SCRAM_ITERATIONS_MIN } = change;
   // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
-  const existing = only === undefined ? [] : await describedMechanisms(cluster, name);
+  const users = only === undefined ? [] : await describeUsers(cluster, [name]);
+  const existing = users.flatMap(({ credentials }) => credentials.map((each) => each.mechanism));
   for (const mechanism of orderedMechanisms(change)) {
     const shouldUpsert = only === undefined || only === mechanism.name ||
-      existing.includes(mechanism.code);
+      existing.includes(mechanism.name);
     if (!shouldUpsert && !await deleteCredential(cluster, name, mechanism)) continue;
     const salt = systemRandom.bytes(SALT_BYTES);
     const saltedPassword = await saltPassword(mechanism, password, salt, iterations);

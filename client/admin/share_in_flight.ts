@@ -1,15 +1,14 @@
 /** Reads a share group's in-flight records from the partition leaders. Only Takhin reports them. */
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import {
   type ReportedRange,
   SHARE_REPORT_KEY,
   type SharePartitionReport,
 } from "../../protocol/share_report.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
 import { ascending, ifAvailable, type MonitoredCluster } from "../availability.ts";
-import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
-import { GROUP_RESOURCE } from "./group_configs.ts";
+import type { ClusterClient, Node } from "../cluster.ts";
 import { partitionName } from "./group_offsets.ts";
+import { groupResource, readConfigs } from "./configs.ts";
+import { nullOn, viaBroker } from "./requests.ts";
 
 interface TopicPartition {
   readonly topic: string;
@@ -39,14 +38,10 @@ async function requestReport(
   node: Node,
   groupId: string,
 ): Promise<BrokerReport | null> {
-  const resources = [
-    { resourceType: GROUP_RESOURCE, resourceName: groupId, configurationKeys: [SHARE_REPORT_KEY] },
-  ];
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster
-    .sendToNode(node, DescribeConfigs, { resources });
-  if (errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) return null;
-  requireNoError(errorCode, errorMessage);
-  if (configs[0]?.name !== SHARE_REPORT_KEY) return null;
+  const configs = await readConfigs(viaBroker(cluster, node), groupResource(groupId), {
+    keys: [SHARE_REPORT_KEY],
+  }).catch(nullOn("GROUP_AUTHORIZATION_FAILED"));
+  if (configs?.[0]?.name !== SHARE_REPORT_KEY) return null;
   const report: BrokerReport = new Map();
   for (const { name: topic, value } of configs.slice(1)) {
     const entry: SharePartitionReport = JSON.parse(value!);

@@ -1,21 +1,24 @@
 /** Creates a queue's topics and configures its share group. */
+import {
+  alterConfigs,
+  type ConfigResource,
+  configValues,
+  describeConfigs,
+  groupResource,
+  topicResource,
+} from "../../client/admin/configs.ts";
+import { failedTo, viaBroker } from "../../client/admin/requests.ts";
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
 import {
   describeInherited,
   inheritConfigs,
   withSupportedConfigs,
 } from "../../client/admin/derived_topics.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
 import { derivedConfigs } from "../../protocol/derived_topic.ts";
-import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
-
-const TOPIC_RESOURCE = 2;
-const GROUP_RESOURCE = 32;
-const SET_OPERATION = 0;
 
 const OFFSET_RESET = "share.auto.offset.reset";
 const DEAD_LETTER_CONSENT = { "errors.deadletterqueue.group.enable": "true" };
@@ -33,7 +36,7 @@ const SETUP_OPTIONS = [
 ] as const;
 
 const entriesOf = (configs: Configs) =>
-  Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }));
+  Object.entries(configs).map(([name, value]) => [name, String(value)] as const);
 
 function groupConfigsOf(options: SetupOptions): Record<string, string> {
   const { deadLetterTopic } = options;
@@ -50,21 +53,11 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
   return Object.fromEntries(configs.map(([name, value]) => [name, String(value)]));
 }
 
-function hintFor(errorCode: number, reason: string): string {
-  const isUnknown = errorCode === ErrorCode.INVALID_CONFIG &&
-    /(?:^|: )Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(reason);
-  return isUnknown
-    ? " (this broker does not support backoffMs, backoffMaxMs or deadLetterTopic)"
-    : "";
-}
-
-function requireSuccess(
-  action: string,
-  result: { readonly errorCode: number; readonly errorMessage: string | null },
-): void {
-  const reason = result.errorMessage || errorMessage(result.errorCode);
-  const hint = hintFor(result.errorCode, reason);
-  requireNoError(result.errorCode, `Failed to ${action}: ${reason}${hint}`);
+function withHint(error: KafkaError): KafkaError {
+  const isUnknown = error.errorName === "INVALID_CONFIG" &&
+    /: Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(error.message);
+  const hint = "this broker does not support backoffMs, backoffMaxMs or deadLetterTopic";
+  return isUnknown ? new KafkaError(error.errorName, `${error.message} (${hint})`) : error;
 }
 
 /** Returns whether the topic was created. */
@@ -73,30 +66,22 @@ async function createIfMissing(
   name: string,
   { partitions, replicationFactor, topicConfigs = {} }: SetupOptions,
 ): Promise<boolean> {
-  const configs = Object.fromEntries(
-    entriesOf(topicConfigs).map(({ name, value }) => [name, value]),
-  );
+  const configs = Object.fromEntries(entriesOf(topicConfigs));
   try {
     return await createTopicIfMissing(cluster, name, { partitions, replicationFactor, configs });
   } catch (error) {
-    if (error instanceof KafkaError) error.message += hintFor(error.code, error.message);
-    throw error;
+    throw error instanceof KafkaError ? withHint(error) : error;
   }
 }
 
 function setConfigs(
   cluster: ClusterClient,
-  resourceType: number,
-  resourceName: string,
+  resource: ConfigResource,
   configs: Configs,
 ): Promise<void> {
-  const changes = entriesOf(configs).map((each) => ({ ...each, configOperation: SET_OPERATION }));
   return cluster.withRetries(async () => {
-    const { responses: [result] } = await cluster.request(IncrementalAlterConfigs, {
-      resources: [{ resourceType, resourceName, configs: changes }],
-    });
-    const kind = resourceType === GROUP_RESOURCE ? "group" : "topic";
-    requireSuccess(`configure ${kind} ${resourceName}`, result);
+    const [{ name, error }] = await alterConfigs(cluster, [[resource, entriesOf(configs)]]);
+    if (error !== null) throw withHint(failedTo(`configure ${resource.type} ${name}`, error));
   });
 }
 
@@ -105,16 +90,14 @@ function setConfigs(
  * would start the group at the end of the topic, and skip the existing jobs.
  */
 function awaitOffsetReset(cluster: ClusterClient, group: string, expected: string): Promise<void> {
-  const resources = [{
-    resourceType: GROUP_RESOURCE,
-    resourceName: group,
-    configurationKeys: [OFFSET_RESET],
-  }];
+  const resources = [groupResource(group)];
   return cluster.withRetries(async () => {
     for (const node of await cluster.nodes()) {
-      const { results: [result] } = await cluster.sendToNode(node, DescribeConfigs, { resources });
-      requireSuccess(`describe the configs of group ${group}`, result);
-      if (result.configs.find(({ name }) => name === OFFSET_RESET)?.value === expected) continue;
+      const [{ error, configs }] = await describeConfigs(viaBroker(cluster, node), resources, {
+        keys: [OFFSET_RESET],
+      });
+      if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
+      if (configValues(configs)[OFFSET_RESET] === expected) continue;
       const message = `Broker ${node.id} has not applied the configs of group ${group} yet`;
       throw new KafkaError("REQUEST_TIMED_OUT", message);
     }
@@ -128,9 +111,8 @@ async function setUpDeadLetters(
   source: string,
   { replicationFactor, topicConfigs: sourceConfigs = {} }: SetupOptions,
 ): Promise<void> {
-  const requested = entriesOf(sourceConfigs).map((
-    { name, value },
-  ) => [name, value.trim().toLowerCase()]);
+  const requested = entriesOf(sourceConfigs)
+    .map(([name, value]) => [name, value.trim().toLowerCase()]);
   const sources = [
     await describeInherited(cluster, source, { mayBeMissing: true }),
     { name: source, overrides: Object.fromEntries(requested) },
@@ -141,7 +123,7 @@ async function setUpDeadLetters(
       createIfMissing(cluster, name, { partitions: 1, replicationFactor, topicConfigs }),
   );
   if (isCreated) return;
-  await setConfigs(cluster, TOPIC_RESOURCE, name, DEAD_LETTER_CONSENT);
+  await setConfigs(cluster, topicResource(name), DEAD_LETTER_CONSENT);
   await inheritConfigs(cluster, "dead-letters", sources, name);
 }
 
@@ -157,7 +139,7 @@ export async function setUpQueue(
     await setUpDeadLetters(cluster, deadLetterTopic, topic, options);
   }
   const configs = groupConfigsOf(options);
-  await setConfigs(cluster, GROUP_RESOURCE, group, configs);
+  await setConfigs(cluster, groupResource(group), configs);
   await awaitOffsetReset(cluster, group, configs[OFFSET_RESET]);
   await createIfMissing(cluster, topic, options);
 }

@@ -1,4 +1,5 @@
 /** Writes audit events to a topic in the background. An event that the topic rejects is dropped and counted. */
+import { createTopics } from "../../client/admin/create_topic.ts";
 import { BatchWriter } from "../../client/producer/batch_writer.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ProducerIdentity } from "../../client/producer/producer_identity.ts";
@@ -7,7 +8,6 @@ import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AuditBacklog, type AuditRecord } from "./audit_backlog.ts";
 import { AuditDrops } from "../../broker/audit/audit_drops.ts";
@@ -19,11 +19,6 @@ const RETRY_MS = 5_000;
 
 /** How long shutdown waits for the last events to be written. */
 const FINISH_MS_MAX = 2_000;
-
-const TOPIC_TIMEOUT_MS = 30_000;
-
-/** The controller chooses the replication factor, because it knows the number of brokers. */
-const DEFAULT_REPLICATION_FACTOR = -1;
 
 const BATCH_BYTES = 128 * 1024;
 
@@ -169,17 +164,11 @@ export class AuditTopic implements AuditSink {
 
   private async createTopic(client: ClusterClient): Promise<void> {
     // A dedicated controller may not know that this is the audit topic.
-    const configs = [{ name: CLEANUP_POLICY, value: AUDIT.cleanupPolicy }];
-    const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
-      topics: [{
-        name: this.options.topic,
-        numPartitions: 1,
-        replicationFactor: DEFAULT_REPLICATION_FACTOR,
-        configs,
-      }],
-      timeoutMs: TOPIC_TIMEOUT_MS,
-    });
-    if (errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) requireNoError(errorCode, errorMessage);
+    const configs = [[CLEANUP_POLICY, AUDIT.cleanupPolicy]] as const;
+    // The controller chooses the replication factor, because it knows the number of brokers.
+    const topic = { name: this.options.topic, partitions: 1, configs };
+    const [{ error }] = await createTopics(client, [topic]);
+    if (error !== null && error.errorName !== "TOPIC_ALREADY_EXISTS") throw error;
   }
 
   /** Writes the remaining events, waiting at most `FINISH_MS_MAX`. */

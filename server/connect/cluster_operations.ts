@@ -1,11 +1,11 @@
 /** The requests that Connect sends as the node: creating its topics, and fencing the producers of tasks. */
+import { createTopics, type TopicDefinition } from "../../client/admin/create_topic.ts";
+import { failedTo } from "../../client/admin/requests.ts";
 import { autoTopic } from "../../broker/handlers/shared/auto_topic_creation.ts";
-import { requireNoError } from "../../client/cluster.ts";
 import { TransactionRequests } from "../../client/producer/transaction_requests.ts";
 import { CONNECT_TOPICS, connectTransactionalId } from "../../config/internal_topics.ts";
 import { sleep } from "../../lib/async/clock.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
 
 /** How long topic creation is retried, for example while too few brokers are available. */
@@ -25,15 +25,16 @@ export async function createConnectTopics(
   const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
   using client = host.internalClient(RUNTIME_CLIENT_ID);
   while (missing().length > 0) {
-    const topics = missing().map((name) => autoTopic(name, config));
-    const response = await client.request(CreateTopics, { topics, timeoutMs: CREATE_MS_MAX });
-    const failed = response.topics.find(({ errorCode }) =>
-      errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS
-    );
-    if (failed?.errorCode === ErrorCode.POLICY_VIOLATION || clock.monotonic() >= deadlineMs) {
-      const reason = failed?.errorMessage ?? "this node's metadata does not have it yet";
-      const message = `Failed to create topic ${failed?.name ?? topics[0].name}: ${reason}`;
-      requireNoError(failed?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT, message);
+    const topics = missing().map((name): TopicDefinition => {
+      const { numPartitions: partitions, configs, ...topic } = autoTopic(name, config);
+      return { ...topic, partitions, configs: configs.map(({ name, value }) => [name, value]) };
+    });
+    const failed = (await createTopics(client, topics, { timeoutMs: CREATE_MS_MAX }))
+      .find(({ error }) => error !== null && error.errorName !== "TOPIC_ALREADY_EXISTS");
+    if (failed?.error?.errorName === "POLICY_VIOLATION" || clock.monotonic() >= deadlineMs) {
+      const error = failed?.error ??
+        new KafkaError("REQUEST_TIMED_OUT", "this node's metadata does not have it yet");
+      throw failedTo(`create topic ${(failed ?? topics[0]).name}`, error);
     }
     await sleep(clock, failed === undefined ? METADATA_POLL_MS : CREATE_BACKOFF_MS);
   }

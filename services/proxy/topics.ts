@@ -1,6 +1,6 @@
 /** Topic metadata for APIs v2 and v3. */
+import { topicMetadata } from "../../client/admin/topics.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
-import { Metadata } from "../../protocol/messages/03_metadata.ts";
 
 export type { TopicMetadata };
 export type PartitionMetadata = TopicMetadata["partitions"][number];
@@ -9,13 +9,9 @@ export type PartitionMetadata = TopicMetadata["partitions"][number];
 export async function describeTopic(
   client: ClusterClient,
   name: string,
-  includeTopicAuthorizedOperations = false,
+  includeOperations = false,
 ): Promise<TopicMetadata> {
-  const { topics: [topic] } = await client.request(Metadata, {
-    topics: [{ name }],
-    allowAutoTopicCreation: false,
-    includeTopicAuthorizedOperations,
-  });
+  const [topic] = await topicMetadata(client, [name], { includeOperations });
   requireNoError(topic.errorCode);
   return topic;
 }
@@ -23,13 +19,9 @@ export async function describeTopic(
 /** Returns all non-internal topics, sorted by name. */
 export async function listTopics(
   client: ClusterClient,
-  includeTopicAuthorizedOperations = false,
+  includeOperations = false,
 ): Promise<TopicMetadata[]> {
-  const { topics } = await client.request(Metadata, {
-    topics: null,
-    allowAutoTopicCreation: false,
-    includeTopicAuthorizedOperations,
-  });
+  const topics = await topicMetadata(client, null, { includeOperations });
   return topics.filter(({ isInternal }) => !isInternal)
     .sort((a, b) => a.name! < b.name! ? -1 : 1);
 }

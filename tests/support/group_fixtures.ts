@@ -1,5 +1,5 @@
 /** Share groups, streams groups and dead letters in known states, for the tests of admin tools. */
-import { GROUP_RESOURCE } from "../../client/admin/group_configs.ts";
+import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { alterShareOffsets } from "../../client/admin/share_groups.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { fetchRecords, LATEST, listOffset } from "../../client/consumer/reader.ts";
@@ -73,7 +73,7 @@ export async function setGroupConfig(
   const configs = [{ name, value, configOperation: 0 }];
   const { responses: [{ errorCode, errorMessage }] } = await client.request(
     IncrementalAlterConfigs,
-    { resources: [{ resourceType: GROUP_RESOURCE, resourceName, configs }] },
+    { resources: [{ resourceType: ConfigResourceType.GROUP, resourceName, configs }] },
   );
   requireNoError(errorCode, errorMessage);
 }

@@ -1,8 +1,7 @@
 /** `broker alter`: changes dynamic configs of one broker or of the whole cluster. */
+import { brokerResource, type ConfigEntry, writeConfigs } from "../../../client/admin/configs.ts";
+import { viaBroker } from "../../../client/admin/requests.ts";
 import {
-  alterBrokerConfigs,
-  type BrokerConfigChanges,
-  type BrokerConfigEntry,
   brokerConfigs,
   type RegisteredBroker,
   registeredBrokers,
@@ -22,6 +21,9 @@ import { printJson } from "../../format/result.ts";
 import { table } from "../../format/table.ts";
 import { nodeId } from "../cluster/node_id.ts";
 import { findBroker, KnownKeys } from "./known_keys.ts";
+
+/** A null value deletes the key. */
+type BrokerConfigChanges = ReadonlyMap<string, string | null>;
 
 const DYNAMIC_KEYS = Object.keys(BROKER_CONFIGS)
   .filter((name) => brokerConfigKey(name)!.update !== undefined);
@@ -50,9 +52,9 @@ interface State {
   /** Null for the cluster-wide defaults. */
   readonly broker: RegisteredBroker | null;
   /** The values that are set at the level that is being changed. */
-  readonly stored: readonly BrokerConfigEntry[];
+  readonly stored: readonly ConfigEntry[];
   /** The effective configs of the affected brokers that responded, by ID. */
-  readonly effective: ReadonlyMap<number, readonly BrokerConfigEntry[]>;
+  readonly effective: ReadonlyMap<number, readonly ConfigEntry[]>;
   readonly keys: KnownKeys;
 }
 
@@ -65,7 +67,7 @@ async function readState(cluster: ClusterClient, id: number | null): Promise<Sta
     return { broker, stored, effective: new Map([[id, entries]]), keys: new KnownKeys(entries) };
   }
   const stored = await brokerConfigs(cluster, null);
-  const effective = new Map<number, BrokerConfigEntry[]>();
+  const effective = new Map<number, ConfigEntry[]>();
   await Promise.all(brokers.map(async (broker) => {
     try {
       if (broker.isFenced) throw new Error("it is fenced");
@@ -191,7 +193,10 @@ export const brokerAlter: Command = {
       const state = await readState(cluster, id);
       if (!args.has("allow-unknown")) requireKnownKeys(changes, state);
       try {
-        await alterBrokerConfigs(cluster, state.broker, changes, args.has("dry-run"));
+        const { broker } = state;
+        await writeConfigs(viaBroker(cluster, broker), brokerResource(broker?.id), changes, {
+          validateOnly: args.has("dry-run"),
+        });
       } catch (error) {
         throw explainRejection(error, changes, state);
       }

@@ -1,9 +1,6 @@
 /** `broker list|configs`. */
-import {
-  type BrokerConfigEntry,
-  brokerConfigs,
-  registeredBrokers,
-} from "../../../client/admin/broker_configs.ts";
+import type { ConfigEntry } from "../../../client/admin/configs.ts";
+import { brokerConfigs, registeredBrokers } from "../../../client/admin/broker_configs.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { BROKER_CONFIGS } from "../../../config/broker/mod.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
@@ -34,7 +31,7 @@ export const brokerList: Command = {
 };
 
 interface Described {
-  readonly entries: readonly BrokerConfigEntry[];
+  readonly entries: readonly ConfigEntry[];
   readonly keys: KnownKeys;
 }
 
@@ -46,7 +43,7 @@ async function describe(cluster: ClusterClient, id: number | null): Promise<Desc
   return { entries, keys: new KnownKeys(active ? await brokerConfigs(cluster, active) : []) };
 }
 
-function select({ entries, keys }: Described, args: Arguments): BrokerConfigEntry[] {
+function select({ entries, keys }: Described, args: Arguments): ConfigEntry[] {
   const names = args.texts("key");
   if (names.length === 0) {
     return entries.filter(({ source }) => source !== "default" || args.has("all"));

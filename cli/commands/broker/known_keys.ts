@@ -1,5 +1,6 @@
 /** What a cluster's brokers report about a config key, completed by Takhin's own declarations. */
-import type { BrokerConfigEntry, RegisteredBroker } from "../../../client/admin/broker_configs.ts";
+import type { ConfigEntry } from "../../../client/admin/configs.ts";
+import type { RegisteredBroker } from "../../../client/admin/broker_configs.ts";
 import { brokerConfigKey } from "../../../config/broker_config.ts";
 import { needsRestart } from "../../../config/startup_keys.ts";
 import { InputError } from "../../command.ts";
@@ -13,11 +14,11 @@ export function findBroker(brokers: readonly RegisteredBroker[], id: number): Re
 }
 
 export class KnownKeys {
-  private readonly entries: ReadonlyMap<string, BrokerConfigEntry>;
+  private readonly entries: ReadonlyMap<string, ConfigEntry>;
   private readonly isTakhin: boolean;
 
   /** `entries` are all the configs of one broker. */
-  constructor(entries: readonly BrokerConfigEntry[]) {
+  constructor(entries: readonly ConfigEntry[]) {
     this.entries = new Map(entries.map((entry) => [entry.name, entry]));
     // The protocol does not name the broker's software, but the descriptions of its keys do.
     this.isTakhin = entries.some(({ documentation }) => documentation?.includes("Takhin"));

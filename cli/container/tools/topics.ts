@@ -1,18 +1,12 @@
 /** `kafka-topics --list`, `--describe` and `--create`, with the output that scripts search. */
-import { type ClusterClient, requireNoError, type TopicMetadata } from "../../../client/cluster.ts";
+import { configValues, readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { createTopics } from "../../../client/admin/create_topic.ts";
+import type { ClusterClient, TopicMetadata } from "../../../client/cluster.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
-import { ErrorCode } from "../../../protocol/errors.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { type Command, ExitCode, InputError, keyValue, noArguments } from "../../command.ts";
-import { configOverridesOf, describeConfigs } from "../../commands/topic.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printLine } from "../../format/output.ts";
 import { waitForBrokers } from "./wait.ts";
-
-const TIMEOUT_MS = 30_000;
-
-/** Selects the broker's default partition count or replication factor. */
-const BROKER_DEFAULT = -1;
 
 type Action = (cluster: ClusterClient, args: Arguments) => Promise<void>;
 
@@ -85,10 +79,8 @@ async function describe(cluster: ClusterClient, args: Arguments): Promise<void> 
     throw new InputError(`Topic '${args.text("topic")}' does not exist as expected`);
   }
   for (const { name, topicId, partitions } of topics) {
-    const result = await describeConfigs(cluster, name!);
-    requireNoError(result.errorCode, result.errorMessage);
-    const configs = Object.entries(configOverridesOf(result.configs))
-      .map(([key, value]) => `${key}=${value}`);
+    const overrides = configValues(await readConfigs(cluster, topicResource(name!)), "topic");
+    const configs = Object.entries(overrides).map(([key, value]) => `${key}=${value}`);
     const sorted = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
     printLine(
       `Topic: ${name}\tTopicId: ${topicId}\tPartitionCount: ${sorted.length}\t` +
@@ -108,17 +100,13 @@ async function describe(cluster: ClusterClient, args: Arguments): Promise<void> 
 async function create(cluster: ClusterClient, args: Arguments): Promise<void> {
   const name = args.text("topic");
   if (name === undefined) throw new ArgumentError("--create requires --topic");
-  const { topics: [{ errorCode, errorMessage }] } = await cluster.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
-      replicationFactor: args.integer("replication-factor", 1) ?? BROKER_DEFAULT,
-      configs: args.texts("config").map((text) => keyValue(text, "config"))
-        .map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: TIMEOUT_MS,
-  });
-  if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && args.has("if-not-exists")) return;
-  requireNoError(errorCode, errorMessage);
+  const [{ error }] = await createTopics(cluster, [{
+    name,
+    partitions: args.integer("partitions", 1),
+    replicationFactor: args.integer("replication-factor", 1),
+    configs: args.texts("config").map((text) => keyValue(text, "config")),
+  }]);
+  if (error?.errorName === "TOPIC_ALREADY_EXISTS" && args.has("if-not-exists")) return;
+  if (error !== null) throw error;
   printLine(`Created topic ${name}.`);
 }

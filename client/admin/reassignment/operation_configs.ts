@@ -5,16 +5,12 @@
  */
 import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../../config/reassignment_keys.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
-import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import { ifAvailable } from "../../availability.ts";
-import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+import type { ClusterClient, Node } from "../../cluster.ts";
 import { BROKER_MS_MAX } from "./disks.ts";
-
-const BROKER_RESOURCE = 4;
-const CLUSTER_DEFAULT = { resourceType: BROKER_RESOURCE, resourceName: "" } as const;
-const ConfigOperation = { SET: 0, DELETE: 1 } as const;
+import { brokerResource, type ConfigEdit, readConfigs, writeConfigs } from "../configs.ts";
+import { nullOn, viaBroker } from "../requests.ts";
 
 /** The lowest throttle, in bytes per second. A lower value is almost certainly a missing unit. */
 export const THROTTLE_BYTES_PER_SECOND_MIN = 1_000;
@@ -56,17 +52,10 @@ function parseOperation(text: string): RecordedOperation | null {
 export async function readOperationConfigs(
   cluster: ClusterClient,
 ): Promise<OperationConfigs | null> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
-    DescribeConfigs,
-    {
-      resources: [{
-        ...CLUSTER_DEFAULT,
-        configurationKeys: [REASSIGNMENT_OPERATION, REASSIGNMENT_RATE],
-      }],
-    },
-  );
-  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return null;
-  requireNoError(errorCode, errorMessage);
+  const keys = [REASSIGNMENT_OPERATION, REASSIGNMENT_RATE];
+  const configs = await readConfigs(cluster, brokerResource(), { keys })
+    .catch(nullOn("CLUSTER_AUTHORIZATION_FAILED"));
+  if (configs === null) return null;
   const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? null;
   const rate = valueOf(REASSIGNMENT_RATE);
   return {
@@ -84,15 +73,9 @@ export async function writeOperationConfigs(
     REASSIGNMENT_RATE,
     throttleBytesPerSecond,
   ]] as const;
-  const configs = values.filter(([, value]) => value !== undefined).map(([name, value]) =>
-    value === null
-      ? { name, value, configOperation: ConfigOperation.DELETE }
-      : { name, value: JSON.stringify(value), configOperation: ConfigOperation.SET }
-  );
-  const { responses } = await cluster.request(IncrementalAlterConfigs, {
-    resources: [{ ...CLUSTER_DEFAULT, configs }],
-  });
-  for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
+  const edits = values.filter(([, value]) => value !== undefined)
+    .map(([name, value]): ConfigEdit => [name, value === null ? null : JSON.stringify(value)]);
+  await writeConfigs(cluster, brokerResource(), edits);
 }
 
 const notAuthorized = () =>
@@ -103,15 +86,11 @@ const notAuthorized = () =>
 
 /** Kafka stores unknown broker configs and ignores them, but describes them as sensitive. */
 async function supportProblem(cluster: ClusterClient, node: Node): Promise<KafkaError | null> {
-  const resource = { resourceType: BROKER_RESOURCE, resourceName: `${node.id}` };
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToNode(
-    node,
-    DescribeConfigs,
-    { resources: [{ ...resource, configurationKeys: [REASSIGNMENT_RATE] }] },
-  );
+  const configs = await readConfigs(viaBroker(cluster, node), brokerResource(node.id), {
+    keys: [REASSIGNMENT_RATE],
+  }).catch(nullOn("CLUSTER_AUTHORIZATION_FAILED"));
   // AlterConfigs implies DescribeConfigs.
-  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return notAuthorized();
-  requireNoError(errorCode, errorMessage);
+  if (configs === null) return notAuthorized();
   if (configs.some(({ name, isSensitive }) => name === REASSIGNMENT_RATE && !isSensitive)) {
     return null;
   }
@@ -122,18 +101,10 @@ async function supportProblem(cluster: ClusterClient, node: Node): Promise<Kafka
 }
 
 async function permissionProblem(cluster: ClusterClient): Promise<KafkaError | null> {
-  const configs = [{
-    name: REASSIGNMENT_RATE,
-    value: null,
-    configOperation: ConfigOperation.DELETE,
-  }];
-  const { responses: [{ errorCode, errorMessage }] } = await cluster.request(
-    IncrementalAlterConfigs,
-    { resources: [{ ...CLUSTER_DEFAULT, configs }], validateOnly: true },
-  );
-  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return notAuthorized();
-  requireNoError(errorCode, errorMessage);
-  return null;
+  const edits: ConfigEdit[] = [[REASSIGNMENT_RATE, null]];
+  const isAllowed = await writeConfigs(cluster, brokerResource(), edits, { validateOnly: true })
+    .then(() => true, nullOn("CLUSTER_AUTHORIZATION_FAILED"));
+  return isAllowed ? null : notAuthorized();
 }
 
 /**

@@ -1,22 +1,25 @@
 /** Finds and removes Kafka's replication throttles (KIP-73), which kafka-reassign-partitions can leave behind. */
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
-import { ErrorCode } from "../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ifAvailable } from "../../availability.ts";
-import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+import type { ClusterClient, Node } from "../../cluster.ts";
 import { BROKER_MS_MAX } from "./disks.ts";
 import { readNodes } from "./layout.ts";
+import {
+  alterConfigs,
+  brokerResource,
+  type ConfigEdit,
+  configValues,
+  describeConfigs,
+  readConfigs,
+  RESOURCES_PER_REQUEST,
+  topicResource,
+  writeConfigs,
+} from "../configs.ts";
+import { requireAll, viaBroker } from "../requests.ts";
 
 const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 const LISTS = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-
-const ResourceType = { TOPIC: 2, BROKER: 4 } as const;
-const Source = { TOPIC: 1, BROKER: 2, CLUSTER: 3 } as const;
-const DELETE_OPERATION = 1;
-
-const TOPICS_PER_REQUEST = 500;
 
 export interface BrokerThrottle {
   /** Null for the cluster-wide default. */
@@ -37,38 +40,13 @@ export interface ReplicationThrottles {
   readonly missingBrokers: number[];
 }
 
-type Entries = readonly {
-  readonly name: string;
-  readonly value: string | null;
-  readonly configSource: number;
-}[];
-
-/** Returns the values that are set on the resource itself, in the order of `keys`. */
-function ownValues(entries: Entries, keys: readonly string[], source: number): (string | null)[] {
-  return keys.map((key) =>
-    entries.find((each) => each.name === key && each.configSource === source)?.value || null
-  );
-}
-
 /** Reads the rates of a broker, or the cluster-wide ones if `node` is null. */
 async function readRates(cluster: ClusterClient, node: Node | null): Promise<BrokerThrottle[]> {
-  const body = {
-    resources: [{
-      resourceType: ResourceType.BROKER,
-      resourceName: `${node?.id ?? ""}`,
-      configurationKeys: RATES,
-    }],
-  };
-  const { results: [{ errorCode, errorMessage, configs }] } = node === null
-    ? await cluster.request(DescribeConfigs, body)
-    : await cluster.sendToNode(node, DescribeConfigs, body);
-  requireNoError(errorCode, errorMessage);
-  const [leader, follower] = ownValues(
-    configs,
-    RATES,
-    node === null ? Source.CLUSTER : Source.BROKER,
-  )
-    .map((text) => text === null ? null : Number(text));
+  const configs = await readConfigs(viaBroker(cluster, node), brokerResource(node?.id), {
+    keys: RATES,
+  });
+  const values = configValues(configs, node === null ? "cluster" : "broker");
+  const [leader, follower] = RATES.map((key) => values[key] ? Number(values[key]) : null);
   if (leader === null && follower === null) return [];
   return [{
     broker: node?.id ?? null,
@@ -81,27 +59,16 @@ async function readLists(
   cluster: ClusterClient,
   names: readonly string[],
 ): Promise<TopicThrottle[]> {
-  const found: TopicThrottle[] = [];
-  for (const chunk of chunks(names, TOPICS_PER_REQUEST)) {
-    const { results } = await cluster.request(DescribeConfigs, {
-      resources: chunk.map((resourceName) => ({
-        resourceType: ResourceType.TOPIC,
-        resourceName,
-        configurationKeys: LISTS,
-      })),
-    });
-    for (const { resourceName: topic, errorCode, errorMessage, configs } of results) {
-      const isSkipped = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ||
-        errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-      if (isSkipped) continue;
-      requireNoError(errorCode, errorMessage);
-      const [leaderReplicas, followerReplicas] = ownValues(configs, LISTS, Source.TOPIC);
-      if (leaderReplicas !== null || followerReplicas !== null) {
-        found.push({ topic, leaderReplicas, followerReplicas });
-      }
-    }
-  }
-  return found;
+  const described = await describeConfigs(cluster, names.map(topicResource), { keys: LISTS });
+  const visible = described.filter(({ error }) =>
+    error?.errorName !== "UNKNOWN_TOPIC_OR_PARTITION" &&
+    error?.errorName !== "TOPIC_AUTHORIZATION_FAILED"
+  );
+  return requireAll(visible).map(({ name: topic, configs }) => {
+    const values = configValues(configs, "topic");
+    const [leaderReplicas, followerReplicas] = LISTS.map((key) => values[key] || null);
+    return { topic, leaderReplicas, followerReplicas };
+  }).filter((each) => each.leaderReplicas !== null || each.followerReplicas !== null);
 }
 
 /** Checks the brokers and the given topics. Topics whose configs the caller may not describe are omitted. */
@@ -130,25 +97,14 @@ export async function removeReplicationThrottles(
   cluster: ClusterClient,
   { brokers, topics }: ReplicationThrottles,
 ): Promise<void> {
-  const deletion = (resourceType: number, resourceName: string, keys: readonly string[]) => ({
-    resourceType,
-    resourceName,
-    configs: keys.map((name) => ({ name, value: null, configOperation: DELETE_OPERATION })),
-  });
-  const alter = async (resources: ReturnType<typeof deletion>[], node?: Node) => {
-    const { responses } = node === undefined
-      ? await cluster.request(IncrementalAlterConfigs, { resources })
-      : await cluster.sendToNode(node, IncrementalAlterConfigs, { resources });
-    for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
-  };
+  const deletions = (keys: readonly string[]) => keys.map((key): ConfigEdit => [key, null]);
   const nodes = await cluster.nodes();
   for (const { broker } of brokers) {
-    await alter(
-      [deletion(ResourceType.BROKER, `${broker ?? ""}`, RATES)],
-      nodes.find(({ id }) => id === broker),
-    );
+    const node = nodes.find(({ id }) => id === broker) ?? null;
+    await writeConfigs(viaBroker(cluster, node), brokerResource(broker), deletions(RATES));
   }
-  for (const chunk of chunks(topics, TOPICS_PER_REQUEST)) {
-    await alter(chunk.map(({ topic }) => deletion(ResourceType.TOPIC, topic, LISTS)));
+  for (const chunk of chunks(topics, RESOURCES_PER_REQUEST)) {
+    const changes = chunk.map(({ topic }) => [topicResource(topic), deletions(LISTS)] as const);
+    requireAll(await alterConfigs(cluster, changes));
   }
 }

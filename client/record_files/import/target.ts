@@ -1,17 +1,14 @@
 /** The topic of an import: its partitions, and the checks by which a dry run predicts the broker's rejections. */
-import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
-import { Metadata } from "../../../protocol/messages/03_metadata.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import { NO_TIMESTAMP } from "../../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
-import { type ClusterClient, requireNoError } from "../../cluster.ts";
+import type { ClusterClient } from "../../cluster.ts";
 import { estimateRecordSize } from "../../producer/producer.ts";
 import { RejectedRecordError, type SchemaValidation } from "./types.ts";
-
-const TOPIC_RESOURCE = 2;
-const WRITE_OPERATION_BIT = 1 << 4;
-const OPERATIONS_UNKNOWN = -0x80000000;
+import { readConfigs, topicResource } from "../../admin/configs.ts";
+import { nullOn } from "../../admin/requests.ts";
+import { isAuthorized, topicMetadata } from "../../admin/topics.ts";
 
 /** Upper bounds for the bytes that `estimateRecordSize` omits. */
 const BATCH_OVERHEAD_BYTES_MAX = 128;
@@ -30,12 +27,8 @@ export async function findTarget(cluster: ClusterClient, topic: string): Promise
 
 /** Throws TOPIC_AUTHORIZATION_FAILED if the principal may not write to the topic. */
 export async function requireWriteAccess(cluster: ClusterClient, topic: string): Promise<void> {
-  const { topics: [{ topicAuthorizedOperations: allowed }] } = await cluster.request(Metadata, {
-    topics: [{ name: topic }],
-    allowAutoTopicCreation: false,
-    includeTopicAuthorizedOperations: true,
-  });
-  if (allowed !== OPERATIONS_UNKNOWN && (allowed & WRITE_OPERATION_BIT) === 0) {
+  const [metadata] = await topicMetadata(cluster, [topic], { includeOperations: true });
+  if (isAuthorized(metadata, "WRITE") === false) {
     throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
   }
 }
@@ -68,15 +61,9 @@ export class TopicRules {
 
   /** Returns null if the principal may not describe the topic's configs. */
   static async load(cluster: ClusterClient, topic: string): Promise<TopicRules | null> {
-    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
-      DescribeConfigs,
-      {
-        resources: [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configurationKeys: null }],
-      },
-    );
-    if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
-    requireNoError(errorCode, errorMessage);
-    return new TopicRules(new Map(configs.map(({ name, value }) => [name, value])));
+    const configs = await readConfigs(cluster, topicResource(topic))
+      .catch(nullOn("TOPIC_AUTHORIZATION_FAILED"));
+    return configs && new TopicRules(new Map(configs.map(({ name, value }) => [name, value])));
   }
 
   /**

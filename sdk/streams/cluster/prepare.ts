@@ -27,9 +27,9 @@ import {
   awaitTopics,
   createInternalTopic,
   CREATION_TIMEOUT_MS,
-  describeConfigs,
   describeTopics,
   type InternalTopic,
+  readTopicConfigs,
   requireTopics,
   validateInternalTopic,
 } from "./topics.ts";
@@ -87,7 +87,7 @@ async function validateAll(
   found: Topics,
   logger: Logger,
 ): Promise<void> {
-  const configs = await describeConfigs(cluster, [...found.keys()]);
+  const configs = await readTopicConfigs(cluster, [...found.keys()]);
   for (const topic of topics.filter(({ name }) => found.has(name))) {
     validateInternalTopic(topic, found.get(topic.name)!, configs.get(topic.name)!, logger);
   }
@@ -124,7 +124,7 @@ async function createAll(
 }
 
 async function tombstoneRetention(cluster: ClusterClient, names: readonly string[]) {
-  const configs = await describeConfigs(cluster, [...new Set(names)]);
+  const configs = await readTopicConfigs(cluster, [...new Set(names)]);
   // Local state is not reused if the broker does not report the retention.
   return new Map(
     Array.from(configs, ([name, each]) => [name, Number(each["delete.retention.ms"]) || 0]),

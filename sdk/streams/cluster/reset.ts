@@ -1,9 +1,9 @@
 /** Deletes an application's internal topics and committed offsets. */
+import { failedTo, viaBroker } from "../../../client/admin/requests.ts";
+import { deleteTopics, topicMetadata } from "../../../client/admin/topics.ts";
 import { deleteGroup } from "../../../client/admin/groups.ts";
-import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
-import { Metadata } from "../../../protocol/messages/03_metadata.ts";
-import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { clientFactory } from "../../runtime/clients.ts";
 import { keepingAlive } from "../../runtime/clock.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
@@ -21,21 +21,18 @@ import { otherOwnerOf, readTopologyRecord, topologyTopic } from "./topology_reco
 const DELETE_TIMEOUT_MS = 20_000;
 
 /** Resolves once no broker knows the topics, so that an immediate start cannot find them. */
-async function deleteTopics(cluster: ClusterClient, names: string[]): Promise<void> {
+async function deleteAndWait(cluster: ClusterClient, names: string[]): Promise<void> {
   if (names.length === 0) return;
-  const topics = names.map((name) => ({ name }));
   await cluster.withRetries(async () => {
-    const request = { topics, topicNames: names, timeoutMs: DELETE_TIMEOUT_MS };
-    for (const result of (await cluster.request(DeleteTopics, request)).responses) {
-      if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
-      const reason = result.errorMessage || errorMessage(result.errorCode);
-      requireNoError(result.errorCode, `Failed to delete topic ${result.name}: ${reason}`);
+    const results = await deleteTopics(cluster, names, { timeoutMs: DELETE_TIMEOUT_MS });
+    for (const { name, error } of results) {
+      if (error === null || error.errorName === "UNKNOWN_TOPIC_OR_PARTITION") continue;
+      throw failedTo(`delete topic ${name}`, error);
     }
   });
   await cluster.withRetries(async () => {
     for (const node of await cluster.nodes()) {
-      const request = { topics, allowAutoTopicCreation: false };
-      const known = (await cluster.sendToNode(node, Metadata, request)).topics
+      const known = (await topicMetadata(viaBroker(cluster, node), names))
         .find(({ errorCode }) => errorCode === ErrorCode.NONE);
       if (known === undefined) continue;
       throw new KafkaError("REQUEST_TIMED_OUT", `Broker ${node.id} still has topic ${known.name}`);
@@ -77,11 +74,11 @@ async function reset(cluster: ClusterClient, plan: TopologyPlan): Promise<void> 
     );
   }
   // In this order, a start after an interrupted reset fails instead of applying the input twice.
-  await deleteTopics(cluster, await ownTopics(cluster, plan));
+  await deleteAndWait(cluster, await ownTopics(cluster, plan));
   await deleteGroup(cluster, applicationId).catch((error) => {
     if (codeOf(error) !== ErrorCode.GROUP_ID_NOT_FOUND) throw error;
   });
-  await deleteTopics(cluster, [topologyTopic(applicationId)]);
+  await deleteAndWait(cluster, [topologyTopic(applicationId)]);
 }
 
 /** It can be repeated after a failure. Local state is discarded at the next start, because topic IDs change. */

@@ -1,16 +1,15 @@
 /** Describes, creates and validates an application's topics. */
+import { configValues, describeConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { failedTo } from "../../../client/admin/requests.ts";
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import { withSupportedConfigs } from "../../../client/admin/derived_topics.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { derivedConfigs, type DescribedTopic } from "../../../protocol/derived_topic.ts";
-import { codeOf, ErrorCode, errorMessage } from "../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
 import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopicInfo } from "./layout.ts";
-
-const TOPIC_RESOURCE = 2;
 
 /** How long a broker may take to learn of a topic that exists, and of one that it creates automatically. */
 const METADATA_LAG_MS = 1_500;
@@ -98,25 +97,15 @@ export function requireTopics(
   throw new TopologyError(`${role} ${subject} not exist. ${fix}`);
 }
 
-export async function describeConfigs(
+export function readTopicConfigs(
   cluster: ClusterClient,
   names: readonly string[],
 ): Promise<Map<string, Configs>> {
-  if (names.length === 0) return new Map();
-  const resources = names.map((resourceName) => ({
-    resourceType: TOPIC_RESOURCE,
-    resourceName,
-    configurationKeys: null,
-  }));
-  return await cluster.withRetries(async () => {
-    const { results } = await cluster.request(DescribeConfigs, { resources });
-    return new Map(results.map(({ resourceName, errorCode, configs }) => {
-      const reason = errorMessage(errorCode);
-      requireNoError(
-        errorCode,
-        `Failed to describe the configs of topic ${resourceName}: ${reason}`,
-      );
-      return [resourceName, Object.fromEntries(configs.map((c) => [c.name, c.value ?? ""]))];
+  return cluster.withRetries(async () => {
+    const described = await describeConfigs(cluster, names.map(topicResource));
+    return new Map(described.map(({ name, error, configs }) => {
+      if (error === null) return [name, configValues(configs)];
+      throw failedTo(`describe the configs of topic ${name}`, new KafkaError(error.errorName));
     }));
   });
 }

@@ -1,10 +1,16 @@
 /** Describes, searches and alters the configs of topics, brokers, groups and other entities. */
 import {
-  type ClusterClient,
-  isRetriableError,
-  type Node,
-  requireNoError,
-} from "../../../client/cluster.ts";
+  brokerResource,
+  type ConfigEntry,
+  type ConfigOrigin,
+  type ConfigResource,
+  describeConfigs,
+  type DescribedConfigs,
+  listConfigResources,
+  writeConfigs,
+} from "../../../client/admin/configs.ts";
+import { type RequestSender, requireAll, viaBroker } from "../../../client/admin/requests.ts";
+import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
 import { type BrokerConfig, brokerConfigKey } from "../../../config/broker_config.ts";
 import { DEAD_LETTER_TOPIC_CONFIGS } from "../../../config/dead_letter_configs.ts";
@@ -16,9 +22,6 @@ import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_c
 import { TOPIC_SYNONYMS, type TopicConfigName } from "../../../config/topic/topic_configs.ts";
 import { configUnit, isTimeUnit, TIME_UNIT_MS } from "../../../config/units.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { ListConfigResources } from "../../../protocol/messages/74_list_config_resources.ts";
 import type { Notice } from "../api/common.ts";
 import type {
   Config,
@@ -28,44 +31,11 @@ import type {
   FoundConfig,
 } from "../api/configs.ts";
 
-/** `ConfigResource.Type`. */
-export const RESOURCE_TYPES: Readonly<Record<ConfigKind, number>> = {
-  topic: 2,
-  broker: 4,
-  "broker-logger": 8,
-  "client-metrics": 16,
-  group: 32,
-};
-
-/** Indexed by `DescribeConfigsResponse.ConfigSource`. */
-const SOURCES: readonly ConfigSource[] = [
-  "default",
-  "topic",
-  "broker",
-  "all-brokers",
-  "file",
-  "default",
-  "broker-logger",
-  "client-metrics",
-  "group",
-];
-
-/** Indexed by `ConfigType`. */
-const VALUE_TYPES = [
-  "UNKNOWN",
-  "BOOLEAN",
-  "STRING",
-  "INT",
-  "SHORT",
-  "LONG",
-  "DOUBLE",
-  "LIST",
-  "CLASS",
-  "PASSWORD",
-];
-
-const SET = 0;
-const DELETE = 1;
+function apiSource(source: ConfigOrigin = "unknown"): ConfigSource {
+  if (source === "cluster") return "all-brokers";
+  if (source === "static") return "file";
+  return source === "unknown" ? "default" : source;
+}
 
 /** The entity name of the cluster-wide broker defaults. The Kafka protocol uses an empty name. */
 export const ALL_BROKERS = "default";
@@ -77,40 +47,26 @@ export interface Entity {
   readonly name: string;
 }
 
-function resourceOf({ kind, name }: Entity) {
-  const isClusterDefault = kind === "broker" && name === ALL_BROKERS;
-  return { resourceType: RESOURCE_TYPES[kind], resourceName: isClusterDefault ? "" : name };
+function resourceOf({ kind, name }: Entity): ConfigResource {
+  return kind === "broker" && name === ALL_BROKERS ? brokerResource() : { type: kind, name };
 }
 
-/**
- * Returns the broker that must handle the request, because only it knows its static configs.
- * Returns null if any broker can.
- */
-async function findTargetNode(client: ClusterClient, { kind, name }: Entity): Promise<Node | null> {
-  if (kind !== "broker" && kind !== "broker-logger") return null;
-  if (kind === "broker" && name === ALL_BROKERS) return null;
+/** A request about a broker must go to that broker, because only it knows its static configs. */
+async function routeTo(client: ClusterClient, { kind, name }: Entity): Promise<RequestSender> {
+  if (kind !== "broker" && kind !== "broker-logger") return client;
+  if (kind === "broker" && name === ALL_BROKERS) return client;
   const node = (await client.nodes()).find(({ id }) => String(id) === name);
-  if (node !== undefined) return node;
+  if (node !== undefined) return viaBroker(client, node);
   throw new KafkaError("BROKER_ID_NOT_REGISTERED", `Broker "${name}" does not exist or is offline`);
 }
-
-type Described = Awaited<ReturnType<typeof describe>>[number]["configs"][number];
 
 async function describe(
   client: ClusterClient,
   entities: readonly Entity[],
   includeDocumentation: boolean,
-) {
-  const body = {
-    resources: entities.map((entity) => ({ ...resourceOf(entity), configurationKeys: null })),
-    includeSynonyms: true,
-    includeDocumentation,
-  };
-  const node = await findTargetNode(client, entities[0]);
-  const { results } = node === null
-    ? await client.request(DescribeConfigs, body)
-    : await client.sendToNode(node, DescribeConfigs, body);
-  return results;
+): Promise<DescribedConfigs[]> {
+  const options = { includeSynonyms: true, includeDocumentation };
+  return describeConfigs(await routeTo(client, entities[0]), entities.map(resourceOf), options);
 }
 
 /** Returns the source that is reported for configs set directly on the entity. */
@@ -122,9 +78,9 @@ function sourceOf({ kind, name }: Entity): ConfigSource {
  * Returns the value that applies if an override is removed. A topic config's synonyms may use
  * different units.
  */
-function inheritedConfig({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
+function inheritedConfig({ name, synonyms }: ConfigEntry, entity: Entity, broker: BrokerConfig) {
   const next = synonyms[1];
-  const source = SOURCES[next?.source] ?? "default";
+  const source = apiSource(next?.source);
   const internal = entity.kind === "topic" ? findInternalTopic(entity.name, broker) : undefined;
   if (internal !== undefined && name === CLEANUP_POLICY) {
     // The controller stores the required policy instead of removing it.
@@ -172,9 +128,9 @@ export function ignoredConfigWarnings(kind: ConfigKind, values: Values): Notice[
   });
 }
 
-function toConfig(described: Described, entity: Entity, broker: BrokerConfig): Config {
-  const { name, value, configSource, isSensitive, readOnly } = described;
-  const source = SOURCES[configSource] ?? "default";
+function toConfig(described: ConfigEntry, entity: Entity, broker: BrokerConfig): Config {
+  const { name, value, type, isSensitive, isReadOnly } = described;
+  const source = apiSource(described.source);
   const isSet = source === sourceOf(entity);
   return {
     name,
@@ -182,8 +138,8 @@ function toConfig(described: Described, entity: Entity, broker: BrokerConfig): C
     source,
     isSet,
     isSensitive,
-    isReadOnly: readOnly,
-    type: VALUE_TYPES[described.configType] ?? VALUE_TYPES[0],
+    isReadOnly,
+    type,
     documentation: described.documentation || null,
     ...declaredFields(DECLARATIONS[entity.kind]?.(name)),
     inherited: isSet && !isSensitive ? inheritedConfig(described, entity, broker) : null,
@@ -224,13 +180,12 @@ function withFallback(config: Config, all: readonly Config[]): Config {
 }
 
 /** Returns all configs of an entity, sorted by name. Throws `KafkaError`. */
-export async function describeConfigs(
+export async function entityConfigs(
   client: ClusterClient,
   entity: Entity,
   broker: BrokerConfig,
 ): Promise<Config[]> {
-  const [{ errorCode, errorMessage, configs }] = await describe(client, [entity], true);
-  requireNoError(errorCode, errorMessage);
+  const [{ configs }] = requireAll(await describe(client, [entity], true));
   const unset = Object.entries(ALWAYS_LISTED[entity.kind] ?? {})
     .filter(([name]) => !configs.some((each) => each.name === name))
     .map(([name, key]) => unsetConfig(name, key));
@@ -250,7 +205,7 @@ export async function describeClusterDefaults(
   const [{ id }] = await client.nodes();
   const [set, ofBroker] = await Promise.all(
     [ALL_BROKERS, String(id)].map((name) =>
-      describeConfigs(client, { kind: "broker", name }, broker)
+      entityConfigs(client, { kind: "broker", name }, broker)
     ),
   );
   const unset = ofBroker
@@ -282,16 +237,8 @@ async function listEntities(
     ? topicsWithConfigs.map((name): Entity => ({ kind: "topic", name }))
     : [];
   const kinds = all.filter((kind) => kind !== "topic");
-  if (kinds.length === 0) return topics;
-  const response = await client.request(ListConfigResources, {
-    resourceTypes: kinds.map((kind) => RESOURCE_TYPES[kind]),
-  });
-  requireNoError(response.errorCode);
-  const kindOf = new Map(kinds.map((kind) => [RESOURCE_TYPES[kind], kind]));
-  const listed = response.configResources.map(({ resourceName: name, resourceType }) => ({
-    kind: kindOf.get(resourceType)!,
-    name,
-  }));
+  const listed = (await listConfigResources(client, kinds))
+    .map(({ type: kind, name }) => ({ kind, name }));
   const clusterDefault: Entity[] = kinds.includes("broker")
     ? [{ kind: "broker", name: ALL_BROKERS }]
     : [];
@@ -328,12 +275,13 @@ export async function allConfigs(
         error.errorName === "BROKER_ID_NOT_REGISTERED";
       // Skip brokers that are offline.
       if (!isOffline && !(perBroker.includes(chunk[0]) && isRetriableError(error))) throw error;
-      return [] as Awaited<ReturnType<typeof describe>>;
+      return [];
     });
-    for (const [i, { configs }] of results.entries()) {
-      const { kind, name: entity } = chunk[i];
+    for (const { name, configs } of results) {
+      // The broker returns denied resources last, so a result's position does not identify it.
+      const { kind, name: entity } = chunk.find((each) => resourceOf(each).name === name)!;
       for (const each of configs) {
-        const config = toConfig(each, chunk[i], broker);
+        const config = toConfig(each, { kind, name: entity }, broker);
         if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
       }
     }
@@ -374,28 +322,14 @@ function diffConfigs(
 }
 
 /** Sets the values and deletes those that are null, or only validates them. Throws `KafkaError`. */
-export async function alterConfigs(
+export async function alterEntity(
   client: ClusterClient,
   entity: Entity,
   values: Values,
   validateOnly: boolean,
 ): Promise<void> {
-  const body = {
-    resources: [{
-      ...resourceOf(entity),
-      configs: Object.entries(values).map(([name, value]) => ({
-        name,
-        configOperation: value === null ? DELETE : SET,
-        value,
-      })),
-    }],
-    validateOnly,
-  };
-  const node = await findTargetNode(client, entity);
-  const { responses: [{ errorCode, errorMessage }] } = node === null
-    ? await client.request(IncrementalAlterConfigs, body)
-    : await client.sendToNode(node, IncrementalAlterConfigs, body);
-  requireNoError(errorCode, errorMessage);
+  const route = await routeTo(client, entity);
+  await writeConfigs(route, resourceOf(entity), Object.entries(values), { validateOnly });
 }
 
 /** Returns the changes that `values` cause, and applies them unless this is a dry run. */
@@ -406,10 +340,10 @@ export async function changeConfigs(
   { dryRun, broker }: { readonly dryRun: boolean; readonly broker: BrokerConfig },
 ): Promise<ConfigChange[]> {
   const changes = diffConfigs(
-    await describeConfigs(client, entity, broker),
+    await entityConfigs(client, entity, broker),
     values,
     sourceOf(entity),
   );
-  if (Object.keys(values).length > 0) await alterConfigs(client, entity, values, dryRun);
+  if (Object.keys(values).length > 0) await alterEntity(client, entity, values, dryRun);
   return changes;
 }

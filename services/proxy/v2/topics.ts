@@ -1,11 +1,11 @@
 /** The v2 routes for brokers, topics and partitions. */
 import { z } from "zod";
+import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import type { ProxyOperation } from "../http/app.ts";
 import { partitionNotFound } from "../http/errors.ts";
 import type { Call } from "../http/call.ts";
 import { partitionOffsets } from "../monitored.ts";
 import { describeTopic, listTopics, type PartitionMetadata, partitionsOf } from "../topics.ts";
-import { configsOf } from "../configs.ts";
 import { V2_TYPE } from "./media_types.ts";
 import { BROKERS, EMPTY, NAMES, PARTITION, PARTITION_OFFSETS, TOPIC } from "./schemas.ts";
 
@@ -34,7 +34,8 @@ async function findPartition(call: Call): Promise<PartitionMetadata> {
 async function topicData(call: Call) {
   const name = call.param("topic");
   const topic = await describeTopic(call.client, name);
-  const configs = await configsOf(call.client, { type: "TOPIC", name });
+  const configs = (await readConfigs(call.client, topicResource(name)))
+    .sort((a, b) => a.name < b.name ? -1 : 1);
   return {
     name,
     configs: Object.fromEntries(configs.map(({ name, value }) => [name, value])),

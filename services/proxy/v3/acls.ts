@@ -1,8 +1,11 @@
 /** The v3 routes that search, create and delete ACLs. */
-import { requireNoError } from "../../../client/cluster.ts";
-import { DescribeAcls } from "../../../protocol/messages/29_describe_acls.ts";
-import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
-import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
+import {
+  type AclBinding,
+  type AclFilter,
+  createAcls,
+  deleteAcls,
+  describeAcls,
+} from "../../../client/admin/acls.ts";
 import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, notFound, payloadError } from "../http/errors.ts";
@@ -49,19 +52,8 @@ function aclData(call: Call, acl: Acl) {
   };
 }
 
-/** An ACL with Kafka's protocol codes. */
-interface Binding {
-  readonly resourceType: number;
-  readonly resourceName: string;
-  readonly patternType: number;
-  readonly principal: string;
-  readonly host: string;
-  readonly operation: number;
-  readonly permissionType: number;
-}
-
-function toSortedAcls(bindings: readonly Binding[]): Acl[] {
-  const key = (b: Binding) => [
+function toSortedAcls(bindings: readonly AclBinding[]): Acl[] {
+  const key = (b: AclBinding) => [
     b.resourceType,
     b.resourceName,
     b.patternType,
@@ -117,26 +109,27 @@ function parseFilter(call: Call, fallback: "ANY" | "UNKNOWN"): Acl {
   return filter;
 }
 
-function toProtocolFilter(filter: Acl) {
+function toBinding(acl: Acl): AclBinding {
   return {
-    resourceTypeFilter: RESOURCE_TYPES.indexOf(filter.resource_type as "ANY"),
-    resourceNameFilter: filter.resource_name || null,
-    patternTypeFilter: PATTERN_TYPES.indexOf(filter.pattern_type as "ANY"),
-    principalFilter: filter.principal || null,
-    hostFilter: filter.host || null,
-    operation: OPERATIONS.indexOf(filter.operation as "ANY"),
-    permissionType: PERMISSIONS.indexOf(filter.permission as "ANY"),
+    resourceType: RESOURCE_TYPES.indexOf(acl.resource_type as "ANY"),
+    resourceName: acl.resource_name,
+    patternType: PATTERN_TYPES.indexOf(acl.pattern_type as "ANY"),
+    principal: acl.principal,
+    host: acl.host,
+    operation: OPERATIONS.indexOf(acl.operation as "ANY"),
+    permissionType: PERMISSIONS.indexOf(acl.permission as "ANY"),
   };
+}
+
+/** In this API, an empty string matches any value. */
+function toFilter(filter: Acl): AclFilter {
+  return Object.fromEntries(Object.entries(toBinding(filter)).filter(([, value]) => value !== ""));
 }
 
 async function searchAcls(call: Call) {
   const filter = parseFilter(call, "ANY");
   requireCluster(call);
-  const response = await call.client.request(DescribeAcls, toProtocolFilter(filter));
-  requireNoError(response.errorCode, response.errorMessage);
-  const bindings = response.resources.flatMap(({ acls, ...resource }) =>
-    acls.map((acl) => ({ ...resource, ...acl }))
-  );
+  const bindings = await describeAcls(call.client, toFilter(filter));
   return {
     kind: "KafkaAclList",
     metadata: { self: urlOf(call, filter), next: null },
@@ -144,14 +137,11 @@ async function searchAcls(call: Call) {
   };
 }
 
-async function deleteAcls(call: Call) {
+async function deleteMatching(call: Call) {
   const filter = parseFilter(call, "UNKNOWN");
   requireCluster(call);
-  const response = await call.client.request(DeleteAcls, { filters: [toProtocolFilter(filter)] });
-  const [{ errorCode, errorMessage, matchingAcls }] = response.filterResults;
-  requireNoError(errorCode, errorMessage);
-  for (const { errorCode, errorMessage } of matchingAcls) requireNoError(errorCode, errorMessage);
-  return { data: toSortedAcls(matchingAcls).map((acl) => aclData(call, acl)) };
+  const deleted = await deleteAcls(call.client, [toFilter(filter)]);
+  return { data: toSortedAcls(deleted).map((acl) => aclData(call, acl)) };
 }
 
 /** Rejects the values that are valid only in a filter. */
@@ -164,23 +154,9 @@ function requireConcrete(acl: Acl): Acl {
   return acl;
 }
 
-async function createAcls(call: Call, acls: readonly Acl[]): Promise<void> {
+async function createAll(call: Call, acls: readonly Acl[]): Promise<void> {
   requireCluster(call);
-  const { results } = await call.client.request(CreateAcls, {
-    creations: acls.map((acl) => {
-      const codes = toProtocolFilter(acl);
-      return {
-        resourceType: codes.resourceTypeFilter,
-        resourceName: acl.resource_name,
-        resourcePatternType: codes.patternTypeFilter,
-        principal: acl.principal,
-        host: acl.host,
-        operation: codes.operation,
-        permissionType: codes.permissionType,
-      };
-    }),
-  });
-  for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
+  await createAcls(call.client, acls.map(toBinding));
 }
 
 export const ACL_OPERATIONS: readonly ProxyOperation[] = [
@@ -202,7 +178,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     status: 201,
     async run(call) {
       const acl = requireConcrete(validate(NEW_ACL, await call.requiredJson()));
-      await createAcls(call, [acl]);
+      await createAll(call, [acl]);
       return new Reply(201, undefined, { location: urlOf(call, acl) });
     },
   },
@@ -213,7 +189,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Delete the ACLs that match a filter",
     query: ACL_FILTER,
     response: DELETED_ACLS,
-    run: deleteAcls,
+    run: deleteMatching,
   },
   {
     method: "post",
@@ -224,7 +200,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     async run(call) {
       const entries = validate(NEW_ACLS, await call.requiredJson()).data;
       if (entries === undefined) throw payloadError("Empty input provided. Data is required.");
-      await createAcls(call, entries.map(requireConcrete));
+      await createAll(call, entries.map(requireConcrete));
     },
   },
 ];

@@ -1,24 +1,27 @@
 /** The v3 routes for topic, broker and cluster-wide configs, which share the same operations. */
 import { z } from "zod";
+import {
+  alterConfigs,
+  brokerResource,
+  type ConfigEdit,
+  type ConfigEntry,
+  type ConfigOperation,
+  type ConfigOrigin,
+  type ConfigResource,
+  configValues,
+  describeConfigs,
+  readConfigs,
+  topicResource,
+  writeConfigs,
+} from "../../../client/admin/configs.ts";
+import { type RequestSender, requireAll, viaBroker } from "../../../client/admin/requests.ts";
 import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { httpErrorOf, notFound } from "../http/errors.ts";
 import { INTEGER } from "../http/response_types.ts";
 import { BOOLEAN, optional, validate } from "../http/validation.ts";
-import { errorName, KafkaError } from "../../../protocol/errors.ts";
 import { listTopics } from "../topics.ts";
 import { brokersOf } from "./clusters.ts";
-import {
-  alterConfigs,
-  alterOne,
-  type Change,
-  type Config,
-  configsOf,
-  describeConfigs,
-  requireConfigs,
-  type Target,
-  unknownConfig,
-} from "../configs.ts";
 import { type CHANGE, CHANGES, NEW_VALUE, TOPICS_CHANGES } from "./requests.ts";
 import {
   CLUSTER,
@@ -31,26 +34,21 @@ import {
 } from "./resources.ts";
 import { collectionOf, configSchema, FAILED_TOPICS } from "./schemas.ts";
 
-/** Config sources, indexed by their protocol code. */
-const SOURCES = [
-  "UNKNOWN",
-  "DYNAMIC_TOPIC_CONFIG",
-  "DYNAMIC_BROKER_CONFIG",
-  "DYNAMIC_DEFAULT_BROKER_CONFIG",
-  "STATIC_BROKER_CONFIG",
-  "DEFAULT_CONFIG",
-  "DYNAMIC_BROKER_LOGGER_CONFIG",
-  "UNKNOWN",
-  "DYNAMIC_GROUP_CONFIG",
-] as const;
-
-function sourceOf(number: number): string {
-  return SOURCES[number] ?? "UNKNOWN";
-}
+const SOURCES: Readonly<Record<ConfigOrigin, string>> = {
+  unknown: "UNKNOWN",
+  topic: "DYNAMIC_TOPIC_CONFIG",
+  broker: "DYNAMIC_BROKER_CONFIG",
+  cluster: "DYNAMIC_DEFAULT_BROKER_CONFIG",
+  static: "STATIC_BROKER_CONFIG",
+  default: "DEFAULT_CONFIG",
+  "broker-logger": "DYNAMIC_BROKER_LOGGER_CONFIG",
+  "client-metrics": "UNKNOWN",
+  group: "DYNAMIC_GROUP_CONFIG",
+};
 
 /** A config resource and its representation in the API. */
 interface ConfigScope {
-  readonly target: Target;
+  readonly target: ConfigResource;
   readonly kind: string;
   readonly path: readonly (string | number)[];
   readonly names: Names;
@@ -60,7 +58,7 @@ interface ConfigScope {
 
 function topicScope(name: string): ConfigScope {
   return {
-    target: { type: "TOPIC", name },
+    target: topicResource(name),
     kind: "KafkaTopicConfig",
     path: ["topics", name, "configs"],
     names: [["topic", name]],
@@ -70,7 +68,7 @@ function topicScope(name: string): ConfigScope {
 
 function brokerScope(id: number): ConfigScope {
   return {
-    target: { type: "BROKER", name: String(id) },
+    target: brokerResource(id),
     kind: "KafkaBrokerConfig",
     path: ["brokers", id, "configs"],
     names: [["broker", id]],
@@ -79,7 +77,7 @@ function brokerScope(id: number): ConfigScope {
 }
 
 const CLUSTER_SCOPE: ConfigScope = {
-  target: { type: "BROKER", name: "" },
+  target: brokerResource(),
   kind: "KafkaClusterConfig",
   path: ["broker-configs"],
   names: [],
@@ -87,27 +85,54 @@ const CLUSTER_SCOPE: ConfigScope = {
   configKind: "broker-config",
 };
 
-function configData(call: Call, scope: ConfigScope, config: Config) {
+function configData(call: Call, scope: ConfigScope, config: ConfigEntry) {
   const { kind, path, names, fields, configKind = "config" } = scope;
-  const { name, value, readOnly, isSensitive, configSource, synonyms } = config;
+  const { name, value, isReadOnly, isSensitive, source, synonyms } = config;
   return resource(call, kind, [...path, name], [...names, [configKind, name]], {
     ...fields,
     name,
     value,
-    is_default: sourceOf(configSource) === "DEFAULT_CONFIG",
-    is_read_only: readOnly,
+    is_default: source === "default",
+    is_read_only: isReadOnly,
     is_sensitive: isSensitive,
-    source: sourceOf(configSource),
+    source: SOURCES[source],
     synonyms: synonyms.map(({ name, value, source }) => ({
       name,
       value,
-      source: sourceOf(source),
+      source: SOURCES[source],
     })),
   });
 }
 
-function toChange({ name, value, operation = "SET" }: z.output<typeof CHANGE>): Change {
-  return { name, value: value ?? null, operation };
+function toChange({ name, value, operation = "SET" }: z.output<typeof CHANGE>): ConfigEdit {
+  return [name, value ?? null, operation];
+}
+
+/** Throws a 404 error if the target is a broker that is not running. */
+async function routeTo({ client }: Call, { type, name }: ConfigResource): Promise<RequestSender> {
+  if (type === "topic" || name === "") return client;
+  const node = (await client.nodes()).find(({ id }) => String(id) === name);
+  if (node === undefined) throw notFound();
+  return viaBroker(client, node);
+}
+
+/** Describes one broker, or at least one topic. */
+async function describeSorted(call: Call, targets: readonly ConfigResource[]) {
+  const route = await routeTo(call, targets[0]);
+  const described = requireAll(await describeConfigs(route, targets, { includeSynonyms: true }));
+  for (const { configs } of described) configs.sort((a, b) => a.name < b.name ? -1 : 1);
+  return described;
+}
+
+/** Throws a 404 error if any of `names` is not a config of the target. */
+async function requireConfigs(
+  call: Call,
+  target: ConfigResource,
+  names: readonly string[],
+  message?: string,
+): Promise<void> {
+  const values = configValues(await readConfigs(await routeTo(call, target), target));
+  if (names.some((name) => !Object.hasOwn(values, name))) throw notFound(message);
 }
 
 /** Alters several configs of one resource. */
@@ -119,25 +144,26 @@ async function alterMany(call: Call, scope: ConfigScope): Promise<void> {
   requireCluster(call, isCluster ? undefined : notFound().message);
   // Cluster-wide defaults list only the configs that are set, so their names cannot be checked.
   if (!isCluster) {
-    await requireConfigs(call.client, scope.target, changes.map(({ name }) => name));
+    await requireConfigs(call, scope.target, changes.map(([name]) => name));
   }
-  await alterOne(call.client, scope.target, changes, validateOnly);
+  await writeConfigs(await routeTo(call, scope.target), scope.target, changes, { validateOnly });
 }
 
 /** Sets or deletes the config named in the path. */
 async function alterNamed(
   call: Call,
   scope: ConfigScope,
-  operation: Change["operation"],
+  operation: ConfigOperation,
   value: string | null,
 ): Promise<void> {
   const name = call.param("name");
   requireCluster(call, scope === CLUSTER_SCOPE ? undefined : notFound().message);
   if (operation === "DELETE" || scope !== CLUSTER_SCOPE) {
-    const message = (name: string) => unknownConfig(name, scope.target, call.serviceHost.clusterId);
-    await requireConfigs(call.client, scope.target, [name], message);
+    const message = `Config ${name} cannot be found for ${scope.target.type.toUpperCase()} ` +
+      `${scope.target.name} in cluster ${call.serviceHost.clusterId}.`;
+    await requireConfigs(call, scope.target, [name], message);
   }
-  await alterOne(call.client, scope.target, [{ name, value, operation }]);
+  await writeConfigs(await routeTo(call, scope.target), scope.target, [[name, value, operation]]);
 }
 
 /** Returns the config operations under a path. */
@@ -165,7 +191,7 @@ function configOperations(
       async run(call) {
         const scope = scopeOf(call);
         requireCluster(call, notFound().message);
-        const configs = await configsOf(call.client, scope.target);
+        const [{ configs }] = await describeSorted(call, [scope.target]);
         const data = configs.map((config) => configData(call, scope, config));
         return collection(call, `${scope.kind}List`, scope.path, data);
       },
@@ -179,7 +205,7 @@ function configOperations(
       async run(call) {
         const scope = scopeOf(call);
         requireCluster(call, notFound().message);
-        const configs = await configsOf(call.client, scope.target);
+        const [{ configs }] = await describeSorted(call, [scope.target]);
         const config = configs.find(({ name }) => name === call.param("name"));
         if (config === undefined) throw notFound();
         return configData(call, scope, config);
@@ -208,8 +234,8 @@ function configOperations(
 
 async function listAll(call: Call, kind: string, scopes: readonly ConfigScope[], path: string[]) {
   const described = await Promise.all(
-    Map.groupBy(scopes, ({ target }) => target.type === "TOPIC" ? "" : target.name).values()
-      .map((entries) => describeConfigs(call.client, entries.map(({ target }) => target))),
+    Map.groupBy(scopes, ({ target }) => target.type === "topic" ? "" : target.name).values()
+      .map((entries) => describeSorted(call, entries.map(({ target }) => target))),
   );
   const configs = described.flat();
   function* data() {
@@ -224,23 +250,20 @@ async function listAll(call: Call, kind: string, scopes: readonly ConfigScope[],
 async function alterTopics(call: Call): Promise<Reply> {
   const fields = validate(TOPICS_CHANGES, await call.requiredJson());
   const changes = fields.data.map(({ topic_name: name, configs }) =>
-    [{ type: "TOPIC", name } as Target, configs.map(toChange)] as const
+    [topicResource(name), configs.map(toChange)] as const
   );
   requireCluster(call);
   if (changes.length === 0) return new Reply(204);
-  const described = await describeConfigs(call.client, changes.map(([target]) => target));
+  const described = await describeSorted(call, changes.map(([target]) => target));
   for (const [i, [, entries]] of changes.entries()) {
     const validNames = new Set(described[i].configs.map(({ name }) => name));
-    if (entries.some(({ name }) => !validNames.has(name))) throw notFound();
+    if (entries.some(([name]) => !validNames.has(name))) throw notFound();
   }
   const validateOnly = validate(optional(BOOLEAN), fields.validate_only, ["validate_only"]) ??
     false;
-  const failures = (await alterConfigs(call.client, changes, validateOnly))
-    .filter(({ errorCode }) => errorCode !== 0)
-    .map(({ resourceName, errorCode, errorMessage }) => {
-      const error = new KafkaError(errorName(errorCode), errorMessage || undefined);
-      return { topic_name: resourceName, ...httpErrorOf(error)!.body(true) };
-    });
+  const failures = (await alterConfigs(call.client, changes, { validateOnly }))
+    .filter(({ error }) => error !== null)
+    .map(({ name, error }) => ({ topic_name: name, ...httpErrorOf(error)!.body(true) }));
   return failures.length === 0 ? new Reply(204) : new Reply(207, { failures });
 }
 

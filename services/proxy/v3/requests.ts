@@ -1,6 +1,6 @@
 /** The request bodies of API v3. Fields are validated in the order of their declaration. */
 import { z } from "zod";
-import { CHANGE_TYPES } from "../configs.ts";
+import { EDIT_OPERATIONS } from "../../../client/admin/configs.ts";
 import { type HttpError, unprocessable } from "../http/errors.ts";
 import {
   arrayOf,
@@ -42,7 +42,7 @@ export const NEW_VALUE = objectOf({ value: STRING.nullish() });
 export const CHANGE = objectOf({
   name: STRING,
   value: STRING.nullish(),
-  operation: optional(enumOf(CHANGE_TYPES)),
+  operation: optional(enumOf(EDIT_OPERATIONS)),
 }).meta({ id: "ConfigChange" });
 export const CHANGES = objectOf({ data: arrayOf(CHANGE), validate_only: optional(BOOLEAN) });
 export const TOPICS_CHANGES = objectOf({

@@ -1,10 +1,9 @@
 /** The v3 routes that list, create, expand and delete topics. */
 import { z } from "zod";
+import { createTopics } from "../../../client/admin/create_topic.ts";
+import { requireAll } from "../../../client/admin/requests.ts";
+import { createPartitions, deleteTopics } from "../../../client/admin/topics.ts";
 import { topicNameProblem } from "../../host.ts";
-import { requireNoError } from "../../../client/cluster.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
-import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
 import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badBody, payloadError } from "../http/errors.ts";
@@ -22,12 +21,6 @@ import {
   WITH_BODY,
 } from "./resources.ts";
 import { TOPIC, TOPICS } from "./schemas.ts";
-
-/** The timeout for controller operations. */
-const TIMEOUT_MS = 30_000;
-
-/** Selects the broker's default partition count or replication factor. */
-const BROKER_DEFAULT = -1;
 
 interface Topic {
   readonly name: string;
@@ -88,24 +81,15 @@ async function createTopic(call: Call): Promise<Reply> {
   const fields = validate(NEW_TOPIC, body);
   const { topic_name: name, partitions_count: partitions, replication_factor: replicas } = fields;
   const assignments = parseAssignments(fields.replicas_assignments);
-  const configs = (fields.configs ?? []).map(({ name, value }) => ({ name, value: value ?? null }));
+  const configs = (fields.configs ?? []).map(({ name, value }) => [name, value ?? null] as const);
   const validateOnly = fields.validate_only ?? false;
   if (topicNameProblem(name) !== null) throw payloadError("Invalid topic name.");
   requireCluster(call);
   const isAssigned = assignments.length > 0;
-  const response = await call.client.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions: isAssigned ? BROKER_DEFAULT : partitions ?? BROKER_DEFAULT,
-      replicationFactor: isAssigned ? BROKER_DEFAULT : replicas ?? BROKER_DEFAULT,
-      assignments,
-      configs,
-    }],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly,
-  });
-  const [{ errorCode, errorMessage, numPartitions, replicationFactor }] = response.topics;
-  requireNoError(errorCode, errorMessage);
+  const layout = isAssigned ? { assignments } : { partitions, replicationFactor: replicas };
+  const [{ partitions: numPartitions, replicationFactor }] = requireAll(
+    await createTopics(call.client, [{ name, configs, ...layout }], { validateOnly }),
+  );
   // The response omits these numbers if the caller lacks the DescribeConfigs permission.
   const orRequested = (number: number, requested: number | undefined) =>
     number >= 0 ? number : requested ?? 0;
@@ -121,13 +105,7 @@ async function createTopic(call: Call): Promise<Reply> {
 
 async function deleteTopic(call: Call): Promise<void> {
   requireCluster(call);
-  const name = call.param("topic");
-  const response = await call.client.request(DeleteTopics, {
-    topics: [{ name }],
-    topicNames: [name],
-    timeoutMs: TIMEOUT_MS,
-  });
-  requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
+  requireAll(await deleteTopics(call.client, [call.param("topic")]));
 }
 
 async function addPartitions(call: Call) {
@@ -137,11 +115,7 @@ async function addPartitions(call: Call) {
   const count = validate(PARTITIONS_COUNT, body).partitions_count;
   requireCluster(call);
   const name = call.param("topic");
-  const response = await call.client.request(CreatePartitions, {
-    topics: [{ name, count, assignments: null }],
-    timeoutMs: TIMEOUT_MS,
-  });
-  requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
+  await createPartitions(call.client, name, count);
   return topicData(call, fromMetadata(await describeTopic(call.client, name)));
 }
 

@@ -1,5 +1,7 @@
 /** Rejects the writes that would lose schemas or reuse their IDs, given the state of `_schemas` (ADR 22). */
-import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { nullOn } from "../../../client/admin/requests.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
 import {
   CLEANUP_POLICY,
   FIRST_SCHEMA_ID,
@@ -8,14 +10,10 @@ import {
   SCHEMAS,
   SCHEMAS_TOPIC,
 } from "../../../config/internal_topics.ts";
-import { ErrorCode } from "../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { storeFailed } from "../core/errors.ts";
 import type { Change } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
 import { contextOf } from "../core/subjects.ts";
-
-const TOPIC_RESOURCE = 2;
 
 interface TopicConfigs {
   readonly cleanupPolicy: string;
@@ -41,18 +39,10 @@ export class StateWithFirstId extends RegistryState {
 
 export function readTopicConfigs(cluster: ClusterClient): Promise<TopicConfigs | null> {
   return cluster.withRetries(async () => {
-    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
-      DescribeConfigs,
-      {
-        resources: [{
-          resourceType: TOPIC_RESOURCE,
-          resourceName: SCHEMAS_TOPIC,
-          configurationKeys: [CLEANUP_POLICY, FIRST_SCHEMA_ID],
-        }],
-      },
-    );
-    if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
-    requireNoError(errorCode, errorMessage);
+    const keys = [CLEANUP_POLICY, FIRST_SCHEMA_ID];
+    const configs = await readConfigs(cluster, topicResource(SCHEMAS_TOPIC), { keys })
+      .catch(nullOn("TOPIC_AUTHORIZATION_FAILED"));
+    if (configs === null) return null;
     const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? "";
     return { cleanupPolicy: valueOf(CLEANUP_POLICY), firstId: Number(valueOf(FIRST_SCHEMA_ID)) };
   });

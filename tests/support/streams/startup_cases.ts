@@ -11,7 +11,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
 import { resetApplication } from "../../../sdk/streams/cluster/reset.ts";
 import { sketchPlan } from "../../../sdk/streams/cluster/testing/sketch_plan.ts";
-import { describeConfigs, describeTopics } from "../../../sdk/streams/cluster/topics.ts";
+import { describeTopics, readTopicConfigs } from "../../../sdk/streams/cluster/topics.ts";
 import { TopologyError } from "../../../sdk/streams/model/errors.ts";
 import type { Cases, CoordinationFixture } from "./coordination_fixture.ts";
 
@@ -34,7 +34,7 @@ const TOPIC_CASES: Cases = {
     assertEquals(new Set(started.map(({ fingerprint }) => fingerprint)).size, 1);
     assertEquals(started[0].tasks.size, 8);
     const [repartition, changelog] = [`${f.id}-r-repartition`, `${f.id}-s-changelog`];
-    const configs = await describeConfigs(f.cluster, [repartition, changelog]);
+    const configs = await readTopicConfigs(f.cluster, [repartition, changelog]);
     assertEquals(configs.get(changelog)!["cleanup.policy"], "compact");
     assertEquals(configs.get(repartition)!["retention.ms"], "-1");
     await f.write(changelog, Date.now() + YEAR_MS);

@@ -18,7 +18,7 @@ import {
   allConfigs,
   changeConfigs,
   describeClusterDefaults,
-  describeConfigs,
+  entityConfigs,
   ignoredConfigWarnings,
 } from "../../state/configs.ts";
 import { paginate } from "../../state/page.ts";
@@ -74,7 +74,7 @@ const read = operation({
     ...params,
     configs: query.unset && params.kind === "broker" && params.name === ALL_BROKERS
       ? await describeClusterDefaults(cluster, serviceHost.config)
-      : await describeConfigs(cluster, params, serviceHost.config),
+      : await entityConfigs(cluster, params, serviceHost.config),
   }),
 });
 

@@ -1,11 +1,7 @@
 /** Routes for client quotas. */
-import { requireNoError } from "../../../../client/cluster.ts";
-import type { ClusterClient } from "../../../../client/cluster.ts";
-import { DescribeClientQuotas } from "../../../../protocol/messages/48_describe_client_quotas.ts";
-import { AlterClientQuotas } from "../../../../protocol/messages/49_alter_client_quotas.ts";
+import { alterQuotas, describeQuotas, ENTITY_FIELDS } from "../../../../client/admin/quotas.ts";
 import {
   AccessChangeQuery,
-  type Quota,
   QUOTA_KEYS,
   QuotaChanged,
   type QuotaEntity,
@@ -18,36 +14,9 @@ import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
 import { Problem } from "../problem.ts";
 
-/** Kafka's entity type for each field of a quota entity. */
-const TYPES = { user: "user", clientId: "client-id", ip: "ip" } as const;
-type Part = keyof typeof TYPES;
-const PARTS = Object.keys(TYPES) as Part[];
-
-function kafkaEntity(entity: QuotaEntity) {
-  return PARTS.flatMap((part) => {
-    const name = entity[part];
-    return name === undefined ? [] : [{ entityType: TYPES[part], entityName: name }];
-  });
-}
-
 /** Returns a key that uniquely identifies an entity. */
 function nameOf(entity: QuotaEntity): string {
-  return JSON.stringify(PARTS.map((part) => entity[part] === undefined ? 0 : entity[part]));
-}
-
-async function describeQuotas(cluster: ClusterClient): Promise<Quota[]> {
-  const { errorCode, errorMessage, entries } = await cluster.request(DescribeClientQuotas, {
-    components: [],
-    strict: false,
-  });
-  requireNoError(errorCode, errorMessage);
-  return (entries ?? []).map(({ entity, values }) => ({
-    entity: Object.fromEntries(entity.map(({ entityType, entityName }) => [
-      PARTS.find((part) => TYPES[part] === entityType)!,
-      entityName,
-    ])),
-    values: Object.fromEntries(values.map(({ key, value }) => [key, value])),
-  }));
+  return JSON.stringify(ENTITY_FIELDS.map((part) => entity[part] === undefined ? 0 : entity[part]));
 }
 
 const list = operation({
@@ -64,7 +33,7 @@ const list = operation({
       order,
       limit,
       after,
-      textOf: ({ entity }) => PARTS.map((part) => entity[part] ?? "").join(" "),
+      textOf: ({ entity }) => ENTITY_FIELDS.map((part) => entity[part] ?? "").join(" "),
       nameOf: ({ entity }) => nameOf(entity),
       valueOf: ({ entity }) => nameOf(entity),
     }),
@@ -80,8 +49,7 @@ const change = operation({
   body: QuotaPatch,
   response: QuotaChanged,
   run: async ({ query: { dryRun = false }, body: { entity, values } }, { cluster }) => {
-    const parts = kafkaEntity(entity);
-    if (parts.length === 0) {
+    if (ENTITY_FIELDS.every((part) => entity[part] === undefined)) {
       const message = "entity: Specify at least one of user, clientId and ip.";
       throw new Problem(400, "INVALID_REQUEST", message, "entity");
     }
@@ -93,18 +61,8 @@ const change = operation({
       const before = existing?.values[name] ?? null;
       return after === undefined || after === before ? [] : [{ name, before, after }];
     });
-    const { entries: [{ errorCode, errorMessage }] } = await cluster.request(AlterClientQuotas, {
-      entries: [{
-        entity: parts,
-        ops: changes.map(({ name, after }) => ({
-          key: name,
-          value: after ?? 0,
-          remove: after === null,
-        })),
-      }],
-      validateOnly: dryRun,
-    });
-    requireNoError(errorCode, errorMessage);
+    const edits = changes.map(({ name, after }) => [name, after] as const);
+    await alterQuotas(cluster, entity, edits, { validateOnly: dryRun });
     return { dryRun, warnings: [], entity, changes };
   },
 });

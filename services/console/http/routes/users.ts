@@ -1,14 +1,12 @@
 /** Routes for SCRAM users (RFC 5802), whose credentials are stored in the cluster metadata. */
 import { z } from "zod";
 import type { ClusterClient } from "../../../../client/cluster.ts";
-import { requireNoError } from "../../../../client/cluster.ts";
 import {
+  describeUsers,
   removeUser,
-  SCRAM_MECHANISMS,
   setPassword,
   userNotFound,
 } from "../../../../client/admin/scram_passwords.ts";
-import { DescribeUserScramCredentials } from "../../../../protocol/messages/50_describe_user_scram_credentials.ts";
 import {
   AccessChangeQuery,
   type User,
@@ -21,8 +19,6 @@ import { PAGE_LIMIT } from "../../api/common.ts";
 import { listPage } from "../../state/list_page.ts";
 import type { ApiContext } from "../context.ts";
 import { operation } from "../operation.ts";
-
-type MechanismName = User["credentials"][number]["mechanism"];
 
 const DEFAULT_MECHANISM = "SCRAM-SHA-512";
 
@@ -37,24 +33,6 @@ async function irrevocableClient({ serviceHost, caller }: ApiContext): Promise<C
 
 const UserName = z.object({ user: z.string().min(1).max(1_000).meta({ example: "alice" }) });
 
-function nameOf(code: number): MechanismName {
-  return SCRAM_MECHANISMS.find((each) => each.code === code)!.name as MechanismName;
-}
-
-async function describeUsers(cluster: ClusterClient): Promise<User[]> {
-  const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
-    users: null,
-  });
-  requireNoError(errorCode, errorMessage);
-  return results.map(({ user, credentialInfos }) => ({
-    name: user,
-    credentials: credentialInfos.map(({ mechanism, iterations }) => ({
-      mechanism: nameOf(mechanism),
-      iterations,
-    })),
-  }));
-}
-
 const list = operation({
   method: "get",
   path: "/users",
@@ -65,7 +43,7 @@ const list = operation({
   query: UsersQuery,
   response: Users,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
-    await listPage(context.serviceHost, await describeUsers(context.cluster), {
+    await listPage(context.serviceHost, await describeUsers(context.cluster) as User[], {
       q,
       order,
       limit,

@@ -1,6 +1,6 @@
 /** The topic configs that the produce API checks records against. */
 import type { CallerContext } from "../caller_context.ts";
-import { describeConfigs } from "../configs.ts";
+import { entityConfigs } from "../configs.ts";
 
 export interface ProduceConfigs {
   readonly bytesMax: number;
@@ -15,7 +15,7 @@ export async function produceConfigs(
   name: string,
 ): Promise<ProduceConfigs> {
   using cluster = serviceHost.internalClient("console");
-  const configs = await describeConfigs(cluster, { kind: "topic", name }, serviceHost.config);
+  const configs = await entityConfigs(cluster, { kind: "topic", name }, serviceHost.config);
   const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value;
   const compression = valueOf("compression.type");
   return {

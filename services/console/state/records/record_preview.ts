@@ -1,5 +1,5 @@
 /** The dry run of a produce request: what would be written, and whether the broker would accept it. */
-import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
+import { isAuthorized, topicMetadata } from "../../../../client/admin/topics.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
@@ -24,9 +24,6 @@ import { encodeWithSchema, withRegistry } from "./record_schemas.ts";
 import type { Source } from "./record_source.ts";
 import { encodeRecords } from "./record_writing.ts";
 
-/** The bit of the Write operation in a Metadata response's authorized operations. */
-const WRITE_BIT = 1 << 4;
-
 const names = new TextDecoder();
 
 async function requireWrite(
@@ -34,13 +31,9 @@ async function requireWrite(
   topic: string,
 ): Promise<void> {
   if (!serviceHost.config.text("authorizer.class.name")) return;
-  const { topics: [{ errorCode, topicAuthorizedOperations }] } = await cluster.request(Metadata, {
-    topics: [{ name: topic }],
-    allowAutoTopicCreation: false,
-    includeTopicAuthorizedOperations: true,
-  });
-  requireNoError(errorCode);
-  if ((topicAuthorizedOperations & WRITE_BIT) !== 0) return;
+  const [metadata] = await topicMetadata(cluster, [topic], { includeOperations: true });
+  requireNoError(metadata.errorCode);
+  if (isAuthorized(metadata, "WRITE")) return;
   serviceHost.auditOf(caller).denied("Produce", { operation: "WRITE", resource: `Topic:${topic}` });
   throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
 }

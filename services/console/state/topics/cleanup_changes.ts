@@ -1,15 +1,20 @@
 /** Finds the partitions whose cleanup a change of topic or broker configs makes stricter. */
+import {
+  brokerResource,
+  type ConfigOrigin,
+  configValues,
+  readConfigs,
+} from "../../../../client/admin/configs.ts";
+import { viaBroker } from "../../../../client/admin/requests.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
-import { requireNoError } from "../../../../client/cluster.ts";
-import { BrokerConfig, ConfigSource, type ConfigValues } from "../../../../config/broker_config.ts";
+import { BrokerConfig, type ConfigValues } from "../../../../config/broker_config.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { TOPIC_SYNONYMS } from "../../../../config/topic/topic_configs.ts";
 import { mapInSteps } from "../../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
 import type { ConfigChange } from "../../api/configs.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { ALL_BROKERS, type Entity, RESOURCE_TYPES } from "../configs.ts";
+import { ALL_BROKERS, type Entity } from "../configs.ts";
 import { topicOverrides } from "./topic_configs.ts";
 
 /** Compaction spares superseded records and tombstones for these times. */
@@ -85,29 +90,14 @@ function isStricter(change: CleanupChange): boolean {
 async function brokerDefaults(serviceHost: ServiceHost): Promise<(id: number) => BrokerConfig> {
   const { nodes } = getClusterState(serviceHost);
   const described = await nodes.queryAll(async (node) => {
-    const { results: [{ errorCode, errorMessage, configs }] } = await nodes.client.sendToNode(
-      node,
-      DescribeConfigs,
-      {
-        resources: [{
-          resourceType: RESOURCE_TYPES.broker,
-          resourceName: String(node.id),
-          configurationKeys: [...BROKER_KEYS],
-        }],
-        includeSynonyms: true,
-      },
-    );
-    requireNoError(errorCode, errorMessage);
-    const layer = (source: number) =>
-      new Map(
-        configs.flatMap(({ synonyms }) => synonyms).filter((each) => each.source === source)
-          .map(({ name, value }) => [name, value ?? ""]),
-      );
-    const config = new BrokerConfig(layer(ConfigSource.STATIC_BROKER_CONFIG));
-    config.setDynamic(
-      layer(ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
-      layer(ConfigSource.DYNAMIC_BROKER_CONFIG),
-    );
+    const configs = await readConfigs(viaBroker(nodes.client, node), brokerResource(node.id), {
+      keys: BROKER_KEYS,
+      includeSynonyms: true,
+    });
+    const synonyms = configs.flatMap((each) => each.synonyms);
+    const layer = (source: ConfigOrigin) => new Map(Object.entries(configValues(synonyms, source)));
+    const config = new BrokerConfig(layer("static"));
+    config.setDynamic(layer("cluster"), layer("broker"));
     return [[node.id, config] as const];
   });
   const byId = new Map(described);

@@ -1,14 +1,12 @@
 /** Creates, alters, purges and deletes topics, with dry-run support. */
+import { createTopics } from "../../../../client/admin/create_topic.ts";
+import { requireAll } from "../../../../client/admin/requests.ts";
+import { createPartitions, deleteRecords, deleteTopics } from "../../../../client/admin/topics.ts";
 import { findInternalTopic } from "../../../../config/internal_topics.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
-import { requireNoError } from "../../../../client/cluster.ts";
 import { sleep } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
-import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
-import { DeleteRecords } from "../../../../protocol/messages/21_delete_records.ts";
-import { CreatePartitions } from "../../../../protocol/messages/37_create_partitions.ts";
 import type { Notice } from "../../api/common.ts";
 import type { DataLoss } from "../../api/data_loss.ts";
 import type {
@@ -22,7 +20,7 @@ import type {
 } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { alterConfigs, changeConfigs, describeConfigs, ignoredConfigWarnings } from "../configs.ts";
+import { alterEntity, changeConfigs, entityConfigs, ignoredConfigWarnings } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
 import { configDataLoss } from "./config_data_loss.ts";
@@ -31,15 +29,9 @@ import { describeProducers, type Producers } from "./producers.ts";
 import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
-/** The timeout of controller requests. */
-const TIMEOUT_MS = 30_000;
-
 /** How long to wait for a change to appear in this node's metadata. */
 const PROPAGATION_MS_MAX = 5_000;
 const POLL_MS = 5;
-
-/** Selects the broker's default partition count or replication factor. */
-const BROKER_DEFAULT = -1;
 
 /** The maximum number of groups listed in a deletion preview. */
 const LISTED_GROUPS_MAX = 100;
@@ -78,25 +70,15 @@ export async function createTopic(
   dryRun: boolean,
 ): Promise<TopicCreated> {
   const set = Object.entries(configs).filter(([, value]) => value !== null);
-  const response = await cluster.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions: partitions ?? BROKER_DEFAULT,
-      replicationFactor: replicationFactor ?? BROKER_DEFAULT,
-      configs: set.map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly: dryRun,
-  });
-  const [{ errorCode, errorMessage, topicId, ...created }] = response.topics;
-  requireNoError(errorCode, errorMessage);
+  const topic = { name, partitions, replicationFactor, configs: set };
+  const [created] = requireAll(await createTopics(cluster, [topic], { validateOnly: dryRun }));
   if (!dryRun) await waitForMetadata(serviceHost, () => serviceHost.topics.has(name));
   return {
     dryRun,
     warnings: ignoredConfigWarnings("topic", configs),
     name,
-    id: dryRun ? null : topicId,
-    partitions: created.numPartitions,
+    id: dryRun ? null : created.id,
+    partitions: created.partitions,
     replicationFactor: created.replicationFactor,
     configs: set.map(([name, value]) => ({ name, value: value! })),
   };
@@ -124,14 +106,7 @@ export async function changeTopic(
   const before = requireTopic(context, name).partitions.length;
   const after = count ?? before;
   const alter = async (validateOnly: boolean) => {
-    if (after === before) return;
-    const response = await cluster.request(CreatePartitions, {
-      topics: [{ name, count: after, assignments: null }],
-      timeoutMs: TIMEOUT_MS,
-      validateOnly,
-    });
-    const [{ errorCode, errorMessage }] = response.results;
-    requireNoError(errorCode, errorMessage);
+    if (after !== before) await createPartitions(cluster, name, after, { validateOnly });
   };
   const entity = { kind: "topic", name } as const;
   // Validate all changes before applying any.
@@ -139,7 +114,7 @@ export async function changeTopic(
   const broker = serviceHost.config;
   const changes = await changeConfigs(cluster, entity, configs, { dryRun: true, broker });
   if (!dryRun) {
-    if (Object.keys(configs).length > 0) await alterConfigs(cluster, entity, configs, false);
+    if (Object.keys(configs).length > 0) await alterEntity(cluster, entity, configs, false);
     await alter(false);
     await waitForMetadata(
       serviceHost,
@@ -275,13 +250,7 @@ export async function deleteTopic(
     ],
   );
   if (!dryRun) {
-    const response = await cluster.request(DeleteTopics, {
-      topics: [{ name }],
-      topicNames: [],
-      timeoutMs: TIMEOUT_MS,
-    });
-    const [{ errorCode, errorMessage }] = response.responses;
-    requireNoError(errorCode, errorMessage);
+    requireAll(await deleteTopics(cluster, [name]));
     await waitForMetadata(serviceHost, () => serviceHost.topics.get(name)?.id !== topic.id);
   }
   return {
@@ -312,7 +281,7 @@ export async function purgeTopic(
 ): Promise<TopicEmptied> {
   const { serviceHost, cluster } = context;
   const topic = requireTopic(context, name);
-  const policy = (await describeConfigs(cluster, { kind: "topic", name }, serviceHost.config))
+  const policy = (await entityConfigs(cluster, { kind: "topic", name }, serviceHost.config))
     .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
   if (findInternalTopic(name, serviceHost.config)?.cleanupPolicy === "compact") {
     const message = `Cannot delete records from ${name} because it is an internal topic`;
@@ -339,7 +308,8 @@ export async function purgeTopic(
     return { partition, before: start, after: Math.max(start, Math.min(end, until)) };
   });
   const usedBy = await getTopicUsage(context, topic);
-  if (!dryRun) await deleteRecords(context, topic, moves);
+  const starts = moves.map(({ partition, after: offset }) => ({ partition, offset }));
+  if (!dryRun) await deleteRecords(cluster, name, starts);
   const purged = new Map(moves.map(({ partition, after }) => [partition, after]));
   const before = ({ start }: PartitionLog, partition: number) => purged.get(partition) ?? start;
   return {
@@ -355,27 +325,4 @@ export async function purgeTopic(
     usedBy,
     dataLoss: dryRun ? await previewDeletion(context, topic, "purge", policy, before) : null,
   };
-}
-
-async function deleteRecords(
-  { cluster }: CallerContext,
-  { name, partitions }: TopicImage,
-  moves: readonly { readonly partition: number; readonly after: number }[],
-): Promise<void> {
-  const byLeader = Map.groupBy(moves, ({ partition }) => partitions[partition].leader);
-  await Promise.all(Array.from(byLeader.values(), async (matching) => {
-    const response = await cluster.sendToLeader(name, matching[0].partition, DeleteRecords, {
-      topics: [{
-        name,
-        partitions: matching.map(({ partition: partitionIndex, after: offset }) => ({
-          partitionIndex,
-          offset,
-        })),
-      }],
-      timeoutMs: TIMEOUT_MS,
-    });
-    for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
-      requireNoError(errorCode);
-    }
-  }));
 }

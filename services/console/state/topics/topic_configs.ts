@@ -1,12 +1,10 @@
 /** Looks up a few config overrides of many topics with batched requests. */
+import { configValues, describeConfigs, topicResource } from "../../../../client/admin/configs.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ifAvailable } from "../../../../client/availability.ts";
-import { ConfigSource, type ConfigValues } from "../../../../config/broker_config.ts";
+import type { ConfigValues } from "../../../../config/broker_config.ts";
 import type { TopicConfigName } from "../../../../config/topic/topic_configs.ts";
-import { ErrorCode } from "../../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { RESOURCE_TYPES } from "../configs.ts";
 
 /** Sized so that a request takes a few milliseconds to handle. */
 const TOPICS_PER_REQUEST = 100;
@@ -29,16 +27,10 @@ export async function topicOverrides(
   }
   for (let i = 0; i < names.length; i += TOPICS_PER_REQUEST) {
     if (i > 0) await serviceHost.pacer.rest();
-    const resources = names.slice(i, i + TOPICS_PER_REQUEST).map((resourceName) => ({
-      resourceType: RESOURCE_TYPES.topic,
-      resourceName,
-      configurationKeys: [...keys],
-    }));
-    const response = await ifAvailable(client.request(DescribeConfigs, { resources }));
-    for (const { resourceName, errorCode, configs } of response?.results ?? []) {
-      if (errorCode !== ErrorCode.NONE) continue;
-      const set = configs.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
-      found.set(resourceName, new Map(set.map(({ name, value }) => [name, value ?? ""])));
+    const resources = names.slice(i, i + TOPICS_PER_REQUEST).map(topicResource);
+    const described = await ifAvailable(describeConfigs(client, resources, { keys }));
+    for (const { name, error, configs } of described ?? []) {
+      if (error === null) found.set(name, new Map(Object.entries(configValues(configs, "topic"))));
     }
   }
   return found;

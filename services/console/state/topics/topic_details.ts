@@ -3,7 +3,7 @@ import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { describeConfigs } from "../configs.ts";
+import { entityConfigs } from "../configs.ts";
 import { sizeOf } from "./log_sizes.ts";
 import { partitionTiering } from "./tiered_sizes.ts";
 import { requireTopic } from "./topic_changes.ts";
@@ -28,7 +28,7 @@ export async function topicDetails(
     offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
     sizes.get(),
     tiered.get(),
-    describeConfigs(cluster, { kind: "topic", name }, serviceHost.config),
+    entityConfigs(cluster, { kind: "topic", name }, serviceHost.config),
     cluster.metadata([name]),
   ]);
   const offline = new Map(
