@@ -10,7 +10,7 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
-import { join, relative, resolve, sep } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
@@ -20,11 +20,13 @@ import {
   LIBRARY,
   NATIVE_PACKAGES,
   OPTIONAL_PEERS,
+  PACKAGE_FILES,
   PROGRAM,
   relocateReferences,
   SHARED_TYPES,
   WORKERS,
 } from "./contents.js";
+import { bundledPackages, collectLicenses, LICENSE_SEPARATOR, LICENSES_FILE } from "./licenses.js";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const { imports, tasks } = JSON.parse(await readFile(`${root}deno.json`, "utf8"));
@@ -80,11 +82,25 @@ const common = {
   },
 };
 
+/** The directories of the packages whose code is in the output. */
+const packages = [];
+
+async function bundle(settings) {
+  const { metafile } = await build({ ...common, ...settings, metafile: true });
+  packages.push(...bundledPackages(metafile, root));
+}
+
+function findPackageFile(specifier) {
+  const directories = [...common.nodePaths, `${root}node_modules`];
+  const file = directories.map((directory) => resolve(directory, specifier)).find(existsSync);
+  if (file === undefined) throw new Error(`${specifier} is not installed; run \`npm install\``);
+  return file;
+}
+
 /** The client libraries share chunks with each other, but not with the broker, which needs Deno. */
 async function buildClientLibraries() {
   const libraries = Object.entries(CLIENT_LIBRARIES);
-  await build({
-    ...common,
+  await bundle({
     entryPoints: libraries.map(([out, directory]) => ({ in: `${directory}mod.ts`, out })),
     outdir: join(output, "sdk"),
     target: "node20",
@@ -104,8 +120,7 @@ if (options.output !== undefined && existsSync(output)) {
   }
 }
 await rm(output, { recursive: true, force: true });
-await build({
-  ...common,
+await bundle({
   entryPoints: Object.entries(entries).map(([out, file]) => ({ in: file, out })),
   outdir: output,
   target: "esnext",
@@ -115,6 +130,18 @@ if (!options["program-only"]) await buildClientLibraries();
 for (const [name, directory] of Object.entries(ASSETS)) {
   await cp(join(root, directory), join(output, name), { recursive: true });
 }
+for (const [name, specifier] of Object.entries(PACKAGE_FILES)) {
+  const file = findPackageFile(specifier);
+  await cp(file, join(output, name), { dereference: true });
+  packages.push(dirname(file));
+}
+
+// The console is built in advance, and its packages are not installed here.
+const consoleLicenses = await readFile(join(root, ASSETS.assets, "LICENSES.txt"), "utf8");
+await writeFile(
+  join(output, LICENSES_FILE),
+  collectLicenses(packages) + LICENSE_SEPARATOR + consoleLicenses,
+);
 
 /** The flags of `deno task takhin`. The `offline` flags restrict Deno to the installed packages. */
 const flags = tasks.takhin.split(" ").filter((part) => part.startsWith("--"));

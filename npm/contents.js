@@ -60,6 +60,17 @@ export const ASSETS = {
 };
 
 /**
+ * Files that are copied unchanged from a package's root directory. The source locates them with
+ * `import.meta.resolve("SPECIFIER")`.
+ * @type {Table}
+ */
+export const PACKAGE_FILES = {
+  "api_docs/swagger-ui-bundle.js": "swagger-ui-dist/swagger-ui-bundle.js",
+  "api_docs/swagger-ui.css": "swagger-ui-dist/swagger-ui.css",
+  "api_docs/LICENSES.txt": "swagger-ui-dist/LICENSE",
+};
+
+/**
  * Packages with a Node-API addon. They cannot be bundled, so they stay in `node_modules`.
  * @type {readonly string[]}
  */
@@ -79,6 +90,8 @@ export const OPTIONAL_PEERS = ["lmdb"];
 
 const FILE_REFERENCE = /new URL\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
 
+const PACKAGE_REFERENCE = /import\.meta\.resolve\(\s*"([^"]+)",?\s*\)/g;
+
 /** Other ways to find a file at run time. The bundler cannot follow them. */
 const UNTRACKED_REFERENCE =
   /\bimport\.meta\.(?:url|dirname|filename|resolve)\b|(?<![\w.])import\((?!\s*"[^"]+"\s*[,)])/;
@@ -92,24 +105,37 @@ const UNTRACKED_REFERENCE =
  * @returns {string}
  */
 export function relocateReferences(path, source) {
-  const untracked = UNTRACKED_REFERENCE.exec(source.replace(FILE_REFERENCE, ""));
+  const relocated = source
+    .replace(FILE_REFERENCE, (_, specifier) => relocateFile(path, specifier))
+    .replace(PACKAGE_REFERENCE, (reference, specifier) => {
+      const file = Object.keys(PACKAGE_FILES).find((name) => PACKAGE_FILES[name] === specifier);
+      return file === undefined ? reference : `new URL("./${file}", import.meta.url).href`;
+    });
+  const untracked = UNTRACKED_REFERENCE.exec(relocated.replace(FILE_REFERENCE, ""));
   if (untracked !== null) {
     throw new Error(
       `${path} uses ${untracked[0]} in a way that the build cannot follow. Import modules by a ` +
         'string literal, and locate workers and assets with new URL("./path", import.meta.url).',
     );
   }
-  return source.replace(FILE_REFERENCE, (_, specifier) => {
-    const file = posix.join(posix.dirname(path), specifier);
-    const worker = Object.keys(WORKERS).find((name) => WORKERS[name] === file);
-    if (worker !== undefined) return `new URL("./${worker}.js", import.meta.url)`;
-    const assets = Object.keys(ASSETS).find((name) => file.startsWith(ASSETS[name]));
-    if (assets === undefined) {
-      throw new Error(
-        `${path} refers to ${file}, which is not in the distributions. ` +
-          "Add it to WORKERS or ASSETS in npm/contents.js.",
-      );
-    }
-    return `new URL("./${assets}/${file.slice(ASSETS[assets].length)}", import.meta.url)`;
-  });
+  return relocated;
+}
+
+/**
+ * @param {string} path
+ * @param {string} specifier
+ * @returns {string}
+ */
+function relocateFile(path, specifier) {
+  const file = posix.join(posix.dirname(path), specifier);
+  const worker = Object.keys(WORKERS).find((name) => WORKERS[name] === file);
+  if (worker !== undefined) return `new URL("./${worker}.js", import.meta.url)`;
+  const assets = Object.keys(ASSETS).find((name) => file.startsWith(ASSETS[name]));
+  if (assets === undefined) {
+    throw new Error(
+      `${path} refers to ${file}, which is not in the distributions. ` +
+        "Add it to WORKERS or ASSETS in npm/contents.js.",
+    );
+  }
+  return `new URL("./${assets}/${file.slice(ASSETS[assets].length)}", import.meta.url)`;
 }

@@ -8,6 +8,7 @@ import {
   LIBRARY,
   NATIVE_PACKAGES,
   OPTIONAL_PEERS,
+  PACKAGE_FILES,
   PROGRAM,
   relocateReferences,
   WORKERS,
@@ -129,6 +130,7 @@ Deno.test("relocateReferences() rejects a worker or an asset that is not listed"
 Deno.test("relocateReferences() rejects references that the build cannot follow", () => {
   const sources = [
     'new Worker(import.meta.resolve("./worker.ts"))',
+    'import.meta.resolve("swagger-ui-dist/index.html")',
     "new URL(name, import.meta.url)",
     "Deno.readFile(`${import.meta.dirname}/data.json`)",
     "await import(`./${name}.ts`)",
@@ -136,5 +138,28 @@ Deno.test("relocateReferences() rejects references that the build cannot follow"
   ];
   for (const source of sources) {
     assertThrows(() => relocateReferences("proxy/new.ts", source), Error, "cannot follow");
+  }
+});
+
+Deno.test("contents: the list has exactly the package files that the source refers to", () => {
+  const source = [...shippedSources().modules.values()].join("\n");
+  const referenced = [...source.matchAll(/import\.meta\.resolve\(\s*"([^"]+)"/g)];
+  assertEquals(new Set(referenced.map(([, it]) => it)), new Set(Object.values(PACKAGE_FILES)));
+});
+
+Deno.test("lock files: only known packages have install scripts, and no registry is named", () => {
+  const { packages }: { packages: Record<string, { hasInstallScript?: boolean }> } = JSON.parse(
+    read("package-lock.json"),
+  );
+  assertEquals(
+    Object.keys(packages).filter((path) => packages[path].hasInstallScript),
+    ["node_modules/esbuild"],
+  );
+  assertEquals(
+    Object.keys(LOCKED).filter((id) => LOCKED[id].scripts).map((id) => id.replace(/\b@.*/, "")),
+    ["esbuild", "lmdb", "msgpackr-extract"],
+  );
+  for (const file of ["deno.lock", "package-lock.json"]) {
+    assertEquals(read(file).match(/"(?:resolved|tarball)":.*/g), null, file);
   }
 });

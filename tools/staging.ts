@@ -1,5 +1,6 @@
 /** Stages the files for both single-file distributions: the bundle and the compiled executable. */
 import { NATIVE_PACKAGES } from "../npm/contents.js";
+import { collectLicenses, denoLicense, LICENSE_SEPARATOR, LICENSES_FILE } from "../npm/licenses.js";
 import packageJson from "../package.json" with { type: "json" };
 import { requireBinaryFor, type Target } from "./targets.ts";
 
@@ -37,7 +38,7 @@ async function lockFileFor(dependencies: Readonly<Record<string, string>>): Prom
     version,
     specifiers: Object.fromEntries(required.map((specifier) => [specifier, specifiers[specifier]])),
     npm,
-    workspace: { packageJson: { dependencies: required } },
+    workspace: { packageJson: { dependencies: required, overrides: packageJson.overrides } },
   });
 }
 
@@ -51,7 +52,10 @@ export async function install(
   flags: readonly string[] = [],
 ): Promise<string> {
   await Deno.mkdir(directory, { recursive: true });
-  await Deno.writeTextFile(`${directory}package.json`, JSON.stringify({ dependencies }));
+  await Deno.writeTextFile(
+    `${directory}package.json`,
+    JSON.stringify({ dependencies, overrides: packageJson.overrides }),
+  );
   await Deno.writeTextFile(`${directory}deno.lock`, await lockFileFor(dependencies));
   const args = ["install", "--frozen", "--node-modules-dir=auto", "--quiet", ...flags];
   await run(Deno.execPath(), args, directory);
@@ -120,6 +124,13 @@ async function stageProgram(work: string, destination: string): Promise<void> {
   await run(Deno.execPath(), ["run", "--allow-all", "npm/build.js", ...options]);
 }
 
+/** Adds what the executables contain but the npm package does not. A binding is built from its package's source. */
+async function appendLicenses(directory: string): Promise<void> {
+  const native = collectLicenses(NATIVE_PACKAGES.map((name) => `${directory}node_modules/${name}`));
+  const text = ["", native, denoLicense(Deno.version.deno)].join(LICENSE_SEPARATOR);
+  await Deno.writeTextFile(`${directory}dist/${LICENSES_FILE}`, text, { append: true });
+}
+
 /**
  * Collects everything that `npm/contents.js` lists for a target in a directory below `temporary`, in the
  * layout that it has at run time. Returns that directory.
@@ -129,6 +140,7 @@ export async function stage(temporary: string, target: Target): Promise<string> 
   await stageNative(`${temporary}/native/`, `${directory}node_modules/`, target);
   await stageProgram(`${temporary}/build/`, `${directory}dist`);
   await Deno.copyFile(`${ROOT}LICENSE`, `${directory}LICENSE`);
+  await appendLicenses(directory);
   // Without this file, module resolution would use a package.json from a parent directory. For a compiled
   // executable, that is the shared temporary directory.
   await Deno.writeTextFile(`${directory}package.json`, JSON.stringify({ type: "module" }));

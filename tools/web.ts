@@ -5,6 +5,7 @@
  */
 import { build, type Metafile } from "esbuild";
 import project from "../deno.json" with { type: "json" };
+import { bundledPackages, collectLicenses } from "../npm/licenses.js";
 import { install, ROOT } from "./staging.ts";
 
 /** The bundled packages. Their versions come from `deno.json`. */
@@ -105,27 +106,9 @@ export async function buildPage(): Promise<Map<string, Uint8Array>> {
   for (const name of ["icon.svg", "theme.js"]) {
     files.set(name, await Deno.readFile(SOURCES + name));
   }
-  files.set("LICENSES.txt", new TextEncoder().encode(await licenses(metafile)));
+  const licenses = collectLicenses(bundledPackages(metafile, SOURCES));
+  files.set("LICENSES.txt", new TextEncoder().encode(licenses));
   return files;
-}
-
-/** Collects the licenses of all bundled packages, which must be distributed with the bundle. */
-async function licenses({ inputs }: Metafile): Promise<string> {
-  const directories = new Set(
-    Object.keys(inputs).flatMap((path) =>
-      /^.*node_modules\/(?:@[^/]+\/)?[^/]+\//.exec(path)?.[0] ?? []
-    ),
-  );
-  const notices = await Promise.all(
-    [...directories].sort().map(async (directory) => {
-      const path = `${SOURCES}${directory}`;
-      const { name, version } = JSON.parse(await Deno.readTextFile(`${path}package.json`));
-      const file = [...Deno.readDirSync(path)].find((each) => /^licen[cs]e/i.test(each.name));
-      if (file === undefined) throw new Error(`${name} has no license file`);
-      return `${name} ${version}\n\n${(await Deno.readTextFile(path + file.name)).trim()}\n`;
-    }),
-  );
-  return notices.join(`\n${"-".repeat(80)}\n\n`);
 }
 
 if (import.meta.main) {

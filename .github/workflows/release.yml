@@ -72,7 +72,8 @@ jobs:
       - name: Archive
         run: |
           cp LICENSE "$RUNNER_TEMP/build/"
-          tar -czf "takhin-$TARGET.tar.gz" -C "$RUNNER_TEMP/build" takhin LICENSE
+          "$RUNNER_TEMP/build/takhin" version --licenses >"$RUNNER_TEMP/build/THIRD_PARTY_LICENSES.txt"
+          tar -czf "takhin-$TARGET.tar.gz" -C "$RUNNER_TEMP/build" takhin LICENSE THIRD_PARTY_LICENSES.txt
 
       - uses: actions/upload-artifact@v4
         with:

@@ -11,7 +11,6 @@ const SKIPPED = new Set([
   "node_modules",
   "coverage",
   "dist",
-  "api_docs",
   "assets",
 ]);
 

@@ -7,7 +7,7 @@ import {
   type ServiceHost,
 } from "../../host.ts";
 import { addOperations } from "../../http/router.ts";
-import { API_DOCS_DIRECTORY } from "../assets.ts";
+import { API_DOCS_DIRECTORY, swaggerUiFiles } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
 import type { Live } from "../live/live.ts";
@@ -42,7 +42,7 @@ class ConsoleApp implements HttpServiceHandler {
   private readonly app = new Hono<Env>({
     getPath: (_, options) => pathOf(options!.env as ExchangeContext),
   });
-  private readonly apiDocs = new Assets(API_DOCS_DIRECTORY);
+  private readonly apiDocs = new Assets(API_DOCS_DIRECTORY, swaggerUiFiles);
   /** Created on first use. */
   private live: Live | null = null;
   private grpc: GrpcHandlers | null = null;

@@ -36,8 +36,9 @@ Deno.test("api: serves the documentation page", async () => {
   const page = await api.request("GET", "/docs");
   assertMatch(page.body, /docs\/swagger-ui-bundle\.js/);
   assertEquals((await api.request("GET", "/docs/")).body, page.body);
-  for (const name of ["swagger-ui-bundle.js", "swagger-ui.css", "begin.js"]) {
+  for (const name of ["swagger-ui-bundle.js", "swagger-ui.css", "begin.js", "LICENSES.txt"]) {
     assertEquals((await api.request("GET", `/docs/${name}`)).status, 200);
   }
   assertEquals((await api.request("GET", "/docs/none.js")).status, 404);
+  assertEquals((await api.request("GET", "/docs/swagger-initializer.js")).status, 404);
 });

@@ -82,32 +82,37 @@ function acceptsGzip(request: Request): boolean {
 }
 
 export class Assets {
-  private names: Promise<ReadonlySet<string>> | null = null;
+  private urls: Promise<ReadonlyMap<string, string>> | null = null;
   private readonly cache = new Map<string, Promise<Asset>>();
 
-  constructor(private readonly directory: URL) {}
+  /** `extraFiles` returns the URLs of files outside the directory, by name. */
+  constructor(
+    private readonly directory: URL,
+    private readonly extraFiles: () => Record<string, string> = () => ({}),
+  ) {}
 
-  /** Returns the names of all files in the directory, or an empty set if it does not exist. */
-  private list(): Promise<ReadonlySet<string>> {
-    return this.names ??= (async () => {
-      const names = new Set<string>();
+  /** Returns each file's absolute or relative URL by name. A missing directory has no files. */
+  private list(): Promise<ReadonlyMap<string, string>> {
+    return this.urls ??= (async () => {
+      const urls = new Map(Object.entries(this.extraFiles()));
       try {
         for await (const { name, isFile } of Deno.readDir(this.directory)) {
-          if (isFile) names.add(name);
+          if (isFile) urls.set(name, encodeURIComponent(name));
         }
       } catch (error) {
         if (!(error instanceof Deno.errors.NotFound)) throw error;
       }
-      return names;
+      return urls;
     })();
   }
 
   private async asset(name: string): Promise<Asset | null> {
     // Open only names from the directory listing, which prevents path traversal.
-    if (!(await this.list()).has(name)) return null;
+    const url = (await this.list()).get(name);
+    if (url === undefined) return null;
     let asset = this.cache.get(name);
     if (asset === undefined) {
-      asset = Deno.readFile(new URL(encodeURIComponent(name), this.directory))
+      asset = Deno.readFile(new URL(url, this.directory))
         .then((bytes) => createAsset(name, bytes));
       asset.catch(() => this.cache.delete(name));
       this.cache.set(name, asset);
