@@ -6,7 +6,7 @@ import { changeQuery, useRoute } from "../router.ts";
 import { useTotal, useUnavailableText } from "../text/unavailable.ts";
 import { Filter } from "../ui/field.tsx";
 import { type Column, Grid, type GridProps } from "../ui/grid.tsx";
-import { Notice, PageError } from "../ui/notice.tsx";
+import { Callout, PageError } from "../ui/notice.tsx";
 
 type ListGridProps<T> = Omit<GridProps<T>, "rows" | "total" | "onVisibleRange"> & {
   readonly list: PagedList<T>;
@@ -23,7 +23,7 @@ export function ListGrid<T>({ list, empty, ...grid }: ListGridProps<T>) {
       {list.error && <PageError error={list.error} onRetry={list.reload} />}
       {!isComplete && (
         <div className="problems">
-          <Notice>{text.list(list.missingBrokers)}</Notice>
+          <Callout>{text.list(list.missingBrokers)}</Callout>
         </div>
       )}
       {list.total === 0 ? isComplete && empty : (

@@ -1,6 +1,6 @@
 /** Inline warnings, errors and empty states. */
 import type { ReactNode } from "react";
-import type { Notice as ApiNotice } from "../../api/common.ts";
+import type { Notice } from "../../api/common.ts";
 import { type RequestError, UNREACHABLE } from "../data/request.ts";
 import { useNoticeText } from "../text/notices.ts";
 import { texts } from "../text.ts";
@@ -18,13 +18,13 @@ const useText = texts({
   retry: "重试",
 });
 
-interface NoticeProps {
+interface CalloutProps {
   readonly kind?: "warn" | "bad";
   readonly children: ReactNode;
   readonly action?: ReactNode;
 }
 
-export function Notice({ kind = "warn", children, action }: NoticeProps) {
+export function Callout({ kind = "warn", children, action }: CalloutProps) {
   return (
     <div className="notice" data-kind={kind} role={kind === "bad" ? "alert" : "status"}>
       <Icon name="warning" />
@@ -35,7 +35,7 @@ export function Notice({ kind = "warn", children, action }: NoticeProps) {
 }
 
 interface ServerNoticeProps {
-  readonly notice: ApiNotice;
+  readonly notice: Notice;
   /** A prefix that names what the notice is about. */
   readonly subject?: string;
   readonly children?: ReactNode;
@@ -45,14 +45,14 @@ interface ServerNoticeProps {
 export function ServerNotice({ notice, subject, children }: ServerNoticeProps) {
   const { message, remedy } = useNoticeText(notice);
   return (
-    <Notice>
+    <Callout>
       <div>
         {subject && <strong>{subject}</strong>}
         {message}
       </div>
       {remedy && <div className="muted">{remedy}</div>}
       {children}
-    </Notice>
+    </Callout>
   );
 }
 
@@ -66,12 +66,12 @@ export function ErrorNotice({ error, onRetry }: ErrorNoticeProps) {
   const text = useText();
   const message = error.code === UNREACHABLE ? text.unreachable : error.message || text.forbidden;
   return (
-    <Notice
+    <Callout
       kind="bad"
       action={onRetry && <Button small onClick={onRetry}>{text.retry}</Button>}
     >
       {message}
-    </Notice>
+    </Callout>
   );
 }
 

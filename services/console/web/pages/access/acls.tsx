@@ -7,7 +7,7 @@ import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import type { Column } from "../../ui/grid.tsx";
-import { EmptyState, Notice } from "../../ui/notice.tsx";
+import { Callout, EmptyState } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { ListView } from "../list_view.tsx";
 import { AclForm, EMPTY_ACL_INPUT } from "./acl_form.tsx";
@@ -204,7 +204,7 @@ export function Acls() {
     <>
       {data?.isEnforced === false && (
         <div className="bar">
-          <Notice>{text.notEnforced}</Notice>
+          <Callout>{text.notEnforced}</Callout>
         </div>
       )}
       <ListView

@@ -10,7 +10,7 @@ import { useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 
 const useText = texts({
@@ -65,7 +65,7 @@ export function LeftoverThrottles() {
   const { data, reload } = useResource<ReplicationThrottles>(PATH);
   if (!data?.isLeftover) return null;
   return (
-    <Notice action={isAdmin && <Button small onClick={() => setOpen(true)}>{text.open}</Button>}>
+    <Callout action={isAdmin && <Button small onClick={() => setOpen(true)}>{text.open}</Button>}>
       {text.notice}
       {isOpen && (
         <Remove
@@ -76,6 +76,6 @@ export function LeftoverThrottles() {
           }}
         />
       )}
-    </Notice>
+    </Callout>
   );
 }

@@ -7,7 +7,7 @@ import { bytes, count, duration } from "../../format.ts";
 import { linkTo, useRoute } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { Cancel } from "./cancel.tsx";
 import { refreshBrokers } from "./plan_dialog.tsx";
 import { byteRate, ChangeThrottle } from "./throttle.tsx";
@@ -111,7 +111,7 @@ function ProgressCard({ summary }: { readonly summary: ReassignmentSummary }) {
           <span>{text.throttle(byteRate(throttleBytesPerSecond))}</span>
         )}
       </div>
-      {waitingFor.length > 0 && <Notice>{text.waiting(waitingFor.join(", "))}</Notice>}
+      {waitingFor.length > 0 && <Callout>{text.waiting(waitingFor.join(", "))}</Callout>}
       {dialog === "cancel" && <Cancel onClose={onClose} onDone={onDone} />}
       {dialog === "throttle" && (
         <ChangeThrottle current={throttleBytesPerSecond} onClose={onClose} onDone={onDone} />
@@ -131,6 +131,6 @@ export function ReassignmentProgress() {
     if (wasRunning.current && !isRunning) refreshBrokers();
     wasRunning.current = isRunning;
   }, [isRunning]);
-  if (error !== null) return error.status !== 0 && <Notice>{text.unknown(error.message)}</Notice>;
+  if (error !== null) return error.status !== 0 && <Callout>{text.unknown(error.message)}</Callout>;
   return data?.summary && <ProgressCard summary={data.summary} />;
 }

@@ -6,7 +6,7 @@ import { useResource } from "../../data/resource.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
-import { EmptyState, Notice, PageError } from "../../ui/notice.tsx";
+import { Callout, EmptyState, PageError } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
 import { ConfigView } from "./config.tsx";
 import { DeleteConnector } from "./delete.tsx";
@@ -108,7 +108,7 @@ function Content({ connector, commands, tab, isStale }: ContentProps) {
   if (!isKnown(connector)) {
     return (
       <div className="page-body">
-        <Notice kind="bad">{problem?.error}</Notice>
+        <Callout kind="bad">{problem?.error}</Callout>
       </div>
     );
   }

@@ -4,7 +4,7 @@ import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { type KnownConnector, useConnectorText } from "./parts.tsx";
 import type { Commands } from "./use_commands.ts";
 
@@ -96,7 +96,7 @@ function ProblemNotice({ connector, commands, tasks }: ProblemsProps & { tasks: 
   const hasFailed = code === "failed" || code === "restarting";
   const nextAttemptAt = Math.min(...tasks.map((task) => task.nextAttemptAt ?? Infinity));
   return (
-    <Notice kind={code === "failed" ? "bad" : "warn"}>
+    <Callout kind={code === "failed" ? "bad" : "warn"}>
       <div className="issue-message">{text[code](ids)}</div>
       <div>{hasFailed && !connector.canAlter ? text.errorHidden : error ?? common[code]}</div>
       <div className="muted">{remedies[remedyOf(first, connector.type)]}</div>
@@ -126,7 +126,7 @@ function ProblemNotice({ connector, commands, tasks }: ProblemsProps & { tasks: 
           <span className="muted number">{text.nextAttempt(formatTime(nextAttemptAt, false))}</span>
         )}
       </div>
-    </Notice>
+    </Callout>
   );
 }
 
@@ -146,7 +146,7 @@ export function Problems({ connector, commands }: ProblemsProps) {
       {[...groups].map(([key, tasks]) => (
         <ProblemNotice key={key} connector={connector} commands={commands} tasks={tasks} />
       ))}
-      {hasReplicationSlot && isIdle && <Notice>{text.idleSlot}</Notice>}
+      {hasReplicationSlot && isIdle && <Callout>{text.idleSlot}</Callout>}
     </>
   );
 }

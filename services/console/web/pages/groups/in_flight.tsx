@@ -4,7 +4,7 @@ import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
-import { EmptyState, Notice } from "../../ui/notice.tsx";
+import { Callout, EmptyState } from "../../ui/notice.tsx";
 import { MemberName } from "./members.tsx";
 
 const useText = texts({
@@ -106,7 +106,7 @@ export function InFlight({ share: { inFlight, inFlightUnknown }, members }: InFl
     <>
       {unknown.length > 0 && (
         <div className="bar">
-          <Notice>{text.unknown(unknown.slice(0, LISTED_MAX).join(", ") + more)}</Notice>
+          <Callout>{text.unknown(unknown.slice(0, LISTED_MAX).join(", ") + more)}</Callout>
         </div>
       )}
       {inFlight.length + unknown.length === 0 && (

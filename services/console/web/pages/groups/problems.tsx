@@ -7,7 +7,7 @@ import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
-import { Notice as InlineNotice, ServerNotice } from "../../ui/notice.tsx";
+import { Callout as InlineNotice, ServerNotice } from "../../ui/notice.tsx";
 import { nextRecordLink } from "./record_link.ts";
 import type { SkippedRecord } from "./reset_offsets.tsx";
 
@@ -44,12 +44,12 @@ export type Fix =
   | { readonly dialog: "offsets"; readonly skipped?: SkippedRecord }
   | { readonly dialog: "deleteOffsets"; readonly topic: string };
 
-interface Problem {
+interface ProblemCause {
   readonly notice: Notice;
   readonly partitions: GroupPartition[];
 }
 
-interface ProblemProps extends Problem {
+interface ProblemCauseProps extends ProblemCause {
   readonly group: GroupDetails;
   readonly onFix: (fix: Fix) => void;
 }
@@ -61,8 +61,8 @@ function causeOf({ code, message, values }: Notice): string {
   return code === "openTransaction" ? `${code} ${values.whose}` : message;
 }
 
-function problemsOf({ problems, partitions }: GroupDetails): Problem[] {
-  const byCause = new Map<string, Problem>();
+function problemsOf({ problems, partitions }: GroupDetails): ProblemCause[] {
+  const byCause = new Map<string, ProblemCause>();
   for (const partition of partitions) {
     for (const notice of partition.problems) {
       const problem = byCause.get(causeOf(notice)) ?? { notice, partitions: [] };
@@ -113,7 +113,7 @@ function usePartitionList(): (partitions: readonly GroupPartition[]) => string {
     (partitions.length > LISTED_MAX ? ", …" : "");
 }
 
-function TransactionFix({ notice, partitions }: ProblemProps) {
+function TransactionFix({ notice, partitions }: ProblemCauseProps) {
   const text = useText();
   const list = usePartitionList();
   const id = notice.values.transactionalId;
@@ -129,7 +129,7 @@ function TransactionFix({ notice, partitions }: ProblemProps) {
 }
 
 /** The partition that has waited longest comes first, because its consumer failed first. */
-function RecordFixes({ notice, partitions, onFix }: ProblemProps) {
+function RecordFixes({ notice, partitions, onFix }: ProblemCauseProps) {
   const text = useText();
   const canRead = useHasRole("read");
   const canSkip = useHasRole("write") && notice.code !== "largeBatch";
@@ -151,7 +151,7 @@ function RecordFixes({ notice, partitions, onFix }: ProblemProps) {
 }
 
 /** A share group's offsets can be deleted only while it has no members. */
-function UnassignedFixes({ group, partitions, onFix }: ProblemProps) {
+function UnassignedFixes({ group, partitions, onFix }: ProblemCauseProps) {
   const text = useText();
   const list = usePartitionList();
   const canDelete = useHasRole("admin") && !group.share;
@@ -176,7 +176,7 @@ function UnassignedFixes({ group, partitions, onFix }: ProblemProps) {
   return <FixRows items={[...new Set(partitions.map(({ topic }) => topic))]} row={row} />;
 }
 
-function TopologyFix({ group }: ProblemProps) {
+function TopologyFix({ group }: ProblemCauseProps) {
   const text = useText();
   const link = linkTo(["groups", group.groupId, "topology"]);
   return (
@@ -187,7 +187,7 @@ function TopologyFix({ group }: ProblemProps) {
 }
 
 /** Keyed by notice code. */
-const FIXES: Readonly<Partial<Record<string, (props: ProblemProps) => ReactNode>>> = {
+const FIXES: Readonly<Partial<Record<string, (props: ProblemCauseProps) => ReactNode>>> = {
   openTransaction: TransactionFix,
   noProgress: RecordFixes,
   noMembers: RecordFixes,
@@ -196,7 +196,7 @@ const FIXES: Readonly<Partial<Record<string, (props: ProblemProps) => ReactNode>
   topologyNotReady: TopologyFix,
 };
 
-export function GroupProblems({ group, onFix }: Pick<ProblemProps, "group" | "onFix">) {
+export function GroupProblems({ group, onFix }: Pick<ProblemCauseProps, "group" | "onFix">) {
   const outage = useUnavailableText();
   const problems = problemsOf(group);
   const unavailable = group.unavailablePartitions.flatMap(({ topic, partitions }) =>

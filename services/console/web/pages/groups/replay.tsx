@@ -9,7 +9,7 @@ import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { useReplayScope } from "../records/replay_scope.tsx";
 
 const useText = texts({
@@ -130,7 +130,7 @@ function ReportView({ from, report }: { readonly from: string; readonly report: 
           </ul>
         </>
       )}
-      {blockedPartitions.length > 0 && <Notice>{text.blocked}</Notice>}
+      {blockedPartitions.length > 0 && <Callout>{text.blocked}</Callout>}
     </>
   );
 }

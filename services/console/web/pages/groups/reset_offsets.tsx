@@ -12,7 +12,7 @@ import { pluralize, texts } from "../../text.ts";
 import { parseTime, zoneLabel } from "../../time.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { SelectField, TextField } from "../../ui/field.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { parsePartitions } from "../records/filter.ts";
 
@@ -194,10 +194,10 @@ function ActiveMembers({ group }: { readonly group: GroupDetails }) {
   if (names.length === 0) return null;
   const listed = names.slice(0, MEMBERS_MAX).join(", ") + (names.length > MEMBERS_MAX ? ", …" : "");
   return (
-    <Notice>
+    <Callout>
       <div>{text.active}</div>
       <div className="muted">{text.members(listed)}</div>
-    </Notice>
+    </Callout>
   );
 }
 
@@ -319,7 +319,7 @@ export function ResetOffsets({ group, skipped, onClose, onDone }: ResetOffsetsPr
       }}
       form={
         <>
-          {hasMoved && <Notice>{text.moved}</Notice>}
+          {hasMoved && <Callout>{text.moved}</Callout>}
           <ResetForm group={group} input={input} onChange={setInput} />
         </>
       }

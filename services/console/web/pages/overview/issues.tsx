@@ -6,7 +6,7 @@ import { texts } from "../../text.ts";
 import { useNoticeText } from "../../text/notices.ts";
 import { useTime } from "../../time.ts";
 import { LinkButton } from "../../ui/button.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 
 const useText = texts({
   label: "Issues",
@@ -110,7 +110,7 @@ function IssueNotice({ issue, nodes }: { readonly issue: Issue } & Pick<IssuesPr
   const links = Object.entries(linksOf(issue))
     .filter(([name, link]) => link !== here && (isAdmin || !ADMIN_LINKS.includes(name)));
   return (
-    <Notice kind={severity === "critical" ? "bad" : "warn"}>
+    <Callout kind={severity === "critical" ? "bad" : "warn"}>
       <div className="issue-message">
         {hasPrefix && text.prefix(isController ? "Controller" : "Broker", nodeIds)}
         {message}
@@ -124,7 +124,7 @@ function IssueNotice({ issue, nodes }: { readonly issue: Issue } & Pick<IssuesPr
           <span className="muted number">{text.since(formatTime(since, false))}</span>
         )}
       </div>
-    </Notice>
+    </Callout>
   );
 }
 

@@ -4,7 +4,7 @@ import type { ExportChoice, ExportGaps } from "../../data/export.ts";
 import { RequestError } from "../../data/request.ts";
 import { pluralize, texts } from "../../text.ts";
 import type { MenuItem } from "../../ui/menu.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 
 const useText = texts({
   committed: (format: string) => `Export all as ${format}`,
@@ -57,5 +57,5 @@ export function useExportMenu(
   if (outcome instanceof RequestError) return { items, notice: <ErrorNotice error={outcome} /> };
   const gaps = (["omitted", "blocked"] as const)
     .flatMap((kind) => outcome?.[kind] ? [text[kind](outcome[kind])] : []);
-  return { items, notice: gaps.length === 0 ? null : <Notice>{gaps.join(" ")}</Notice> };
+  return { items, notice: gaps.length === 0 ? null : <Callout>{gaps.join(" ")}</Callout> };
 }

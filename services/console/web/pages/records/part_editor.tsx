@@ -6,7 +6,7 @@ import { request, RequestError } from "../../data/request.ts";
 import { bytes } from "../../format.ts";
 import { Button } from "../../ui/button.tsx";
 import { indentJson } from "../../ui/json.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { Select } from "../../ui/select.tsx";
 import { type Format, FORMATS, losesLineEndings, MASK, type SchemaChoice } from "./edits.ts";
 import { NUMBER_LABELS } from "./format_select.tsx";
@@ -136,7 +136,7 @@ function Warnings({ state, preview }: Pick<PartEditorProps, "state" | "preview">
     !isUnchanged && isText && original && losesLineEndings(original) && text.lineEndings,
     preview?.dropsData && text.dropsData,
   ];
-  return warnings.map((warning, i) => warning && <Notice key={i}>{warning}</Notice>);
+  return warnings.map((warning, i) => warning && <Callout key={i}>{warning}</Callout>);
 }
 
 function FormatSelect({ state }: Pick<PartEditorProps, "state">) {

@@ -16,7 +16,7 @@ import { linkTo } from "../../router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { type HeaderEdit, initialHeaders, isBlank, newHeaders, schemaHeaderOf } from "./edits.ts";
 import { recordKey } from "./filter.ts";
@@ -190,9 +190,9 @@ function ProduceForm(props: ProduceDialogProps & { readonly source: Record | nul
       }
     >
       {subjects.error && (
-        <Notice action={<Button small onClick={subjects.reload}>{text.retry}</Button>}>
+        <Callout action={<Button small onClick={subjects.reload}>{text.retry}</Button>}>
           {text.registryDown(subjects.error.message)}
-        </Notice>
+        </Callout>
       )}
       {[key, value].map((state) => (
         <PartEditor

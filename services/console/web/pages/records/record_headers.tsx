@@ -10,7 +10,7 @@ import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { LongText } from "../../ui/long_text.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 
 const useText = texts({
   headers: "Headers",
@@ -108,7 +108,7 @@ export function Headers({ record }: { readonly record: Record }) {
               <dt className="mono">{name}</dt>
               <dd>
                 {value?.truncated && (
-                  <Notice action={showAll}>{text.truncated(bytes(value.size))}</Notice>
+                  <Callout action={showAll}>{text.truncated(bytes(value.size))}</Callout>
                 )}
                 <div
                   className={`mono header-value${isMultiline ? " code" : ""}`}

@@ -9,7 +9,7 @@ import { pluralize, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import type { Formats } from "./filter.ts";
 import { Headers } from "./record_headers.tsx";
@@ -166,7 +166,7 @@ export function RecordPane(props: RecordPaneProps) {
       </header>
       <div className="pane-body">
         {error && <ErrorNotice error={error} />}
-        {isDeleted && <Notice>{text.deleted}</Notice>}
+        {isDeleted && <Callout>{text.deleted}</Callout>}
         {record && (
           <>
             <div className="page-actions">

@@ -10,7 +10,7 @@ import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
 import { Menu } from "../../ui/menu.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { ContentText } from "./content.tsx";
 import type { Formats } from "./filter.ts";
@@ -165,7 +165,7 @@ export function Part(props: PartProps) {
       </div>
       {error && <ErrorNotice error={error} />}
       {content.truncated && (
-        <Notice
+        <Callout
           action={
             <Button
               small
@@ -176,7 +176,7 @@ export function Part(props: PartProps) {
           }
         >
           {text.truncated(bytes(content.size))}
-        </Notice>
+        </Callout>
       )}
       {content.masked && <p className="muted">{text.masked}</p>}
       {isNumberType(format) && !content.masked && content.size !== numberSize(format) && (

@@ -7,7 +7,7 @@ import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Menu } from "../../ui/menu.tsx";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { useExportMenu } from "./export_menu.tsx";
 import { changeFilter, type FilterInput } from "./filter.ts";
 
@@ -151,7 +151,7 @@ export function Progress({ found, isolation }: ProgressProps) {
         trigger={<Button small icon="download">{text.export}</Button>}
         items={exports.items}
       />
-      {state === "failed" && <Notice kind="bad">{search.error}</Notice>}
+      {state === "failed" && <Callout kind="bad">{search.error}</Callout>}
       {exports.notice}
       <Button
         small

@@ -10,7 +10,7 @@ import { useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { Grid } from "../../ui/grid.tsx";
 import { lazyComponent } from "../../ui/lazy_component.ts";
-import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { ReplayDeadLetters } from "../groups/replay.tsx";
 import { changeFilter, recordKey } from "./filter.ts";
 import { FilterBar } from "./filter_bar.tsx";
@@ -192,16 +192,16 @@ function RecordNotices(
     <div className="problems">
       {records.error && <ErrorNotice error={records.error} onRetry={records.reload} />}
       {unavailable.length > 0 && (
-        <Notice action={<Button small onClick={records.reload}>{outage.reload}</Button>}>
+        <Callout action={<Button small onClick={records.reload}>{outage.reload}</Button>}>
           {outage.partitions(unavailable)}
-        </Notice>
+        </Callout>
       )}
       {blocked.length > 0 && (
-        <Notice action={showUncommitted}>
+        <Callout action={showUncommitted}>
           {text.blocked(blocked.length > LISTED_PARTITIONS_MAX ? `${listed}, …` : listed)}
-        </Notice>
+        </Callout>
       )}
-      {notices.map((notice) => <Notice key={notice}>{notice}</Notice>)}
+      {notices.map((notice) => <Callout key={notice}>{notice}</Callout>)}
     </div>
   );
 }

@@ -2,7 +2,7 @@
 import { useMemo, useState } from "react";
 import type { Schema } from "../../data/schemas.ts";
 import { pluralize, texts } from "../../text.ts";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { diffLines, type Hunk } from "./diff_lines.ts";
 import { readableText } from "./parts.tsx";
 
@@ -56,7 +56,7 @@ function Lines({ hunk: { kind, lines } }: { readonly hunk: Hunk }) {
 export function SchemaDiff({ from, to }: { readonly from: Schema; readonly to: Schema }) {
   const text = useText();
   const hunks = useMemo(() => diffLines(comparedText(from), comparedText(to)), [from, to]);
-  if (hunks === null) return <Notice>{text.tooLarge}</Notice>;
+  if (hunks === null) return <Callout>{text.tooLarge}</Callout>;
   const [added, removed] = ["added", "removed"].map((kind) =>
     hunks.reduce((sum, hunk) => sum + (hunk.kind === kind ? hunk.lines.length : 0), 0)
   );

@@ -11,7 +11,7 @@ import { Button } from "../../ui/button.tsx";
 import { JsonText } from "../../ui/json.tsx";
 import { lazyComponent } from "../../ui/lazy_component.ts";
 import { Menu } from "../../ui/menu.tsx";
-import { EmptyState, ErrorNotice, Notice, PageError } from "../../ui/notice.tsx";
+import { Callout, EmptyState, ErrorNotice, PageError } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { Select } from "../../ui/select.tsx";
 import { ChangeCompatibility } from "./compatibility.tsx";
@@ -187,7 +187,7 @@ function VersionView({ subject, version }: VersionProps) {
       <VersionBar subject={subject} version={version} other={other} />
       <div className="page-body stack" role="region" aria-label={subject.subject} tabIndex={0}>
         {error && <ErrorNotice error={error} />}
-        {version.isDeleted && <Notice>{text.softDeleted}</Notice>}
+        {version.isDeleted && <Callout>{text.softDeleted}</Callout>}
         <Suspense>{pair && <SchemaDiff from={pair[0]} to={pair[1]} />}</Suspense>
         {schema && !other && (
           <pre className="code">

@@ -8,7 +8,7 @@ import {
 import { bytes } from "../../format.ts";
 import { useImportText } from "../../text/import.ts";
 import { Button } from "../../ui/button.tsx";
-import { Notice } from "../../ui/notice.tsx";
+import { Callout } from "../../ui/notice.tsx";
 import { ImportError, ImportNotes } from "./import_report.tsx";
 
 const FORMAT_NAMES = { csv: "CSV", jsonl: "JSON Lines", json: "JSON" } as const;
@@ -81,7 +81,7 @@ function Encodings(
   const text = useImportText();
   return (
     <div className="stack-small">
-      <Notice>{text.chooseEncoding(line)}</Notice>
+      <Callout>{text.chooseEncoding(line)}</Callout>
       <div className="import-choices">
         {encodings.map(({ encoding, text: sample }) => (
           <Button

@@ -4,7 +4,7 @@ import { FILE_UNREADABLE, type ImportResult } from "../../data/file_import.ts";
 import type { RequestError } from "../../data/request.ts";
 import { useImportText } from "../../text/import.ts";
 import { TextField } from "../../ui/field.tsx";
-import { ErrorNotice, Notice, ServerNotice } from "../../ui/notice.tsx";
+import { Callout, ErrorNotice, ServerNotice } from "../../ui/notice.tsx";
 
 /** Messages name the API's query parameters. This replaces them with the labels of the dialog's fields. */
 function useLabels(): (message: string) => string {
@@ -28,9 +28,9 @@ export function ImportError({ error }: { readonly error: RequestError | null }) 
   const text = useImportText();
   const withLabels = useLabels();
   if (error === null) return null;
-  if (error.code === FILE_UNREADABLE) return <Notice kind="bad">{text.fileUnreadable}</Notice>;
+  if (error.code === FILE_UNREADABLE) return <Callout kind="bad">{text.fileUnreadable}</Callout>;
   if (error.message === "") return <ErrorNotice error={error} />;
-  return <Notice kind="bad">{withLabels(error.message)}</Notice>;
+  return <Callout kind="bad">{withLabels(error.message)}</Callout>;
 }
 
 /** The parts of a report that a preview and an outcome share. */
@@ -75,8 +75,8 @@ export function ImportOutcome({ result, wasStopped }: ImportOutcomeProps) {
   const written = report?.written ?? 0;
   return (
     <>
-      {!isFinal && <Notice kind="bad">{text.unknown(written)}</Notice>}
-      {isFinal && (wasStopped ? <Notice>{text.stopped}</Notice> : <ImportError error={error} />)}
+      {!isFinal && <Callout kind="bad">{text.unknown(written)}</Callout>}
+      {isFinal && (wasStopped ? <Callout>{text.stopped}</Callout> : <ImportError error={error} />)}
       {isFinal && <p role="status">{text.written(written)}</p>}
       {isFinal && report !== null && report.unconfirmed > 0 && (
         <>

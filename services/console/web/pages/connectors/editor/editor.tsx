@@ -5,7 +5,7 @@ import { linkTo } from "../../../router.ts";
 import { texts } from "../../../text.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Checkbox } from "../../../ui/field.tsx";
-import { ErrorNotice, Notice } from "../../../ui/notice.tsx";
+import { Callout, ErrorNotice } from "../../../ui/notice.tsx";
 import { changedKeys, type Config, type ParsedConfig } from "../config_json.ts";
 import { useConnectorText } from "../parts.tsx";
 import { passwordKeysOf, usePluginKeys } from "../use_plugin_keys.ts";
@@ -135,7 +135,7 @@ export function Editor({ initial, stored }: EditorProps) {
             onShowsSecrets={setShowsSecrets}
           />
           <p className="field-hint">{text.variables} {stored && text.restarts}</p>
-          {stored?.isOwner === false && <Notice>{text.newOwner(stored.owner)}</Notice>}
+          {stored?.isOwner === false && <Callout>{text.newOwner(stored.owner)}</Callout>}
           {error && <ErrorNotice error={error} onRetry={reload} />}
           {view === "json" && (
             <JsonEditor
