@@ -1,4 +1,6 @@
-import { assertEquals, assertMatch } from "../testing/assert.ts";
+import { once } from "node:events";
+import { connect } from "node:tls";
+import { assert, assertEquals, assertMatch } from "../testing/assert.ts";
 import { httpRequest } from "../net/http_client.ts";
 import { libssl } from "./libssl.ts";
 import { OpensslTls } from "./openssl_tls.ts";
@@ -15,6 +17,7 @@ import {
 } from "../testing/tls_exchange.ts";
 import { secureAsClient } from "./tls_client.ts";
 import type { TlsEngine, TlsSettings } from "./tls_settings.ts";
+import { streamOver, TlsSocket } from "./tls_stream.ts";
 
 const SERVER_CASES = certificateCases("server");
 const CLIENT_CASES = certificateCases("client");
@@ -164,4 +167,31 @@ test("https client: sends a request only to a server with a valid certificate", 
       (port) => httpRequest(`https://localhost:${port}`, { truststore: each.truststore }),
     );
   assertEquals(await unexpectedOutcomes(LOOPBACK_CASES, "OpenSSL", run), []);
+});
+
+test("node:tls still accepts invalid certificates, so the fallback checks are needed", async () => {
+  const isAccepted = async (each: CertificateCase): Promise<boolean> => {
+    const client = sendingPassword(async (socket) => {
+      const tls = connect({
+        socket: streamOver(socket),
+        host: each.host ?? "localhost",
+        ca: each.truststore,
+      });
+      await once(tls, "secureConnect");
+      return new TlsSocket(tls, socket, {
+        certificate: tls.getPeerCertificate().raw,
+        isTrusted: true,
+      });
+    });
+    return (await connectTo(each, client)).received > 0;
+  };
+  const accepted: CertificateCase[] = [];
+  for (const each of SERVER_CASES) if (await isAccepted(each)) accepted.push(each);
+  // These two cases prove that the client connects, and that its verification is on.
+  const names = accepted.map(({ name }) => name);
+  assertEquals([names.includes("version 3"), names.includes("unknown CA")], [true, false]);
+  assert(
+    accepted.some(({ isValid }) => !isValid),
+    "Deno now rejects every invalid certificate; remove the fallback checks (docs/internals/upgrading-deno.md)",
+  );
 });
