@@ -14,5 +14,3 @@ export const CLIENT_METRICS_CONFIGS = {
       "such as client_id or client_software_name. If empty, it applies to all clients.",
   }),
 } as const satisfies ConfigKeys;
-
-export type ClientMetricsConfigName = keyof typeof CLIENT_METRICS_CONFIGS;

@@ -2,7 +2,7 @@ import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { readTestText } from "../lib/testing/testdata.ts";
 import { ALL_MESSAGES } from "./all_messages.ts";
 import type { Json } from "./codec/json.ts";
-import { checkGoldenCase, checkGoldenLine, type GoldenCase } from "./golden.ts";
+import { checkGoldenCase, checkGoldenLine, type GoldenCase } from "./testing/golden.ts";
 import { APIS } from "./messages/mod.ts";
 import { parseVersions } from "./schema/versions.ts";
 

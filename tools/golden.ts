@@ -3,7 +3,7 @@
  * classes. Prints each failure, then `N passed, N failed`. Exits with code 1 if any line failed or
  * none passed.
  */
-import { checkGoldenLine } from "../protocol/golden.ts";
+import { checkGoldenLine } from "../protocol/testing/golden.ts";
 
 if (Deno.args.length === 0) {
   console.error("usage: deno task golden FILE...   (JSON lines, plain or gzip)");

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { gunzip } from "../../lib/compression/gzip.ts";
+import { gunzip } from "../../lib/testing/gunzip.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { run } from "../testing/run.ts";
 

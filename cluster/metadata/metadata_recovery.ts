@@ -173,16 +173,3 @@ export class MetadataRecovery {
     return this.member.close();
   }
 }
-
-/** Equivalent to `cluster recover --apply`, but does not lock the directory. */
-export async function recoverMetadata(
-  environment: StandaloneLogOptions,
-  dataDirectory: string,
-): Promise<void> {
-  const recovery = new MetadataRecovery(environment, dataDirectory);
-  try {
-    await recovery.apply();
-  } finally {
-    await recovery.close();
-  }
-}

@@ -8,7 +8,7 @@ import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../../raft/testing/test_voter.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
-import { recoverMetadata } from "./metadata_recovery.ts";
+import { recoverMetadata } from "../testing/recover_metadata.ts";
 import { readStoredImage } from "./stored_image.ts";
 import { CLUSTER_ID } from "../testing/test_controller.ts";
 

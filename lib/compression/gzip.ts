@@ -13,7 +13,7 @@ import {
 } from "node:zlib";
 import { plainBytes } from "../bytes.ts";
 import type { Implementation } from "./implementation.ts";
-import { appendOneShot, type OutputBuffer, withOutputBuffer } from "./output_buffer.ts";
+import { appendOneShot, type OutputBuffer } from "./output_buffer.ts";
 import {
   canReuseContexts,
   REUSED_COMPRESSION_BYTES_MAX,
@@ -46,14 +46,6 @@ export function gzip(bytes: Uint8Array, level = GZIP_DEFAULT_LEVEL): Uint8Array 
     return compressor.compress(bytes, level);
   }
   return plainBytes(gzipSync(bytes, { level }));
-}
-
-/** Throws if the data is corrupt or decompresses to more than `bytesMax` bytes. */
-export function gunzip(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  return withOutputBuffer(bytesMax, (output) => {
-    gunzipInto(bytes, output, "fastest");
-    return output.toOwned();
-  });
 }
 
 /** Appends the decompressed data to `output`. Throws if it is corrupt, or `OutputLimitError`. */

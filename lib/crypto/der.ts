@@ -75,17 +75,6 @@ export function derEncode(tag: number, ...parts: Uint8Array[]): Uint8Array {
   return value;
 }
 
-/** Encodes an object identifier from dotted notation. */
-export function derObjectId(id: string): Uint8Array {
-  const [first, second, ...others] = id.split(".").map(Number);
-  const bytes = [first * 40 + second, ...others].flatMap((number) => {
-    const digits = [number & 0x7f];
-    for (let rest = number >>> 7; rest > 0; rest >>>= 7) digits.unshift(0x80 | rest & 0x7f);
-    return digits;
-  });
-  return derEncode(DerTag.OBJECT_ID, Uint8Array.from(bytes));
-}
-
 /** `label` is the text after BEGIN. */
 export function toPem(label: string, der: Uint8Array): string {
   const lines = der.toBase64().match(/.{1,64}/g) ?? [];

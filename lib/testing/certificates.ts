@@ -1,6 +1,17 @@
 /** Generates X.509 certificates for tests, including invalid ones that OpenSSL refuses to create. */
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
-import { derEncode as der, derObjectId as oid, DerTag, toPem } from "../crypto/der.ts";
+import { derEncode as der, DerTag, toPem } from "../crypto/der.ts";
+
+/** Encodes an object identifier from dotted notation. */
+function oid(id: string): Uint8Array {
+  const [first, second, ...others] = id.split(".").map(Number);
+  const bytes = [first * 40 + second, ...others].flatMap((number) => {
+    const digits = [number & 0x7f];
+    for (let rest = number >>> 7; rest > 0; rest >>>= 7) digits.unshift(0x80 | rest & 0x7f);
+    return digits;
+  });
+  return der(DerTag.OBJECT_ID, Uint8Array.from(bytes));
+}
 
 export interface TestCertificate {
   readonly name: Uint8Array;

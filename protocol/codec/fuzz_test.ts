@@ -15,7 +15,7 @@ import { parseVersions } from "../schema/versions.ts";
 import { compileDecoder } from "./compile.ts";
 import { interpretDecode } from "./interpret.ts";
 import { DecodeError, Reader } from "./reader.ts";
-import type { GoldenCase } from "../golden.ts";
+import type { GoldenCase } from "../testing/golden.ts";
 
 /** A small seeded PRNG (xorshift32), so that failures are reproducible. */
 function generator(seed: number): () => number {

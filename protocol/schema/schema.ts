@@ -250,9 +250,3 @@ export function api<const Q extends Fields, const S extends Fields>(
   }
   return { key, name, request, response, listeners };
 }
-
-/** A record of a log that is framed by a type key and a version (metadata, coordinator). */
-export interface KeyedRecord<F extends Fields = Fields> {
-  readonly key: number;
-  readonly message: Message<F>;
-}

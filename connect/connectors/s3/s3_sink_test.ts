@@ -1,7 +1,7 @@
 import avro from "avsc";
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { gunzip } from "../../../lib/compression/gzip.ts";
+import { gunzip } from "../../../lib/testing/gunzip.ts";
 import { snappyUncompress } from "../../../lib/compression/snappy.ts";
 import { listPages } from "../../../lib/object_store/object_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";

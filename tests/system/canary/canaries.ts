@@ -1,7 +1,7 @@
 /** Generates unique values, and finds them in any encoding and in compressed data. */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { gunzip } from "../../../lib/compression/gzip.ts";
+import { gunzip } from "../../../lib/testing/gunzip.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { decompressBatch } from "../../../protocol/records/read.ts";
 

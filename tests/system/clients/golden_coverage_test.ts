@@ -5,7 +5,7 @@
 import { advertisedApis, API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
-import type { GoldenCase } from "../../../protocol/golden.ts";
+import type { GoldenCase } from "../../../protocol/testing/golden.ts";
 import { APIS } from "../../../protocol/messages/mod.ts";
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 

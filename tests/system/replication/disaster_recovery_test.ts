@@ -1,5 +1,5 @@
 /** `cluster recover` with a broker-only node whose metadata log is ahead of the surviving controller's. */
-import { recoverMetadata } from "../../../cluster/metadata/metadata_recovery.ts";
+import { recoverMetadata } from "../../../cluster/testing/recover_metadata.ts";
 import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { systemClock } from "../../../lib/async/clock.ts";

@@ -1,5 +1,5 @@
 /** Seeded histories with damaged metadata files. No acknowledged topic or record may be lost. */
-import { recoverMetadata } from "../../../../cluster/metadata/metadata_recovery.ts";
+import { recoverMetadata } from "../../../../cluster/testing/recover_metadata.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Deployment } from "../../clusters/deployment.ts";
 import { internalsOf } from "../../core/internals.ts";

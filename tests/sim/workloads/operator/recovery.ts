@@ -1,5 +1,5 @@
 /** Two of three controllers lose their disks, and the operator follows docs/operate/disaster-recovery.md. */
-import { recoverMetadata } from "../../../../cluster/metadata/metadata_recovery.ts";
+import { recoverMetadata } from "../../../../cluster/testing/recover_metadata.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";

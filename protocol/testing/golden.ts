@@ -2,13 +2,13 @@
  * Checks the codecs against bytes serialized by Kafka's own classes. Each line is one case,
  * `{"name", "version", "hex", "json"}`, with `json` in the format of Kafka's converters.
  */
-import { messageByName } from "./all_messages.ts";
-import { compileDecoder, compileEncoder } from "./codec/compile.ts";
-import { interpretDecode, interpretEncode } from "./codec/interpret.ts";
-import { fromJson, type Json, toJson } from "./codec/json.ts";
-import { Reader } from "./codec/reader.ts";
-import { Writer } from "./codec/writer.ts";
-import type { Message } from "./schema/schema.ts";
+import { messageByName } from "../all_messages.ts";
+import { compileDecoder, compileEncoder } from "../codec/compile.ts";
+import { interpretDecode, interpretEncode } from "../codec/interpret.ts";
+import { fromJson, type Json, toJson } from "../codec/json.ts";
+import { Reader } from "../codec/reader.ts";
+import { Writer } from "../codec/writer.ts";
+import type { Message } from "../schema/schema.ts";
 
 type Value = Record<string, unknown>;
 
