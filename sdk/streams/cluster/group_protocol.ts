@@ -4,10 +4,12 @@
  */
 import { describeGroup, type GroupDescription } from "../../../client/admin/groups.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { PROTOCOL_TYPE, unversioned, versioned } from "../../../client/consumer/classic_session.ts";
-import { decode, encodeBytes } from "../../../protocol/codec/codec.ts";
-import { ConsumerProtocolAssignment } from "../../../protocol/data/consumer_protocol_assignment.ts";
-import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
+import {
+  type ClassicAssignor,
+  type MemberAssignment,
+  type MemberSubscription,
+  PROTOCOL_TYPE,
+} from "../../../client/consumer/classic_member.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import { TopologyError } from "../model/errors.ts";
 import { type AssignorMember, assignTasks, NO_OWNER } from "./assignor.ts";
@@ -54,12 +56,15 @@ function decodeUserData<T>(bytes: Uint8Array): T {
   return JSON.parse(new TextDecoder().decode(bytes));
 }
 
-/** The coordinator admits a member only if the other members have its protocol name. */
-export function protocolName({ fingerprint }: Layout): string {
-  return PROTOCOL_PREFIX + fingerprint;
+export function taskAssignor(layout: Layout): ClassicAssignor {
+  const name = PROTOCOL_PREFIX + layout.fingerprint;
+  return { name, assign: (members) => assignMembers(layout, members) };
 }
 
-export function encodeSubscription({ tasks }: Layout, subscription: Subscription): Uint8Array {
+export function encodeSubscription(
+  { tasks }: Layout,
+  subscription: Subscription,
+): MemberSubscription {
   const ids = [...tasks.keys()];
   const { owned, positions } = subscription;
   const userData = encodeUserData({
@@ -67,8 +72,7 @@ export function encodeSubscription({ tasks }: Layout, subscription: Subscription
     owned: ids.flatMap((id, task) => owned.has(id) ? [task] : []),
     positions: ids.flatMap((id, task) => positions.has(id) ? [[task, positions.get(id)!]] : []),
   });
-  const topics = [...partitionsOf([...tasks.values()]).keys()];
-  return versioned(encodeBytes(ConsumerProtocolSubscription, 0, { topics, userData }));
+  return { topics: [...partitionsOf([...tasks.values()]).keys()], userData };
 }
 
 function partitionsOf(tasks: readonly TaskLayout[]): Map<string, { partition: number }[]> {
@@ -79,32 +83,27 @@ function partitionsOf(tasks: readonly TaskLayout[]): Map<string, { partition: nu
 }
 
 /** The group leader's part: computes and encodes every member's assignment. */
-export function assignMembers(
+function assignMembers(
   layout: Layout,
-  joined: readonly { readonly memberId: string; readonly metadata: Uint8Array }[],
-): { memberId: string; assignment: Uint8Array }[] {
-  const members = joined.map(({ memberId, metadata }) => {
-    const { userData } = decode(ConsumerProtocolSubscription, 0, unversioned(metadata));
+  joined: ReadonlyMap<string, MemberSubscription>,
+): Map<string, MemberAssignment> {
+  const members = Array.from(joined, ([memberId, { userData }]) => {
     return { ...decodeUserData<SubscriptionData>(userData!), memberId };
   }).sort((a, b) => a.processId < b.processId ? -1 : 1);
   const tasks = [...layout.tasks.values()];
   const owners = assignTasks(tasks.map(({ subtopology }) => subtopology.id), members);
   const addresses = members.map(({ address }) => address);
-  return members.map(({ memberId }, member) => {
+  return new Map(members.map(({ memberId }, member) => {
     const assignedPartitions = Array.from(
       partitionsOf(tasks.filter((_, task) => owners[task] === member)),
       ([topic, same]) => ({ topic, partitions: same.map(({ partition }) => partition) }),
     );
     const userData = encodeUserData({ member, addresses, owners });
-    const bytes = encodeBytes(ConsumerProtocolAssignment, 0, { assignedPartitions, userData });
-    return { memberId, assignment: versioned(bytes) };
-  });
+    return [memberId, { assignedPartitions, userData }];
+  }));
 }
 
-export function decodeAssignment(layout: Layout, bytes: Uint8Array): TaskOwners {
-  const userData = bytes.length === 0
-    ? null
-    : decode(ConsumerProtocolAssignment, 0, unversioned(bytes)).userData;
+export function decodeAssignment(layout: Layout, { userData }: MemberAssignment): TaskOwners {
   // The coordinator of a KIP-848 group admits classic members, and computes their assignments itself.
   if (!userData?.length) throw groupInUse(layout.applicationId);
   const { member, addresses, owners } = decodeUserData<AssignmentData>(userData);

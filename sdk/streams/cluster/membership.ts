@@ -6,14 +6,16 @@
  * claims to another member. So it owns its tasks without interruption until the coordinator rejects its ID.
  */
 import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
-import { PROTOCOL_TYPE } from "../../../client/consumer/classic_session.ts";
+import { ClassicMember } from "../../../client/consumer/classic_member.ts";
 import type { MemberIdentity } from "../../../client/consumer/group_session.ts";
 import { awaitWithTimeout, sleep, type Timer } from "../../../lib/async/clock.ts";
-import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
-import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
-import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
-import { LeaveGroup } from "../../../protocol/messages/13_leave_group.ts";
-import { SyncGroup } from "../../../protocol/messages/14_sync_group.ts";
+import {
+  codeOf,
+  ErrorCode,
+  errorMessage,
+  errorName,
+  KafkaError,
+} from "../../../protocol/errors.ts";
 import type { ConnectionOptions } from "../../connection.d.ts";
 import { clientFactory } from "../../runtime/clients.ts";
 import type { Logger } from "../api.d.ts";
@@ -21,11 +23,10 @@ import { TopologyError } from "../model/errors.ts";
 import { explainDenied } from "./errors.ts";
 import {
   activeInstances,
-  assignMembers,
   decodeAssignment,
   encodeSubscription,
   groupInUse,
-  protocolName,
+  taskAssignor,
   type TaskOwners,
 } from "./group_protocol.ts";
 import type { PreparedApplication } from "./prepare.ts";
@@ -67,7 +68,8 @@ export class Membership {
   private readonly groupId: string;
   private readonly createClient: () => ClusterClient;
   private readonly cluster: ClusterClient;
-  private memberId = "";
+  private readonly member: ClassicMember;
+  /** The generation of `owned`. */
   private generation = -1;
   private owned: ReadonlySet<string> = new Set();
   /** Null during a join, when the coordinator expects no heartbeats. */
@@ -77,8 +79,8 @@ export class Membership {
   private hasEvictedPredecessors = false;
   /** Whether the application was confirmed since the member last lost its tasks. */
   private isConfirmed = false;
-  /** When the coordinator first rejected the protocol name. */
-  private mismatchSinceMs: number | null = null;
+  /** When the coordinator first rejected the protocol name after this generation. */
+  private mismatch: { readonly sinceMs: number; readonly generation: number } | null = null;
   private failure: { readonly error: unknown } | null = null;
   private heartbeatTimer: Timer | null = null;
   private abortJoin: ((error: Error) => void) | null = null;
@@ -91,6 +93,15 @@ export class Membership {
     const clientId = `${connection.clientId ?? this.groupId}-${processId}`;
     this.createClient = clientFactory({ ...connection, clientId }, clientId);
     this.cluster = this.createClient();
+    this.member = new ClassicMember({
+      cluster: this.cluster,
+      groupId: this.groupId,
+      sessionTimeoutMs: options.sessionTimeoutMs,
+      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+      assignor: taskAssignor(application),
+      onRejoin: (isLost) => isLost ? this.markLost() : this.requestRejoin(),
+      errorOf: (errorCode) => this.errorOf(errorCode),
+    });
   }
 
   /** Whether the runtime must commit, unless `isLost`, and call `join`. */
@@ -135,7 +146,7 @@ export class Membership {
 
   private async joinWithRetries(): Promise<Assignment> {
     this.stopHeartbeats();
-    this.mismatchSinceMs = null;
+    this.mismatch = null;
     // A retry repeats the subscription, so that the coordinator does not start another rebalance for it.
     const positions = this.options.localTasks();
     const { clock } = this.cluster;
@@ -172,48 +183,25 @@ export class Membership {
     const members = (await activeInstances(cluster, groupId))
       .filter(({ clientId }) => clientId.endsWith(`-${this.options.processId}`))
       .map(({ memberId }) => ({ memberId }));
-    if (members.length > 0) {
-      this.check(await cluster.sendToCoordinator(groupId, LeaveGroup, { groupId, members }));
-    }
+    if (members.length > 0) await this.member.evict(members);
     this.hasEvictedPredecessors = true;
   }
 
   /** Sets `current` if it succeeds. JoinGroup can outlast the request timeout, and is then repeated. */
   private async joinOnce(positions: ReadonlyMap<string, number>): Promise<void> {
-    const { cluster, groupId, owned, generation } = this;
-    const { application, processId, address, sessionTimeoutMs } = this.options;
-    const name = protocolName(application);
+    const { owned, generation, options: { application, processId, address } } = this;
     const subscription = { processId, address, owned, generation, positions };
-    const joined = await cluster.sendToCoordinator(groupId, JoinGroup, {
-      groupId,
-      sessionTimeoutMs,
-      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
-      memberId: this.memberId,
-      protocolType: PROTOCOL_TYPE,
-      protocols: [{ name, metadata: encodeSubscription(application, subscription) }],
-    });
-    if (joined.errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL) return await this.awaitMatch();
-    if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
-      this.memberId = joined.memberId;
-      return;
+    try {
+      const assignment = await this.member.join(encodeSubscription(application, subscription));
+      if (assignment !== null) this.accept(decodeAssignment(application, assignment));
+    } catch (error) {
+      if (codeOf(error) !== ErrorCode.INCONSISTENT_GROUP_PROTOCOL) throw error;
+      await this.awaitMatch();
     }
-    if (!this.check(joined)) return;
-    const { memberId, generationId, leader, members } = joined;
-    this.memberId = memberId;
-    this.mismatchSinceMs = null;
-    const synced = await cluster.sendToCoordinator(groupId, SyncGroup, {
-      groupId,
-      generationId,
-      memberId,
-      protocolType: PROTOCOL_TYPE,
-      protocolName: name,
-      assignments: leader === memberId ? assignMembers(application, members) : [],
-    });
-    if (!this.check(synced)) return;
-    this.accept(decodeAssignment(application, synced.assignment), generationId);
   }
 
-  private accept({ tasks, owners }: TaskOwners, generation: number): void {
+  private accept({ tasks, owners }: TaskOwners): void {
+    const { memberId, generation } = this.member;
     const retained = new Set([...this.owned].filter((id) => tasks.has(id)));
     const isFinal = owners.size === this.options.application.tasks.size;
     // Only a member that revokes a task starts the follow-up rebalance. Any other could do so before
@@ -221,7 +209,7 @@ export class Membership {
     this.needsJoin = retained.size < this.owned.size;
     this.owned = tasks;
     this.generation = generation;
-    const group = { groupId: this.groupId, member: { memberId: this.memberId, epoch: generation } };
+    const group = { groupId: this.groupId, member: { memberId, epoch: generation } };
     this.current = { tasks, owners, retained, isFinal, group };
     this.scheduleHeartbeat(this.current);
   }
@@ -232,12 +220,14 @@ export class Membership {
     const nowMs = cluster.clock.monotonic();
     const instances = await activeInstances(cluster, groupId);
     const reason = "another topology or other partition counts";
-    if (this.mismatchSinceMs === null) {
-      this.mismatchSinceMs = nowMs;
+    if (this.mismatch?.generation !== this.member.generation) {
+      this.mismatch = { sinceMs: nowMs, generation: this.member.generation };
       this.options.logger.warn(
         `Waiting for the members of group ${groupId} with ${reason} to leave`,
       );
-    } else if (nowMs - this.mismatchSinceMs > this.options.sessionTimeoutMs + MISMATCH_BACKOFF_MS) {
+    } else if (
+      nowMs - this.mismatch.sinceMs > this.options.sessionTimeoutMs + MISMATCH_BACKOFF_MS
+    ) {
       if (instances.length === 0) throw groupInUse(groupId);
       const clients = instances.map(({ clientId, clientHost }) => `${clientId} at ${clientHost}`);
       throw new TopologyError(
@@ -248,31 +238,13 @@ export class Membership {
     await sleep(cluster.clock, MISMATCH_BACKOFF_MS);
   }
 
-  /** Returns whether a request succeeded. Throws unless rejoining resolves its error. */
-  private check({ errorCode }: { readonly errorCode: number }): boolean {
-    switch (errorCode) {
-      case ErrorCode.REBALANCE_IN_PROGRESS:
-        this.requestRejoin();
-        return false;
-      case ErrorCode.UNKNOWN_MEMBER_ID:
-        this.memberId = "";
-        this.markLost();
-        return false;
-      case ErrorCode.ILLEGAL_GENERATION:
-        this.markLost();
-        return false;
-      case ErrorCode.GROUP_ID_NOT_FOUND:
-        throw groupInUse(this.groupId);
-      case ErrorCode.INVALID_SESSION_TIMEOUT:
-        throw new KafkaError(
-          "INVALID_SESSION_TIMEOUT",
-          `The broker rejected the sessionTimeout of ${this.options.sessionTimeoutMs} ms: use a value ` +
-            "between its group.min.session.timeout.ms and group.max.session.timeout.ms",
-        );
-      default:
-        requireNoError(errorCode, `Group ${this.groupId}: ${errorMessage(errorCode)}`);
-        return true;
-    }
+  private errorOf(errorCode: number): Error {
+    if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return groupInUse(this.groupId);
+    const message = errorCode === ErrorCode.INVALID_SESSION_TIMEOUT
+      ? `The broker rejected the sessionTimeout of ${this.options.sessionTimeoutMs} ms: use a value ` +
+        "between its group.min.session.timeout.ms and group.max.session.timeout.ms"
+      : `Group ${this.groupId}: ${errorMessage(errorCode)}`;
+    return new KafkaError(errorName(errorCode), message);
   }
 
   private scheduleHeartbeat(assignment: Assignment): void {
@@ -286,13 +258,10 @@ export class Membership {
   }
 
   private async heartbeat(assignment: Assignment): Promise<void> {
-    const { groupId, member: { memberId, epoch: generationId } } = assignment.group;
     try {
-      const request = { groupId, memberId, generationId };
-      const response = await this.cluster.sendToCoordinator(groupId, Heartbeat, request);
-      if (this.current === assignment) this.check(response);
+      await this.member.heartbeat(() => this.current === assignment);
     } catch (error) {
-      this.cluster.invalidateCoordinator(groupId);
+      this.cluster.invalidateCoordinator(this.groupId);
       if (!isRetriableError(error)) {
         this.failure ??= { error };
         this.options.wake();
@@ -319,14 +288,13 @@ export class Membership {
   }
 
   private async sendLeave(): Promise<void> {
-    const { groupId, memberId } = this;
-    if (memberId === "") return;
+    const { groupId, member } = this;
+    if (member.memberId === "") return;
     // A pending JoinGroup would block this request on the other connection.
     const cluster = this.createClient();
-    const request = { groupId, members: [{ memberId }] };
     const leaving = cluster.withRetries(async () => {
-      const response = await cluster.sendToCoordinator(groupId, LeaveGroup, request);
-      if (response.errorCode !== ErrorCode.UNKNOWN_MEMBER_ID) requireNoError(response.errorCode);
+      const errorCode = await member.leave(cluster);
+      if (errorCode !== ErrorCode.UNKNOWN_MEMBER_ID) requireNoError(errorCode);
       return "";
     }, LEAVE_TIMEOUT_MS).catch((error: Error) => error.message);
     const problem = await awaitWithTimeout(cluster.clock, LEAVE_TIMEOUT_MS, leaving) ?? "timed out";
