@@ -3,6 +3,7 @@
  * `serveJobs`. The worker starts with the first job and is then reused, because starting it blocks
  * the event loop for a few milliseconds.
  */
+import { type ErrorCodec, serveParent, WorkerThread } from "./calls.ts";
 import {
   JobAbortedError,
   JobFailedError,
@@ -12,29 +13,24 @@ import {
   type Work,
 } from "./jobs.ts";
 
-/** A message to the worker. */
-interface JobRequest<Job> {
-  readonly job: Job;
-  /** One int32, which becomes nonzero when the job is aborted. */
-  readonly abort: SharedArrayBuffer;
+interface JobCalls<Job, Result> {
+  /** `abort` is one shared int32, which becomes nonzero when the job is aborted. */
+  run(job: Job, abort: Int32Array): Promise<Result>;
 }
 
-/** A message from the worker: any number of `event`, then exactly one of the other kinds. */
-type JobMessage<Event, Result> =
-  | { readonly kind: "event"; readonly event: Event }
-  | { readonly kind: "done"; readonly result: Result }
-  | { readonly kind: "aborted" }
-  | { readonly kind: "failed"; readonly message: string; readonly code: string };
-
-interface ActiveJob<Event, Result> {
-  readonly onEvent: (event: Event) => void;
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: Error) => void;
-}
+/** Null represents an aborted job. */
+const JOB_ERRORS: ErrorCodec<[message: string, code: string] | null> = {
+  encode(error) {
+    const { message, code } = toJobFailure(error);
+    return error instanceof JobAbortedError ? null : [message, code];
+  },
+  decode: (failure) =>
+    failure === null ? new JobAbortedError("the job was aborted") : new JobFailedError(...failure),
+};
 
 export class WorkerJobRunner<Job, Event, Result> implements JobRunner<Job, Event, Result> {
-  private worker: Worker | null = null;
-  private active: ActiveJob<Event, Result> | null = null;
+  private worker: WorkerThread<JobCalls<Job, Result>> | null = null;
+  private active: { readonly onEvent: (event: Event) => void } | null = null;
 
   /**
    * `module` must call `serveJobs`. `name` identifies the worker in errors. `transferablesOf`
@@ -48,86 +44,47 @@ export class WorkerJobRunner<Job, Event, Result> implements JobRunner<Job, Event
 
   run(job: Job, onEvent: (event: Event) => void): RunningJob<Result> {
     if (this.active !== null) throw new Error(`Worker ${this.name} is already running a job`);
-    const { promise, resolve, reject } = Promise.withResolvers<Result>();
-    this.active = { onEvent, resolve, reject };
-    const abort = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
-    const request: JobRequest<Job> = { job, abort };
-    this.worker ??= this.start();
-    this.worker.postMessage(request, this.transferablesOf(job));
+    this.worker ??= new WorkerThread(this.module, {
+      name: this.name,
+      errors: JOB_ERRORS,
+      methods: { emit: (event: Event) => this.active?.onEvent(event) },
+      onCrash: (message) =>
+        this.stop(new JobFailedError(`Worker ${this.name} failed: ${message}`, "")),
+      transferablesOf: ([job]) => this.transferablesOf(job as Job),
+    });
+    const active = this.active = { onEvent };
+    const flag = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     return {
-      done: promise,
+      done: this.worker.call("run", job, flag).finally(() => {
+        if (this.active === active) this.active = null;
+      }),
       abort() {
-        const flag = new Int32Array(abort);
         Atomics.store(flag, 0, 1);
         Atomics.notify(flag, 0);
       },
     };
   }
 
-  private start(): Worker {
-    const worker = new Worker(this.module, { type: "module", name: this.name });
-    worker.onmessage = ({ data }: MessageEvent<JobMessage<Event, Result>>) => this.onMessage(data);
-    worker.onerror = (event) => {
-      event.preventDefault(); // An unhandled worker error would terminate the process.
-      this.takeActive()?.reject(
-        new JobFailedError(`Worker ${this.name} failed: ${event.message}`, ""),
-      );
-      this.close();
-    };
-    return worker;
-  }
-
-  private takeActive(): ActiveJob<Event, Result> | null {
-    const { active } = this;
-    this.active = null;
-    return active;
-  }
-
-  private onMessage(message: JobMessage<Event, Result>): void {
-    switch (message.kind) {
-      case "event":
-        return this.active?.onEvent(message.event);
-      case "done":
-        return this.takeActive()?.resolve(message.result);
-      case "aborted":
-        return this.takeActive()?.reject(new JobAbortedError("the job was aborted"));
-      case "failed":
-        return this.takeActive()?.reject(new JobFailedError(message.message, message.code));
-    }
+  private stop(error: Error): void {
+    this.worker?.fail(error);
+    this.worker = this.active = null;
   }
 
   /** Terminates the worker and aborts the running job, if any. */
   close(): void {
-    this.worker?.terminate();
-    this.worker = null;
-    this.takeActive()?.reject(new JobAbortedError("the worker was terminated"));
+    this.stop(new JobAbortedError("the worker was terminated"));
   }
-}
-
-/** The global scope of a worker. */
-interface WorkerScope<Job, Event, Result> {
-  onmessage: ((event: MessageEvent<JobRequest<Job>>) => void) | null;
-  postMessage(message: JobMessage<Event, Result>): void;
 }
 
 /** Makes the current worker run incoming jobs, one at a time. */
 export function serveJobs<Job, Event, Result>(
   work: Work<Job, Event, Result> | Work<Job, Event, Promise<Result>>,
 ): void {
-  const scope = globalThis as unknown as WorkerScope<Job, Event, Result>;
-  scope.onmessage = async ({ data: { job, abort } }) => {
-    const flag = new Int32Array(abort);
-    try {
-      const result = await work(job, {
-        emit: (event) => scope.postMessage({ kind: "event", event }),
-        isAborted: () => Atomics.load(flag, 0) !== 0,
-        sleep: (ms) => void Atomics.wait(flag, 0, 0, ms),
-      });
-      scope.postMessage({ kind: "done", result });
-    } catch (error) {
-      if (error instanceof JobAbortedError) return scope.postMessage({ kind: "aborted" });
-      const { message, code } = toJobFailure(error);
-      scope.postMessage({ kind: "failed", message, code });
-    }
-  };
+  const run: JobCalls<Job, Result>["run"] = async (job, flag) =>
+    await work(job, {
+      emit: (event) => parent.notify("emit", event),
+      isAborted: () => Atomics.load(flag, 0) !== 0,
+      sleep: (ms) => void Atomics.wait(flag, 0, 0, ms),
+    });
+  const parent = serveParent<{ emit(event: Event): void }>({ run }, JOB_ERRORS);
 }

@@ -1,11 +1,83 @@
 /**
- * Remote procedure calls in both directions over a pipe. Calls start in the order in which they were
- * sent, and complete in any order. Arguments and results must be plain values (`values.ts`).
+ * Calls (`lib/async/calls.ts`) over a pipe. Arguments and results must be plain values (`values.ts`). A frame has two
+ * little-endian uint32 sizes, a serialized value, and raw bytes for bulk data, which the sender does not copy.
  */
+import { type CallMessage, Calls, type ErrorCodec, type Methods } from "../async/calls.ts";
 import { systemClock } from "../async/clock.ts";
 import { TimeSlicer } from "../async/time_slicer.ts";
-import { encodeFrame, type Frame, FrameDecoder } from "./frames.ts";
 import type { Pipe } from "./pipe.ts";
+import { deserialize, serialize } from "./values.ts";
+
+const PREFIX_BYTES = 8;
+
+/** The limit for each part of a frame. It also detects most text that was printed to the pipe. */
+const PART_BYTES_MAX = 512 * 1024 * 1024;
+
+/** Up to this size, a copy is cheaper than a second write. */
+const COPIED_BYTES_MAX = 16 * 1024;
+
+export interface Frame {
+  readonly value: unknown;
+  /** Has its own buffer. */
+  readonly bytes: Uint8Array;
+}
+
+function requireSizes(valueBytes: number, rawBytes: number): void {
+  const size = Math.max(valueBytes, rawBytes);
+  if (size <= PART_BYTES_MAX) return;
+  throw new RangeError(`a message of ${size} bytes exceeds the limit of ${PART_BYTES_MAX}`);
+}
+
+/** Returns the chunks to write. Throws if the value is circular or the frame is too large. */
+export function encodeFrame({ value, bytes }: Frame): Uint8Array[] {
+  const serialized = serialize(value);
+  requireSizes(serialized.length, bytes.length);
+  const isCopied = bytes.length <= COPIED_BYTES_MAX;
+  const rawStart = PREFIX_BYTES + serialized.length;
+  const head = new Uint8Array(rawStart + (isCopied ? bytes.length : 0));
+  const view = new DataView(head.buffer);
+  view.setUint32(0, serialized.length, true);
+  view.setUint32(4, bytes.length, true);
+  head.set(serialized, PREFIX_BYTES);
+  if (!isCopied) return [head, bytes];
+  head.set(bytes, rawStart);
+  return [head];
+}
+
+export class FrameDecoder {
+  /** The prefix of the current frame and, once that is complete, its two other parts. */
+  private readonly parts = [new Uint8Array(PREFIX_BYTES)];
+  private part = 0;
+  private filled = 0;
+
+  /** Yields the frames that `chunk` completes. Throws if the stream is corrupt. */
+  *decode(chunk: Uint8Array): Generator<Frame> {
+    const { parts } = this;
+    for (let at = 0;;) {
+      const target = parts[this.part];
+      const length = Math.min(target.length - this.filled, chunk.length - at);
+      target.set(chunk.subarray(at, at + length), this.filled);
+      at += length;
+      this.filled += length;
+      if (this.filled < target.length) return;
+      this.filled = 0;
+      if (this.part === 0) this.allocateParts();
+      if (++this.part < parts.length) continue;
+      this.part = 0;
+      const [serialized, bytes] = parts.splice(1);
+      yield { value: deserialize(serialized), bytes };
+    }
+  }
+
+  private allocateParts(): void {
+    const view = new DataView(this.parts[0].buffer);
+    const [valueBytes, rawBytes] = [view.getUint32(0, true), view.getUint32(4, true)];
+    requireSizes(valueBytes, rawBytes);
+    this.parts.push(new Uint8Array(valueBytes), new Uint8Array(rawBytes));
+  }
+}
+
+export type { ErrorCodec };
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -14,24 +86,8 @@ export class ChannelClosedError extends Error {
   override name = "ChannelClosedError";
 }
 
-/** Converts thrown values to plain ones and back. */
-export interface ErrorCodec {
-  encode(error: unknown): unknown;
-  decode(encoded: unknown): unknown;
-}
-
-type Method = (...args: never[]) => unknown;
-type Methods<T> = { readonly [K in keyof T]: Method };
-
-type Message = readonly [
-  kind: "call" | "notify" | "result" | "error",
-  id: number,
-  method: string,
-  payload: unknown,
-];
-
 /** A byte array that is the payload, or its last element, travels in the raw part of the frame. */
-function toFrame([kind, id, method, payload]: Message): Frame {
+function toFrame([kind, id, method, payload]: CallMessage): Frame {
   if (payload instanceof Uint8Array) {
     return { value: [kind, id, method, null, "all"], bytes: payload };
   }
@@ -41,45 +97,18 @@ function toFrame([kind, id, method, payload]: Message): Frame {
   return { value: [kind, id, method, payload, "none"], bytes: NO_BYTES };
 }
 
-function toMessage({ value, bytes }: Frame): Message {
-  const [kind, id, method, payload, raw] = value as [...Message, "all" | "last" | "none"];
+function toMessage({ value, bytes }: Frame): CallMessage {
+  const [kind, id, method, payload, raw] = value as [...CallMessage, "all" | "last" | "none"];
   if (raw === "last") (payload as unknown[]).push(bytes);
   return [kind, id, method, raw === "all" ? bytes : payload];
 }
 
 /** `Remote` declares the methods that the other side serves. */
-export class Channel<Remote extends Methods<Remote>> {
-  private readonly pending = new Map<number, PromiseWithResolvers<unknown>>();
-  private lastId = 0;
-  isClosed = false;
-
-  constructor(private readonly pipe: Pipe, private readonly errors: ErrorCodec) {}
-
-  /** Rejects with what the method throws, or with `ChannelClosedError`. */
-  call<K extends keyof Remote & string>(
-    method: K,
-    ...args: Parameters<Remote[K]>
-  ): Promise<Awaited<ReturnType<Remote[K]>>> {
-    const call = Promise.withResolvers<unknown>();
-    const id = ++this.lastId;
-    try {
-      if (this.isClosed) throw new ChannelClosedError("the channel is closed");
-      this.send(["call", id, method, args]);
-      this.pending.set(id, call);
-    } catch (error) {
-      call.reject(error);
-    }
-    return call.promise as Promise<Awaited<ReturnType<Remote[K]>>>;
-  }
-
-  /** Calls a synchronous method without waiting for it. Does nothing if the channel is closed. */
-  notify<K extends keyof Remote & string>(method: K, ...args: Parameters<Remote[K]>): void {
-    this.send(["notify", 0, method, args]);
-  }
-
-  private send(message: Message): void {
-    if (this.isClosed) return;
-    for (const chunk of encodeFrame(toFrame(message))) this.pipe.write(chunk);
+export class Channel<Remote extends Methods<Remote>> extends Calls<Remote> {
+  constructor(private readonly pipe: Pipe, errors: ErrorCodec) {
+    super((message) => {
+      for (const chunk of encodeFrame(toFrame(message))) pipe.write(chunk);
+    }, errors);
   }
 
   /**
@@ -98,7 +127,7 @@ export class Channel<Remote extends Methods<Remote>> {
         for (const frame of decoder.decode(chunk)) {
           if (slicer !== null) await slicer.turn();
           if (this.isClosed) return;
-          this.dispatch(toMessage(frame), methods);
+          this.receive(toMessage(frame), methods);
         }
       }
     } finally {
@@ -106,32 +135,10 @@ export class Channel<Remote extends Methods<Remote>> {
     }
   }
 
-  private dispatch([kind, id, method, payload]: Message, methods: object): void {
-    const run = () => (methods as Record<string, Method>)[method](...payload as never[]);
-    if (kind === "notify") return void run();
-    if (kind === "call") return void this.respond(id, run);
-    const call = this.pending.get(id)!;
-    this.pending.delete(id);
-    if (kind === "result") call.resolve(payload);
-    else call.reject(this.errors.decode(payload));
-  }
-
-  private async respond(id: number, run: () => unknown): Promise<void> {
-    try {
-      this.send(["result", id, "", await run()]);
-    } catch (error) {
-      this.send(["error", id, "", this.errors.encode(error)]);
-    }
-  }
-
   close(): void {
     if (this.isClosed) return;
-    this.isClosed = true;
+    this.fail(new ChannelClosedError("the channel is closed"));
     this.pipe.close();
-    for (const { reject } of this.pending.values()) {
-      reject(new ChannelClosedError("the channel is closed"));
-    }
-    this.pending.clear();
   }
 }
 

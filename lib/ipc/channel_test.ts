@@ -1,7 +1,12 @@
 import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import { Channel, ChannelClosedError, type ErrorCodec } from "./channel.ts";
-import { encodeFrame, FrameDecoder } from "./frames.ts";
+import {
+  Channel,
+  ChannelClosedError,
+  encodeFrame,
+  type ErrorCodec,
+  FrameDecoder,
+} from "./channel.ts";
 import { handOver, memoryPipes, streamPipe } from "./pipe.ts";
 
 const ERRORS: ErrorCodec = { encode: String, decode: (text) => new Error(String(text)) };

@@ -14,7 +14,8 @@ import {
   WORKER_FLAG,
   type WorkerCalls,
 } from "../../connect/worker/protocol.ts";
-import { every, sleep } from "../../lib/async/clock.ts";
+import { Watchdog } from "../../lib/async/watchdog.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
@@ -29,7 +30,7 @@ import { type WorkerIdentity, WorkerRequests } from "./worker_requests.ts";
 
 const ENTRY = new URL("../../connect/worker/entry.ts", import.meta.url);
 
-/** The worker is killed after this many heartbeats without a response. Counting ignores a suspended machine. */
+/** The worker is killed after this many heartbeats without a response. */
 export const HEARTBEAT_INTERVAL_MS = 1_000;
 const MISSED_HEARTBEATS_MAX = 60;
 
@@ -84,9 +85,8 @@ export class WorkerProcess {
   private readonly requests: WorkerRequests;
   private readonly runs = new Map<number, RunHandler>();
   private readonly resolutions = new SerialQueue();
+  private readonly watchdog: Watchdog;
   private lastRun = 0;
-  private missedHeartbeats = 0;
-  private killCause: string | null = null;
 
   /** Throws if the process cannot be created. `logFields` are added to its log lines. */
   constructor(private readonly node: NodeParts, identity: WorkerIdentity, logFields: LogFields) {
@@ -98,7 +98,24 @@ export class WorkerProcess {
     this.requests = new WorkerRequests(node, identity, onBroken);
     const incoming = this.requests.throttle(pipe.incoming);
     this.channel = new Channel({ ...pipe, incoming }, WORKER_ERRORS);
-    this.exited = this.supervise(this.channel.serve(this.calls(logger), { isPaced: true }));
+    this.watchdog = new Watchdog(clock, {
+      intervalMs: HEARTBEAT_INTERVAL_MS,
+      missedMax: MISSED_HEARTBEATS_MAX,
+      probe: () => this.heartbeat(),
+      // The response cannot arrive while the node does not read.
+      precheck: () => this.enforceMemoryLimit() && !this.requests.isFull,
+      kill: () => {
+        this.channel.close();
+        this.requests.close();
+        this.child.kill();
+      },
+    });
+    const served = this.channel.serve(this.calls(logger), { isPaced: true })
+      .finally(() => this.requests.close());
+    this.exited = this.watchdog.untilExit(served, this.child.exited)
+      .then((cause) =>
+        cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause
+      );
   }
 
   get pid(): number {
@@ -154,10 +171,7 @@ export class WorkerProcess {
 
   /** `cause` completes "The worker process stopped: ". */
   kill(cause: string): void {
-    this.killCause ??= cause;
-    this.channel.close();
-    this.requests.close();
-    this.child.kill();
+    this.watchdog.kill(cause);
   }
 
   private async orExit<T>(call: Promise<T>): Promise<T> {
@@ -192,36 +206,23 @@ export class WorkerProcess {
     };
   }
 
-  private async supervise(served: Promise<void>): Promise<string> {
-    const timer = every(this.node.services.clock, HEARTBEAT_INTERVAL_MS, () => this.check());
-    // A process that closed the channel is exiting with its own status. The heartbeats still bound the wait.
-    await served.catch((error) => this.kill(`its channel failed: ${error.message}`));
-    this.requests.close();
-    const exit = await this.child.exited;
-    timer.cancel();
-    const cause = this.killCause ?? exit;
-    return cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause;
-  }
-
-  private check(): void {
+  /** Returns false if it has killed the process. */
+  private enforceMemoryLimit(): boolean {
     const bytesMax = this.node.services.config.number(MEMORY_KEY);
     // The operating system also knows the size of a worker whose event loop is blocked.
     const bytes = residentBytesOf(this.pid) ?? this.usage?.residentBytes ?? 0;
-    if (bytes > bytesMax) return this.kill(`it ran out of memory at ${bytes} bytes`);
-    // The response cannot arrive while the node does not read.
-    if (this.requests.isFull) return;
-    if (this.missedHeartbeats === MISSED_HEARTBEATS_MAX) {
-      const seconds = MISSED_HEARTBEATS_MAX * HEARTBEAT_INTERVAL_MS / 1000;
-      return this.kill(`it did not respond for ${seconds} s`);
-    }
-    if (this.missedHeartbeats++ > 0) return;
-    this.channel.call("heartbeat").then(({ samples, hasBlockedThread, ...usage }) => {
+    if (bytes > bytesMax) this.kill(`it ran out of memory at ${bytes} bytes`);
+    return bytes <= bytesMax;
+  }
+
+  private heartbeat(): Promise<void> {
+    return this.channel.call("heartbeat").then(({ samples, hasBlockedThread, ...usage }) => {
       if (hasBlockedThread) return this.kill("a plugin blocked its thread");
-      this.missedHeartbeats = 0;
       this.usage = usage;
       for (const [run, sample] of samples) this.runs.get(run)?.onSample(sample);
     }).catch((error) => {
       if (this.isAlive) this.kill(`its heartbeat failed: ${error.message}`);
+      throw error;
     });
   }
 }

@@ -1,5 +1,5 @@
 /** Carries errors over the channel, and keeps the classes by which services distinguish them. */
-import type { ErrorCodec } from "../../lib/ipc/channel.ts";
+import type { ErrorCodec } from "../../lib/async/calls.ts";
 import { BodyAbortedError } from "../../lib/net/body_aborted.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";

@@ -4,7 +4,8 @@
  */
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
-import { awaitWithTimeout, every, sleep } from "../../lib/async/clock.ts";
+import { Watchdog } from "../../lib/async/watchdog.ts";
+import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
@@ -22,7 +23,7 @@ import type { Launched, Launcher } from "./node/launchers.ts";
 import type { Session } from "./node/session.ts";
 import type { ProcessStatus } from "./protocol.ts";
 
-/** The process is killed after this many probes without a response. Counting ignores a suspended machine. */
+/** The process is killed after this many probes without a response. */
 export const PROBE_INTERVAL_MS = 2_000;
 export const MISSED_PROBES_MAX = 30;
 
@@ -178,30 +179,21 @@ export class ServiceRunner implements SchemaSource {
 
   /** Probes the process until its channel closes. Resolves with the cause once it has stopped. */
   private async supervise(launched: Launched, { channel, ended }: Session): Promise<string> {
-    let missedProbes = 0;
-    let cause: string | null = null;
-    const probe = () => {
-      if (missedProbes === MISSED_PROBES_MAX) {
-        cause = `it did not respond for ${MISSED_PROBES_MAX * PROBE_INTERVAL_MS / 1000} s`;
-        return launched.kill();
-      }
-      if (missedProbes++ > 0) return;
-      channel.call("status").then((status) => {
-        missedProbes = 0;
+    const watchdog = new Watchdog(this.options.services.clock, {
+      intervalMs: PROBE_INTERVAL_MS,
+      missedMax: MISSED_PROBES_MAX,
+      probe: async () => {
+        const status = await channel.call("status");
         if (launched.pid !== null) this.status = status;
-      }, () => {}); // The channel has closed, which `ended` reports.
-    };
-    probe();
-    const timer = every(this.options.services.clock, PROBE_INTERVAL_MS, probe);
-    const error = await ended;
+      },
+      kill: () => launched.kill(),
+    });
+    watchdog.check();
     // Nothing would report a deleted schema until the next process has started.
-    this.onSchemasLost.emit();
-    // A process that closed the channel is exiting with its own status. The probes still bound the wait.
-    if (error !== null) launched.kill();
-    const exit = await launched.exited;
-    timer.cancel();
+    const served = ended.finally(() => this.onSchemasLost.emit());
+    const cause = await watchdog.untilExit(served, launched.exited);
     this.current = this.status = null;
-    return cause ?? (error === null ? exit : `its channel failed: ${error.message}`);
+    return cause;
   }
 
   /** Ends the streams and jobs of the services. No process starts afterward. */

@@ -2,6 +2,7 @@
  * Runs store operations in two workers, which start on first use. Uploads have their own, with a
  * lower priority, so that compression delays neither clients nor downloads.
  */
+import { type ErrorCodec, WorkerThread } from "../../lib/async/calls.ts";
 import {
   type ListOptions,
   type ListPage,
@@ -16,28 +17,24 @@ import type { DecodedChunk, Footer } from "./data_object.ts";
 import type { Chunk, Entry } from "./manifest.ts";
 import type { ChunkIndex, RemoteIo, UploadJob, UploadResult } from "./remote_io.ts";
 
-export type Operation = Exclude<keyof RemoteIo, "close">;
+type Operation = Exclude<keyof RemoteIo, "close">;
 
-export interface WorkerRequest {
-  readonly id: number;
-  readonly location: StoreLocation;
-  readonly operation: Operation;
-  readonly args: readonly unknown[];
+export interface StoreCalls {
+  run(location: StoreLocation, operation: Operation, args: unknown[]): Promise<unknown>;
 }
 
-export interface WorkerResponse {
-  readonly id: number;
-  readonly result?: unknown;
-  /** `failure` is null unless the store has failed. */
-  readonly error?: { readonly message: string; readonly failure: StoreFailure | null };
-  /** The store requests that have completed since the previous response. */
-  readonly requests: readonly Parameters<RequestObserver>[];
-}
+/** `failure` is null unless the store has failed. */
+export const STORE_ERRORS: ErrorCodec<{ message: string; failure: StoreFailure | null }> = {
+  encode: (error) => ({
+    message: error instanceof Error ? error.message : String(error),
+    failure: error instanceof StoreError ? error.failure : null,
+  }),
+  decode: ({ message, failure }) =>
+    failure === null ? new Error(message) : new StoreError(failure, message),
+};
 
 class StoreWorker {
-  private worker: Worker | null = null;
-  private readonly pending = new Map<number, PromiseWithResolvers<unknown>>();
-  private lastId = 0;
+  private worker: WorkerThread<StoreCalls> | null = null;
   private isClosed = false;
 
   constructor(
@@ -46,48 +43,25 @@ class StoreWorker {
     private readonly observe: RequestObserver,
   ) {}
 
-  call<K extends Operation>(operation: K, ...args: Parameters<RemoteIo[K]>) {
-    const call = Promise.withResolvers<unknown>();
-    if (this.isClosed) call.reject(new StoreError("unavailable", "the node is shutting down"));
-    else {
-      const request: WorkerRequest = {
-        id: ++this.lastId,
-        location: this.location,
-        operation,
-        args,
-      };
-      (this.worker ??= this.start()).postMessage(request);
-      this.pending.set(request.id, call);
-    }
-    return call.promise as ReturnType<RemoteIo[K]>;
-  }
-
-  private start(): Worker {
-    const module = new URL("./worker.ts", import.meta.url);
-    const worker = new Worker(module, { type: "module", name: this.name });
-    worker.onmessage = ({ data }: MessageEvent<WorkerResponse>) => this.settle(data);
-    worker.onerror = (event) => {
-      event.preventDefault(); // An unhandled worker error would terminate the process.
-      this.terminate(`worker ${this.name} failed: ${event.message}`);
-    };
-    return worker;
-  }
-
-  private settle({ id, result, error, requests }: WorkerResponse): void {
-    for (const request of requests) this.observe(...request);
-    const call = this.pending.get(id);
-    this.pending.delete(id);
-    if (error === undefined) return call?.resolve(result);
-    const { failure, message } = error;
-    call?.reject(failure === null ? new Error(message) : new StoreError(failure, message));
+  async call<K extends Operation>(
+    operation: K,
+    ...args: Parameters<RemoteIo[K]>
+  ): Promise<Awaited<ReturnType<RemoteIo[K]>>> {
+    if (this.isClosed) throw new StoreError("unavailable", "the node is shutting down");
+    this.worker ??= new WorkerThread(new URL("./worker.ts", import.meta.url), {
+      name: this.name,
+      errors: STORE_ERRORS,
+      methods: { observe: this.observe },
+      onCrash: (message) => this.terminate(`worker ${this.name} failed: ${message}`),
+    });
+    const result = await this.worker.call("run", this.location, operation, args);
+    return result as Awaited<ReturnType<RemoteIo[K]>>;
   }
 
   /** The next call starts a new worker. */
   private terminate(reason: string): void {
-    this.worker?.terminate();
+    this.worker?.fail(new StoreError("unavailable", reason));
     this.worker = null;
-    for (const { reject } of this.pending.values()) reject(new StoreError("unavailable", reason));
-    this.pending.clear();
   }
 
   close(): void {

@@ -41,6 +41,8 @@ export function decodeError({ kind, message, stack }: ErrorMessage): Error {
   return error;
 }
 
+export const PLUGIN_ERRORS = { encode: encodeError, decode: decodeError };
+
 export function toConnectError(error: unknown, kind = kindOf(error)): Error {
   return error instanceof KINDS[kind] ? error : decodeError(encodeError(error, kind));
 }

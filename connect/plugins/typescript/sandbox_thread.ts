@@ -1,5 +1,6 @@
 /** The main module of a sandbox: loads one plugin, and runs the calls of `sandbox.ts` on it. */
 import { pathToFileURL } from "node:url";
+import { type Calls, serveParent } from "../../../lib/async/calls.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
 import type * as api from "../../../sdk/connect/api.d.ts";
@@ -13,14 +14,9 @@ import { evaluateBundle } from "./bundle_loader.ts";
 import { restoreRecord } from "./cloned_records.ts";
 import type { InstalledPlugin } from "./discovery.ts";
 import { toConnectRecord, toPlainRecord } from "./plain_values.ts";
-import { encodeError, type ErrorMessage } from "./plugin_errors.ts";
+import { encodeError, type ErrorMessage, PLUGIN_ERRORS } from "./plugin_errors.ts";
 import { installGlobals } from "./sandbox_globals.ts";
-import {
-  type CallMessage,
-  type HostCalls,
-  type SandboxCalls,
-  ThreadCalls,
-} from "./thread_calls.ts";
+import type { HostCalls, SandboxCalls } from "./sandbox.ts";
 
 /** Bounds the memory of a plugin that logs faster than the main thread writes. */
 const PENDING_LOG_LINES_MAX = 1000;
@@ -175,9 +171,4 @@ class PluginThread implements SandboxCalls {
   }
 }
 
-const scope = self as unknown as Pick<Worker, "postMessage" | "addEventListener">;
-const host: ThreadCalls<HostCalls> = new ThreadCalls(
-  scope.postMessage.bind(scope),
-  new PluginThread(),
-);
-scope.addEventListener("message", ({ data }: MessageEvent<CallMessage>) => host.receive(data));
+const host: Calls<HostCalls> = serveParent(new PluginThread(), PLUGIN_ERRORS);

@@ -26,8 +26,8 @@ export class Session {
   readonly credentials = new CredentialTable();
   /** Rejects if the process exits before it has loaded, or is of another version. */
   readonly started: Promise<void>;
-  /** Resolves when the channel has closed, with the protocol error that closed it, if any. */
-  readonly ended: Promise<Error | null>;
+  /** Resolves when the channel has closed. Rejects if a protocol error closed it. */
+  readonly ended: Promise<void>;
   private readonly connections = new Map<number, FrameConnection>();
   /** Cancels each watch. */
   private readonly watches = new Map<number, () => void>();
@@ -45,11 +45,7 @@ export class Session {
     });
     this.mirror = new StateMirror(channel, services);
     this.exchanges = new NodeExchanges({ channel, credentials: this.credentials, clock, logger });
-    this.ended = channel.serve(this.calls(), { isPaced: true }).then(
-      () => null,
-      (error: Error) => error,
-    )
-      .finally(() => this.release());
+    this.ended = channel.serve(this.calls(), { isPaced: true }).finally(() => this.release());
   }
 
   private calls(): NodeCalls {
