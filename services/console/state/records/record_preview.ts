@@ -5,7 +5,7 @@ import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
-import { readSchemaMark } from "../../../registry/schemas/payload.ts";
+import { readSchemaMark } from "../../../../client/schema_registry/wire_format.ts";
 import type {
   ContentPreview,
   NewRecord,
