@@ -33,9 +33,9 @@ const SERVICE_BASE = [...BASE, "client", "services/host.ts"];
 const SERVICES = [
   "services/host.ts",
   "services/registry",
+  "services/records",
   "services/proxy",
   "services/connect",
-  "services/console",
 ];
 
 /** Lowest first. A file belongs to the layer with the longest matching path. */
@@ -64,11 +64,24 @@ export const LAYERS: readonly Layer[] = [
   { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
   { path: "services/http", imports: SERVICE_BASE },
   { path: "services/registry", imports: [...SERVICE_BASE, "services/http"] },
+  // Reads, exports and replays records for the console and the CLI, in the JSON shapes of the admin API.
+  {
+    path: "services/records",
+    imports: [...SERVICE_BASE, "services/registry"],
+    typeImports: ["services/console/api"],
+  },
   { path: "services/proxy", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
   { path: "services/connect", imports: [...SERVICE_BASE, "connect", "services/http"] },
   {
     path: "services/console",
-    imports: [...SERVICE_BASE, "connect", "services/http", "services/registry", "services/connect"],
+    imports: [
+      ...SERVICE_BASE,
+      "connect",
+      "services/http",
+      "services/registry",
+      "services/records",
+      "services/connect",
+    ],
   },
   // The web app runs in a browser, so it must not bundle any server code.
   {
@@ -79,7 +92,15 @@ export const LAYERS: readonly Layer[] = [
   },
   {
     path: "server",
-    imports: [...CORE, "broker", "client", "connect", "services/host", ...SERVICES],
+    imports: [
+      ...CORE,
+      "broker",
+      "client",
+      "connect",
+      "services/host",
+      ...SERVICES,
+      "services/console",
+    ],
   },
   {
     path: "cli",
@@ -93,6 +114,15 @@ export const LAYERS: readonly Layer[] = [
   { path: "tests", imports: [], isDevelopment: true },
   { path: "bench", imports: [], isDevelopment: true },
 ];
+
+/** The declarations of requests and responses. No other product code may re-export them. */
+export const PROTOCOL_MESSAGES: readonly string[] = [
+  "protocol/messages",
+  "protocol/all_messages.ts",
+];
+
+/** Their product code must not import `PROTOCOL_MESSAGES`, so that each request is built in `client/`. */
+export const CLIENT_USERS: readonly string[] = ["cli", "services", "connect", "sdk"];
 
 /** Test code may import any lower layer, and also these, which start real or simulated nodes. */
 export const TEST_HARNESSES: readonly string[] = ["tests/support", "tests/sim", "server"];
