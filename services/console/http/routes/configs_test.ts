@@ -58,3 +58,27 @@ Deno.test("configs: ignored configs are marked, and unset cluster defaults can b
   const { warnings } = (await api.request("POST", "/topics?dryRun=true", topic)).body;
   assertEquals(warnings.map(({ code }: { code: string }) => code), ["ignoredConfig"]);
 });
+
+Deno.test("configs: a search omits denied topics, and attributes each override to its topic", async () => {
+  await using api = await ConsoleNode.start({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+    "takhin.http.auth": "none",
+  });
+  for (const [name, value] of [["a", "1000"], ["b", "2000"], ["c", "3000"]]) {
+    await api.request("POST", "/topics", { name, configs: { "retention.ms": value } });
+  }
+  const acl = {
+    resourceType: "topic",
+    resourceName: "b",
+    patternType: "literal",
+    principal: "User:*",
+    host: "*",
+    operation: "all",
+    permission: "deny",
+  };
+  assertEquals((await api.request("POST", "/acls", { create: [acl] })).status, 200);
+  const { items } = (await api.request("GET", "/configs?q=retention.ms&kind=topic")).body;
+  const found = items.map(({ entity, value }: Record<string, string>) => [entity, value]);
+  assertEquals(found, [["a", "1000"], ["c", "3000"]]);
+});
