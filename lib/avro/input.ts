@@ -17,13 +17,17 @@ export abstract class AvroInput {
   private itemsLeft: number;
   private fieldsLeft: number;
 
-  constructor(private readonly source: Uint8Array, private position = 0) {
+  constructor(protected readonly source: Uint8Array, protected position = 0) {
     this.itemsLeft = source.length + EMPTY_ITEMS_MAX;
     this.fieldsLeft = FIELDS_PER_BYTE_MAX * source.length + EMPTY_FIELDS_MAX;
   }
 
   /** Returns the error to throw for corrupt data. */
   protected abstract invalid(reason: string): Error;
+
+  protected truncated(_length: number): Error {
+    return this.invalid("it is truncated");
+  }
 
   get remaining(): number {
     return this.source.length - this.position;
@@ -82,7 +86,7 @@ export abstract class AvroInput {
   }
 
   protected view(length: number): Uint8Array {
-    if (length < 0 || length > this.remaining) throw this.invalid("it is truncated");
+    if (length < 0 || length > this.remaining) throw this.truncated(length);
     return this.source.subarray(this.position, this.position += length);
   }
 
@@ -99,7 +103,9 @@ export abstract class AvroInput {
     // A negative count is followed by the size of the block.
     if (count < 0) this.long();
     this.itemsLeft -= Math.abs(count);
-    if (this.itemsLeft < 0) throw this.invalid("it has more items than its size allows");
+    if (this.itemsLeft < 0) {
+      throw this.invalid("it has more items than its size allows for zero-length elements");
+    }
     return Math.abs(count);
   }
 
@@ -110,7 +116,7 @@ export abstract class AvroInput {
   }
 
   private byte(): number {
-    if (this.position >= this.source.length) throw this.invalid("it is truncated");
+    if (this.position >= this.source.length) throw this.truncated(1);
     return this.source[this.position++];
   }
 }

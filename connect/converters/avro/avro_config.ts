@@ -1,8 +1,8 @@
 /** The keys of Confluent's AvroConverter, and the subject that they select. */
+import { type AvroType, fullName } from "../../../lib/avro/types.ts";
 import { customKey, InvalidValue, key, type Parsed } from "../../config/config_def.ts";
 import { EXTERNAL_REGISTRY_CONFIG } from "../registry/external_registry.ts";
 import { AVRO_MAPPING_CONFIG } from "./avro_options.ts";
-import type { AvroType } from "./avro_type.ts";
 
 const SUBJECTS = "io.confluent.kafka.serializers.subject.";
 const SCHEMA_IDS = "io.confluent.kafka.serializers.schema.id.";
@@ -97,5 +97,5 @@ export function subjectOf(
   const strategy = config[`${part}.subject.name.strategy`];
   if (strategy === "TopicNameStrategy") return `${topic}-${part}`;
   if (type.kind !== "record") return null;
-  return strategy === "RecordNameStrategy" ? type.name : `${topic}-${type.name}`;
+  return strategy === "RecordNameStrategy" ? fullName(type) : `${topic}-${fullName(type)}`;
 }

@@ -1,15 +1,14 @@
 /** Converts default values between Connect's representation and Avro's JSON. */
 import { Buffer } from "node:buffer";
 import { asBuffer, plainBytes } from "../../../lib/bytes.ts";
+import { type JsonNode, JsonNumber } from "../../../lib/text/json_tree.ts";
 import { isDecimalSchema, scaleOf, typeTest } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { doubleToString, floatToString } from "../../data/java_numbers.ts";
 import type { MapSchema, Schema } from "../../data/schema.ts";
 import { Struct, type Value } from "../../data/value.ts";
-import { type JsonNode, JsonNumber } from "../json/json_parser.ts";
 import { isUnionStruct, scrubbedName } from "./avro_names.ts";
 import type { AvroOptions } from "./avro_options.ts";
-import type { AvroType } from "./avro_type.ts";
 
 const NOT_FINITE: readonly JsonNode[] = ["NaN", "Infinity", "-Infinity"];
 
@@ -49,35 +48,6 @@ export function defaultToJson(
   if (!Number.isFinite(number)) return String(number);
   const text = schema.type === "float32" ? floatToString(number) : doubleToString(number);
   return new JsonNumber(text, false);
-}
-
-/** Whether Avro accepts a field's default. */
-export function isValidDefault(type: AvroType, node: JsonNode | undefined): boolean {
-  switch (type.kind) {
-    case "null":
-      return node === null;
-    case "boolean":
-      return typeof node === "boolean";
-    case "int":
-    case "long":
-      return node instanceof JsonNumber && node.isInteger;
-    case "float":
-    case "double":
-      return node instanceof JsonNumber || NOT_FINITE.includes(node ?? null);
-    case "union":
-      return type.members.some((member) => isValidDefault(member, node));
-    case "array":
-      return Array.isArray(node) && node.every((item) => isValidDefault(type.items, item));
-    case "map":
-      return node instanceof Map && node.values().every((item) => isValidDefault(type.items, item));
-    case "record":
-      return node instanceof Map &&
-        type.fields.every(({ name, type, default: fallback }) =>
-          isValidDefault(type, node.has(name) ? node.get(name) : fallback)
-        );
-    default:
-      return typeof node === "string";
-  }
 }
 
 function scalarFromJson(schema: Schema, node: JsonNode): Value | undefined {

@@ -5,6 +5,7 @@ import {
   type SchemaId,
   schemaIdOf,
 } from "../../../client/schema_registry/wire_format.ts";
+import type { AvroType } from "../../../lib/avro/types.ts";
 import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
@@ -19,7 +20,6 @@ import { compileReader } from "./avro_reader.ts";
 import { ANYTHING_SCHEMA, readAnything } from "./avro_schemaless.ts";
 import { CACHED_SCHEMAS_MAX, typeOf } from "./avro_serializer.ts";
 import { formatAvroSchema } from "./avro_text.ts";
-import type { AvroType } from "./avro_type.ts";
 import { compileWriter } from "./avro_writer.ts";
 
 interface RecordReader {

@@ -1,4 +1,7 @@
 /** Encodes Connect's values as Avro, without a registry. */
+import { AvroParser } from "../../../lib/avro/parse.ts";
+import { type AvroType, unionOf } from "../../../lib/avro/types.ts";
+import type { JsonNode } from "../../../lib/text/json_tree.ts";
 import { DataError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
@@ -6,8 +9,7 @@ import { Output } from "../output.ts";
 import type { ValueWriter } from "../value_writer.ts";
 import type { AvroOptions } from "./avro_options.ts";
 import { ANYTHING_SCHEMA, writeAnything } from "./avro_schemaless.ts";
-import { formatAvroSchema, parseAvroSchema } from "./avro_text.ts";
-import type { AvroType } from "./avro_type.ts";
+import { formatAvroSchema, invalidSchema } from "./avro_text.ts";
 import { compileWriter } from "./avro_writer.ts";
 import { toAvroType } from "./to_avro_type.ts";
 
@@ -19,6 +21,16 @@ export interface AvroEncoder {
   encode(value: Value): Uint8Array;
 }
 
+/**
+ * Two members of a union can map to the same type, such as an enum and a string. That is harmless if
+ * the value is written with a registered schema, as with `use.latest.version`.
+ */
+class DerivedSchemaParser extends AvroParser {
+  protected override union(json: JsonNode[], namespace: string | null, depth: number): AvroType {
+    return unionOf(json.map((branch) => this.type(branch, namespace, depth)));
+  }
+}
+
 const output = new Output();
 
 /** Throws `DataError` if Avro cannot represent the schema. */
@@ -27,7 +39,7 @@ export function compileAvro(schema: Schema | null, options: AvroOptions): AvroEn
     ? ANYTHING_SCHEMA
     : formatAvroSchema(toAvroType(schema, options));
   // The writer follows the text, in which a repeated name refers to its first definition.
-  const type = parseAvroSchema(schemaText);
+  const type = new DerivedSchemaParser(invalidSchema).parse(schemaText);
   let write: ValueWriter = writeAnything;
   try {
     if (schema !== null) write = compileWriter(schema, type, { ...options, isLenient: false });

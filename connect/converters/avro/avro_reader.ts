@@ -1,4 +1,14 @@
 /** Maps an Avro type to the Connect schema that Confluent's converter gives it, with a reader of its values. */
+import {
+  type AvroType,
+  type EnumType,
+  fullName,
+  isNamed,
+  type RecordType,
+  simpleName,
+  type UnionType,
+} from "../../../lib/avro/types.ts";
+import { type JsonNode, JsonNumber } from "../../../lib/text/json_tree.ts";
 import { isDecimalSchema, mismatch, scaleOf, typeTest } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
@@ -13,19 +23,10 @@ import {
   TIMESTAMP,
 } from "../../data/schema.ts";
 import { Struct, type Value } from "../../data/value.ts";
-import { type JsonNode, JsonNumber } from "../json/json_parser.ts";
 import type { Input } from "./avro_binary.ts";
 import { defaultFromJson } from "./avro_defaults.ts";
 import { DEFAULT_PRECISION, Parameter, TypeName } from "./avro_names.ts";
 import type { AvroOptions } from "./avro_options.ts";
-import {
-  type AvroEnum,
-  type AvroRecord,
-  type AvroType,
-  type AvroUnion,
-  isNamed,
-  simpleName,
-} from "./avro_type.ts";
 
 type Read = (input: Input) => Value;
 
@@ -72,10 +73,10 @@ const textOf = (node: JsonNode | undefined) => typeof node === "string" ? node :
 const numberOf = (node: JsonNode | undefined) =>
   node instanceof JsonNumber ? Math.trunc(Number(node.text)) : undefined;
 
-function scalarShape(kind: keyof typeof SCALARS, { properties }: AvroType): Shape {
+function scalarShape(kind: keyof typeof SCALARS, { attributes }: AvroType): Shape {
   const [type, read] = SCALARS[kind];
-  const narrow = kind === "int" ? properties.get("connect.type") : undefined;
-  const schema: Schema = LOGICAL_SCHEMAS.get(`${kind} ${properties.get("logicalType")}`) ??
+  const narrow = kind === "int" ? attributes.get("connect.type") : undefined;
+  const schema: Schema = LOGICAL_SCHEMAS.get(`${kind} ${attributes.get("logicalType")}`) ??
     { type: narrow === "int8" || narrow === "int16" ? narrow : type, optional: false };
   if (kind !== "int") return { schema, bind: () => read };
   const bind = (schema: Schema): Read => {
@@ -90,13 +91,13 @@ function scalarShape(kind: keyof typeof SCALARS, { properties }: AvroType): Shap
 }
 
 function bytesShape(type: AvroType): Shape {
-  const { properties } = type;
-  const isDecimal = properties.get("logicalType") === "decimal";
+  const { attributes } = type;
+  const isDecimal = attributes.get("logicalType") === "decimal";
   const base: Schema = isDecimal
-    ? decimalSchema(numberOf(properties.get("scale")) ?? 0)
+    ? decimalSchema(numberOf(attributes.get("scale")) ?? 0)
     : { type: "bytes", optional: false };
   const parameters = new Map(base.parameters);
-  const precision = numberOf(properties.get("precision")) ?? DEFAULT_PRECISION;
+  const precision = numberOf(attributes.get("precision")) ?? DEFAULT_PRECISION;
   if (isDecimal && precision !== DEFAULT_PRECISION) {
     parameters.set(Parameter.precision, String(precision));
   }
@@ -110,10 +111,10 @@ function bytesShape(type: AvroType): Shape {
   return { schema: { ...base, parameters }, bind };
 }
 
-function isMapEntry(type: AvroType): type is AvroRecord {
+function isMapEntry(type: AvroType): type is RecordType {
   return type.kind === "record" &&
-    (type.name === TypeName.mapEntry ||
-      type.properties.get("connect.internal.type") === "MapEntry");
+    (fullName(type) === TypeName.mapEntry ||
+      type.attributes.get("connect.internal.type") === "MapEntry");
 }
 
 function mapShape(key: AvroReader, value: AvroReader): Shape {
@@ -132,7 +133,7 @@ class ReaderCompiler {
 
   reader(type: AvroType, use: Use = {}): AvroReader {
     if (isNamed(type) && this.enclosing.includes(type)) {
-      throw new DataError(`the Avro schema ${type.name} is recursive, which is not supported`);
+      throw new DataError(`the Avro schema ${fullName(type)} is recursive, which is not supported`);
     }
     if (++this.typeCount > TYPES_MAX || this.enclosing.length >= DEPTH_MAX) {
       throw new DataError(
@@ -146,7 +147,7 @@ class ReaderCompiler {
   }
 
   /** Returns null unless the union is only one type, with or without null. */
-  private flattened({ members }: AvroUnion, { fieldParameters }: Use): AvroReader | null {
+  private flattened({ branches: members }: UnionType, { fieldParameters }: Use): AvroReader | null {
     const types = members.filter(({ kind }) => kind !== "null");
     const optional = members.length > 1;
     if (types.length !== 1 || !optional && !this.options["flatten.singleton.unions"]) return null;
@@ -157,13 +158,13 @@ class ReaderCompiler {
 
   private annotated(type: AvroType, use: Use): AvroReader {
     const { schema: base, bind } = this.shape(type);
-    const { properties } = type;
+    const { attributes } = type;
     const hasMetadata = this.options["connect.meta.data"];
-    const given = textOf(properties.get("connect.name")) ?? base.name ??
-      (isNamed(type) ? type.name : undefined);
+    const given = textOf(attributes.get("connect.name")) ?? base.name ??
+      (isNamed(type) ? fullName(type) : undefined);
     const name = given?.startsWith(TypeName.unnamed) ? undefined : given;
-    const version = numberOf(properties.get("connect.version")) ?? base.version ?? use.version;
-    const doc = hasMetadata ? textOf(properties.get("connect.doc")) : undefined;
+    const version = numberOf(attributes.get("connect.version")) ?? base.version ?? use.version;
+    const doc = hasMetadata ? textOf(attributes.get("connect.doc")) : undefined;
     const parameters = this.parameters(base, type, use);
     const { parameters: _, ...shape } = base;
     const schema: Schema = {
@@ -175,13 +176,13 @@ class ReaderCompiler {
       ...parameters.size > 0 && { parameters },
     };
     // As in Java, an invalid default is ignored. A struct's default refers to its own schema.
-    const node = use.fieldDefault ?? properties.get("connect.default") ?? null;
+    const node = use.fieldDefault ?? attributes.get("connect.default") ?? null;
     const defaultValue = defaultFromJson(schema, node) ?? null;
     if (defaultValue !== null) Object.assign(schema, { defaultValue });
     return { schema, read: bind(schema) };
   }
 
-  private parameters(base: Schema, { properties }: AvroType, use: Use): Map<string, string> {
+  private parameters(base: Schema, { attributes }: AvroType, use: Use): Map<string, string> {
     const parameters = new Map(base.parameters);
     const hasMetadata = this.options["connect.meta.data"];
     const add = (node: JsonNode | undefined) => {
@@ -190,11 +191,11 @@ class ReaderCompiler {
         parameters.set(name, value);
       }
     };
-    add(properties.get("connect.parameters"));
-    for (const [name, value] of properties) {
+    add(attributes.get("connect.parameters"));
+    for (const [name, value] of attributes) {
       if (name.startsWith("avro") && typeof value === "string") parameters.set(name, value);
     }
-    if (hasMetadata && use.fieldDefault !== undefined && !properties.has("connect.default")) {
+    if (hasMetadata && use.fieldDefault !== undefined && !attributes.has("connect.default")) {
       parameters.set(Parameter.isFieldDefault, "true");
     }
     add(use.fieldParameters);
@@ -215,7 +216,7 @@ class ReaderCompiler {
       case "union":
         return this.unionShape(type);
       case "map":
-        return mapShape({ schema: STRING, read: SCALARS.string[1] }, this.reader(type.items));
+        return mapShape({ schema: STRING, read: SCALARS.string[1] }, this.reader(type.values));
       case "array":
         return this.arrayShape(type.items);
       default:
@@ -226,7 +227,7 @@ class ReaderCompiler {
   private arrayShape(items: AvroType): Shape {
     if (isMapEntry(items)) {
       if (items.fields.map(({ name }) => name).join() !== "key,value") {
-        throw new DataError(`the map entry ${items.name} must have the fields key and value`);
+        throw new DataError(`the map entry ${fullName(items)} must have the fields key and value`);
       }
       return mapShape(this.reader(items.fields[0].type), this.reader(items.fields[1].type));
     }
@@ -237,28 +238,28 @@ class ReaderCompiler {
     };
   }
 
-  private enumShape(type: AvroEnum): Shape {
-    const name = simpleName(type.name);
+  private enumShape(type: EnumType): Shape {
+    const { name } = type;
     const parameters = this.metadata([
       [Parameter.enumDocPrefix + name, type.doc],
       [Parameter.enumDefaultPrefix + name, type.default],
-    ]).set(Parameter.enum, type.name);
+    ]).set(Parameter.enum, fullName(type));
     for (const symbol of type.symbols) parameters.set(Parameter.symbolPrefix + symbol, symbol);
     return { schema: { ...STRING, parameters }, bind: () => (input) => input.choice(type.symbols) };
   }
 
   private metadata(
-    entries: readonly (readonly [string, string | undefined])[],
+    entries: readonly (readonly [string, string | null])[],
   ): Map<string, string> {
     if (!this.options["connect.meta.data"]) return new Map();
-    return new Map(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
+    return new Map(entries.filter((entry): entry is [string, string] => entry[1] !== null));
   }
 
-  private recordShape(type: AvroRecord): Shape {
+  private recordShape(type: RecordType): Shape {
     const readers = type.fields.map((field) =>
       this.reader(field.type, {
         fieldDefault: field.default,
-        fieldParameters: field.properties.get("connect.parameters"),
+        fieldParameters: field.attributes.get("connect.parameters"),
       })
     );
     const fields = readers.map(({ schema }, index) => ({ name: type.fields[index].name, schema }));
@@ -275,13 +276,13 @@ class ReaderCompiler {
     };
   }
 
-  private unionShape({ members }: AvroUnion): Shape {
+  private unionShape({ branches: members }: UnionType): Shape {
     const fields: Field[] = [];
     const names = new Set<string>();
     const choices = members.map((member) => {
       if (member.kind === "null") return null;
-      const fullName = isNamed(member) ? member.name : member.kind;
-      const name = this.options["enhanced.avro.schema.support"] ? fullName : simpleName(fullName);
+      const full = fullName(member);
+      const name = this.options["enhanced.avro.schema.support"] ? full : simpleName(full);
       if (names.has(name)) {
         throw new DataError(
           `two members of a union are named ${name}. Set enhanced.avro.schema.support=true.`,

@@ -1,8 +1,9 @@
 /** A value without a schema is a record `Anything`, in which only the field for the value's type is set. */
+import { splitName } from "../../../lib/avro/types.ts";
+import { DEPTH_MAX } from "../../../lib/text/json_tree.ts";
 import { typeName } from "../../data/check_value.ts";
 import { DataError } from "../../data/errors.ts";
 import type { Value } from "../../data/value.ts";
-import { DEPTH_MAX } from "../json/json_parser.ts";
 import type { Output } from "../output.ts";
 import {
   type Input,
@@ -13,7 +14,6 @@ import {
   writeLong,
   writeString,
 } from "./avro_binary.ts";
-import { namespaceOf } from "./avro_type.ts";
 import { TypeName } from "./avro_names.ts";
 
 const FIELDS = [
@@ -41,8 +41,7 @@ const COLLECTIONS: Partial<Record<FieldName, unknown>> = {
 
 export const ANYTHING_SCHEMA: string = JSON.stringify({
   type: "record",
-  name: "Anything",
-  namespace: namespaceOf(TypeName.anything),
+  ...splitName(TypeName.anything, null),
   fields: FIELDS.map((name) => ({
     name,
     type: ["null", COLLECTIONS[name] ?? name],

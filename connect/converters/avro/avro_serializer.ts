@@ -6,6 +6,7 @@ import {
   type SchemaId,
   schemaIdPrefix,
 } from "../../../client/schema_registry/wire_format.ts";
+import type { AvroType } from "../../../lib/avro/types.ts";
 import { mismatch } from "../../data/check_value.ts";
 import { DataError, FatalError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
@@ -17,7 +18,6 @@ import { Input } from "./avro_binary.ts";
 import { type AvroConfig, subjectOf } from "./avro_config.ts";
 import { type AvroEncoder, compileAvro } from "./avro_encoder.ts";
 import { formatAvroSchema, parseAvroSchema } from "./avro_text.ts";
-import type { AvroType } from "./avro_type.ts";
 import { compileWriter } from "./avro_writer.ts";
 
 export const CACHED_SCHEMAS_MAX = 1_000;

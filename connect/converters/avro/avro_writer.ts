@@ -1,5 +1,18 @@
 /** Compiles a writer of a Connect schema's values as an Avro type, which may be another version of the schema. */
 import {
+  type ArrayType,
+  type AvroType,
+  branchesOf,
+  type EnumType,
+  type Field,
+  type FixedType,
+  fullName,
+  isNamed,
+  type MapType,
+  type RecordType,
+} from "../../../lib/avro/types.ts";
+import { JsonNumber } from "../../../lib/text/json_tree.ts";
+import {
   isDecimalSchema,
   locationOf,
   mismatch,
@@ -11,7 +24,6 @@ import { DataError } from "../../data/errors.ts";
 import type { MapSchema, Schema, StructSchema } from "../../data/schema.ts";
 import type { Struct, Value } from "../../data/value.ts";
 import { inHashMapOrder } from "../../data/value_text.ts";
-import { JsonNumber } from "../json/json_parser.ts";
 import type { Output } from "../output.ts";
 import { decimalBytes, type ValueWriter } from "../value_writer.ts";
 import {
@@ -26,15 +38,6 @@ import { defaultFromJson } from "./avro_defaults.ts";
 import { isUnionStruct, Parameter, scrubbedFullName, scrubbedName } from "./avro_names.ts";
 import type { AvroOptions } from "./avro_options.ts";
 import { compileReader } from "./avro_reader.ts";
-import {
-  type AvroEnum,
-  type AvroField,
-  type AvroFixed,
-  type AvroRecord,
-  type AvroType,
-  isNamed,
-  membersOf,
-} from "./avro_type.ts";
 
 export interface WriterOptions extends AvroOptions {
   /** Drop the fields that the Avro type lacks, and replace unknown symbols with the enum's default. */
@@ -57,6 +60,9 @@ const KINDS: Readonly<Record<Schema["type"], readonly AvroType["kind"][]>> = {
   struct: ["record"],
 };
 
+/** A decimal is padded to the size of its type, so a schema could otherwise exhaust memory. */
+const FIXED_BYTES_MAX = 10_000_000;
+
 type FieldName = string | null;
 
 function incompatible(field: FieldName, reason: string): DataError {
@@ -70,13 +76,16 @@ function writeBlock<T>(output: Output, items: readonly T[], write: ValueWriter<T
 }
 
 function fixedWriter(
-  type: AvroFixed,
+  type: FixedType,
   isDecimal: boolean,
   field: FieldName,
 ): ValueWriter<Uint8Array> {
+  if (type.size > FIXED_BYTES_MAX) {
+    throw incompatible(field, `${fullName(type)} has more than ${FIXED_BYTES_MAX} bytes`);
+  }
   return (output, bytes) => {
     if (isDecimal ? bytes.length > type.size : bytes.length !== type.size) {
-      throw incompatible(field, `${type.name} has ${type.size} bytes, not ${bytes.length}`);
+      throw incompatible(field, `${fullName(type)} has ${type.size} bytes, not ${bytes.length}`);
     }
     for (let i = bytes.length; i < type.size; i++) output.byte(bytes[0] < 128 ? 0 : 255);
     output.raw(bytes);
@@ -88,9 +97,9 @@ function bytesWriter(schema: Schema, type: AvroType, field: FieldName): ValueWri
   const write = type.kind === "fixed" ? fixedWriter(type, isDecimal, field) : writeBytes;
   if (!isDecimal) return write;
   const scale = scaleOf(schema);
-  const declared = type.properties.get("scale");
+  const declared = type.attributes.get("scale");
   const avroScale = declared instanceof JsonNumber ? Number(declared.text) : 0;
-  if (type.properties.get("logicalType") === "decimal" && avroScale !== scale) {
+  if (type.attributes.get("logicalType") === "decimal" && avroScale !== scale) {
     throw incompatible(field, `its scale is ${scale}, not ${avroScale}`);
   }
   return (output, value: Decimal) => write(output, decimalBytes(value, scale, field));
@@ -102,7 +111,7 @@ class WriterCompiler {
   /** Writes null and the index of a union's member, around the writer of the type itself. */
   writer(schema: Schema, type: AvroType, field: FieldName): ValueWriter {
     const isValid = typeTest(schema);
-    const members = membersOf(type);
+    const members = branchesOf(type);
     const nullIndex = members.findIndex(({ kind }) => kind === "null");
     const writeNull = (output: Output) => {
       if (!schema.optional) throw mismatch(schema, null, field);
@@ -128,7 +137,9 @@ class WriterCompiler {
     const name = schema.parameters?.get(Parameter.enum) ??
       scrubbedFullName(schema.name ?? "", this.options);
     const index = [
-      members.findIndex((type) => isNamed(type) && type.name === name && kinds.includes(type.kind)),
+      members.findIndex((type) =>
+        isNamed(type) && fullName(type) === name && kinds.includes(type.kind)
+      ),
       ...kinds.map((kind) => members.findIndex((type) => type.kind === kind)),
     ].find((index) => index >= 0);
     if (index !== undefined) return index;
@@ -137,13 +148,13 @@ class WriterCompiler {
   }
 
   private typeWriter(schema: Schema, type: AvroType, field: FieldName): ValueWriter<never> {
-    if (schema.type === "struct") return this.recordWriter(schema, type as AvroRecord);
+    if (schema.type === "struct") return this.recordWriter(schema, type as RecordType);
     if (schema.type === "bytes") return bytesWriter(schema, type, field);
     if (schema.type === "int64") return writeLong;
     if (schema.type === "boolean") return (output, value) => output.byte(Number(value));
-    if ("items" in type) {
-      if (schema.type === "map") return this.mapWriter(schema, type, field);
-      const write = this.writer((schema as Schema & { type: "array" }).items, type.items, field);
+    if (schema.type === "map") return this.mapWriter(schema, type as MapType | ArrayType, field);
+    if (schema.type === "array") {
+      const write = this.writer(schema.items, (type as ArrayType).items, field);
       return (output, items) => writeBlock(output, items, write);
     }
     if (type.kind === "enum") return this.enumWriter(type, field);
@@ -151,26 +162,26 @@ class WriterCompiler {
     return type.kind === "float" ? writeFloat : type.kind === "double" ? writeDouble : writeInt;
   }
 
-  private enumWriter(type: AvroEnum, field: FieldName): ValueWriter<string> {
+  private enumWriter(type: EnumType, field: FieldName): ValueWriter<string> {
     const indexes = new Map<unknown, number>(type.symbols.map((symbol, index) => [symbol, index]));
     const fallback = this.options.isLenient ? indexes.get(type.default) : undefined;
     return (output, symbol) => {
       const index = indexes.get(symbol) ?? fallback;
-      if (index === undefined) throw incompatible(field, `it is not a symbol of ${type.name}`);
+      if (index === undefined) throw incompatible(field, `it is not a symbol of ${fullName(type)}`);
       writeInt(output, index);
     };
   }
 
   private mapWriter(
     { keys, values }: MapSchema,
-    { kind, items }: AvroType & { readonly items: AvroType },
+    type: MapType | ArrayType,
     field: FieldName,
   ): ValueWriter<ReadonlyMap<Value, Value>> {
-    const isMap = kind === "map";
+    const isMap = type.kind === "map";
     const types: readonly AvroType[] = isMap
-      ? [{ kind: "string", properties: new Map() }, items]
-      : items.kind === "record"
-      ? items.fields.map(({ type }) => type)
+      ? [{ kind: "string", attributes: new Map() }, type.values]
+      : type.items.kind === "record"
+      ? type.items.fields.map(({ type }) => type)
       : [];
     if (types.length !== 2) throw incompatible(field, "a map needs entries with a key and a value");
     const writeKey = this.writer(keys, types[0], field);
@@ -200,13 +211,13 @@ class WriterCompiler {
     };
   }
 
-  private recordWriter({ fields }: StructSchema, type: AvroRecord): ValueWriter<Struct> {
+  private recordWriter({ fields }: StructSchema, type: RecordType): ValueWriter<Struct> {
     const indexes = new Map<unknown, number>(
       fields.map(({ name }, index) => [scrubbedName(name, this.options), index]),
     );
     const unused = new Set(fields);
     const writers = type.fields.map((field): ValueWriter<readonly Value[]> => {
-      const name = [field.name, ...field.aliases ?? []].find((name) => indexes.has(name));
+      const name = [field.name, ...field.aliases].find((name) => indexes.has(name));
       const index = indexes.get(name);
       if (index === undefined) return this.defaultWriter(field, type);
       unused.delete(fields[index]);
@@ -216,18 +227,18 @@ class WriterCompiler {
     });
     const [extra] = unused;
     if (extra !== undefined && !this.options.isLenient) {
-      throw incompatible(extra.name, `${type.name} has no such field`);
+      throw incompatible(extra.name, `${fullName(type)} has no such field`);
     }
     return (output, { values }) => {
       for (let i = 0; i < writers.length; i++) writers[i](output, values);
     };
   }
 
-  private defaultWriter(field: AvroField, record: AvroRecord): ValueWriter<unknown> {
+  private defaultWriter(field: Field, record: RecordType): ValueWriter<unknown> {
     const { schema } = compileReader(field.type, this.options, null);
     const value = field.default === undefined ? undefined : defaultFromJson(schema, field.default);
     if (value === undefined) {
-      throw incompatible(field.name, `it is missing, and has no default in ${record.name}`);
+      throw incompatible(field.name, `it is missing, and has no default in ${fullName(record)}`);
     }
     const write = this.writer(schema, field.type, field.name);
     return (output) => write(output, value);

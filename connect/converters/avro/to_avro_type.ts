@@ -1,10 +1,21 @@
 /** Maps a Connect schema to the Avro schema that Confluent's converter registers for it. */
+import { isValidDefault } from "../../../lib/avro/defaults.ts";
+import {
+  type AvroType,
+  branchesOf,
+  type Field,
+  isNamed,
+  type RecordType,
+  simpleName,
+  splitName,
+  unionOf,
+} from "../../../lib/avro/types.ts";
+import type { JsonNode } from "../../../lib/text/json_tree.ts";
 import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
 import { DataError } from "../../data/errors.ts";
 import { LogicalType, type MapSchema, type Schema, type StructSchema } from "../../data/schema.ts";
 import { Struct } from "../../data/value.ts";
-import type { JsonNode } from "../json/json_parser.ts";
-import { defaultToJson, integerNode, isAvroMap, isValidDefault } from "./avro_defaults.ts";
+import { defaultToJson, integerNode, isAvroMap } from "./avro_defaults.ts";
 import {
   checkName,
   DEFAULT_PRECISION,
@@ -15,15 +26,6 @@ import {
   TypeName,
 } from "./avro_names.ts";
 import type { AvroOptions } from "./avro_options.ts";
-import {
-  type AvroField,
-  type AvroRecord,
-  type AvroType,
-  isNamed,
-  membersOf,
-  simpleName,
-  unionOf,
-} from "./avro_type.ts";
 
 const KINDS = {
   int8: "int",
@@ -44,7 +46,13 @@ const LOGICAL_TYPES = new Map<string | undefined, string>([
   [LogicalType.timestamp, "timestamp-millis"],
 ]);
 
-const NULL: AvroType = { kind: "null", properties: new Map() };
+const NULL: AvroType = { kind: "null", attributes: new Map() };
+
+const named = (name: string, doc: string | null = null) => ({
+  ...splitName(name, null),
+  doc,
+  aliases: [],
+});
 
 function integerParameter(schema: Schema, name: string): number | null {
   const text = schema.parameters?.get(name);
@@ -80,7 +88,7 @@ class Mapper {
 
   type(schema: Schema): AvroType {
     if (schema.type === "struct" && isUnionStruct(schema)) {
-      const members = schema.fields.flatMap((field) => membersOf(this.required(field.schema)));
+      const members = schema.fields.flatMap((field) => branchesOf(this.required(field.schema)));
       return unionOf(schema.optional ? [NULL, ...members] : members);
     }
     const type = this.required(schema);
@@ -100,64 +108,64 @@ class Mapper {
 
   private annotated(schema: Schema): AvroType {
     const type = this.bare(schema);
-    const { properties } = type;
+    const { attributes } = type;
     if (isDecimalSchema(schema)) {
       const precision = integerParameter(schema, Parameter.precision) ?? DEFAULT_PRECISION;
-      properties.set("scale", integerNode(scaleOf(schema))).set(
+      attributes.set("scale", integerNode(scaleOf(schema))).set(
         "precision",
         integerNode(precision),
       );
     }
-    if (this.options["connect.meta.data"]) this.addMetadata(schema, properties);
+    if (this.options["connect.meta.data"]) this.addMetadata(schema, attributes);
     const logicalType = LOGICAL_TYPES.get(schema.name);
-    if (logicalType !== undefined) properties.set("logicalType", logicalType);
+    if (logicalType !== undefined) attributes.set("logicalType", logicalType);
     for (const [name, value] of schema.parameters ?? []) {
-      if (name.startsWith("avro")) properties.set(name, value);
+      if (name.startsWith("avro")) attributes.set(name, value);
     }
     return type;
   }
 
-  private addMetadata(schema: Schema, properties: Map<string, JsonNode>): void {
+  private addMetadata(schema: Schema, attributes: Map<string, JsonNode>): void {
     const { type, doc, version, defaultValue, name } = schema;
     const parameters = parametersOf(schema);
-    if (doc !== undefined) properties.set("connect.doc", doc);
-    if (version !== undefined) properties.set("connect.version", integerNode(version));
-    if (parameters.size > 0) properties.set("connect.parameters", parameters);
+    if (doc !== undefined) attributes.set("connect.doc", doc);
+    if (version !== undefined) attributes.set("connect.version", integerNode(version));
+    if (parameters.size > 0) attributes.set("connect.parameters", parameters);
     if (defaultValue !== undefined && !schema.parameters?.has(Parameter.isFieldDefault)) {
       const node = defaultToJson(schema, defaultValue, this.options);
-      properties.set("connect.default", node);
+      attributes.set("connect.default", node);
     }
-    if (name !== undefined) properties.set("connect.name", name);
-    if (type === "int8" || type === "int16") properties.set("connect.type", type);
+    if (name !== undefined) attributes.set("connect.name", name);
+    if (type === "int8" || type === "int16") attributes.set("connect.type", type);
   }
 
   private bare(schema: Schema): AvroType {
-    const properties = new Map<string, JsonNode>();
+    const attributes = new Map<string, JsonNode>();
     if (schema.type === "array") {
-      return { kind: "array", items: this.type(schema.items), properties };
+      return { kind: "array", items: this.type(schema.items), attributes };
     }
     if (schema.type === "struct") return this.record(schema);
     if (schema.type === "map") {
       return isAvroMap(schema, this.options)
-        ? { kind: "map", items: this.type(schema.values), properties }
-        : { kind: "array", items: this.mapEntry(schema), properties };
+        ? { kind: "map", values: this.type(schema.values), attributes }
+        : { kind: "array", items: this.mapEntry(schema), attributes };
     }
     const size = schema.type === "bytes" ? integerParameter(schema, Parameter.fixedSize) : null;
     if (size !== null && schema.name !== undefined) {
-      return { kind: "fixed", name: this.nameOf(schema), size, properties };
+      return { kind: "fixed", ...named(this.nameOf(schema)), size, attributes };
     }
     const isEnum = schema.type === "string" && schema.parameters?.has(Parameter.enum) &&
       this.options["enhanced.avro.schema.support"];
-    return isEnum ? this.enum(schema) : { kind: KINDS[schema.type], properties };
+    return isEnum ? this.enum(schema) : { kind: KINDS[schema.type], attributes };
   }
 
   private nameOf({ name }: Schema): string {
     if (name === undefined) {
       return ++this.unnamedCount === 1 ? TypeName.unnamed : TypeName.unnamed + this.unnamedCount;
     }
-    const fullName = scrubbedFullName(name, this.options);
-    checkName(simpleName(fullName), name);
-    return fullName;
+    const scrubbed = scrubbedFullName(name, this.options);
+    checkName(simpleName(scrubbed), name);
+    return scrubbed;
   }
 
   private enum(schema: Schema): AvroType {
@@ -165,26 +173,26 @@ class Mapper {
     const name = simpleName(this.nameOf(schema));
     return {
       kind: "enum",
-      name: parameters.get(Parameter.enum)!,
-      doc: parameters.get(Parameter.enumDocPrefix + name),
+      ...named(parameters.get(Parameter.enum)!, parameters.get(Parameter.enumDocPrefix + name)),
       symbols: [...parameters.keys()].filter((key) => key.startsWith(Parameter.symbolPrefix))
         .map((key) => key.slice(Parameter.symbolPrefix.length)),
-      default: parameters.get(Parameter.enumDefaultPrefix + name),
-      properties: new Map(),
+      default: parameters.get(Parameter.enumDefaultPrefix + name) ?? null,
+      attributes: new Map(),
     };
   }
 
-  private mapEntry(schema: MapSchema): AvroRecord {
+  private mapEntry(schema: MapSchema): RecordType {
     const hasName = schema.name !== undefined;
     return {
       kind: "record",
-      name: hasName ? this.nameOf(schema) : TypeName.mapEntry,
+      ...named(hasName ? this.nameOf(schema) : TypeName.mapEntry),
+      isError: false,
       fields: [this.field("key", schema.keys), this.field("value", schema.values)],
-      properties: new Map(hasName ? [["connect.internal.type", "MapEntry"]] : []),
+      attributes: new Map(hasName ? [["connect.internal.type", "MapEntry"]] : []),
     };
   }
 
-  private record(schema: StructSchema): AvroRecord {
+  private record(schema: StructSchema): RecordType {
     const { parameters } = schema;
     const name = this.nameOf(schema);
     const fields = schema.fields.map((field) =>
@@ -194,10 +202,10 @@ class Mapper {
       throw new DataError(`two fields of ${name} have the same name in Avro. Rename one of them.`);
     }
     const doc = parameters?.get(Parameter.recordDoc);
-    return { kind: "record", name, doc, fields, properties: new Map() };
+    return { kind: "record", ...named(name, doc), isError: false, fields, attributes: new Map() };
   }
 
-  private field(given: string, schema: Schema, doc?: string): AvroField {
+  private field(given: string, schema: Schema, doc: string | null = null): Field {
     const { options, fieldTypeNames } = this;
     const name = scrubbedName(given, options);
     checkName(name, given);
@@ -205,16 +213,18 @@ class Mapper {
     if (schema.name !== undefined) fieldTypeNames.add(schema.name);
     const type = this.type(schema);
     const node = defaultToJson(schema, schema.defaultValue ?? null, options);
-    // A reference to a named type cannot have properties, so the field carries its parameters.
+    // A reference to a named type cannot have attributes, so the field carries its parameters.
     const parameters = parametersOf(schema);
     const hasParameters = options["connect.meta.data"] && isRepeated && parameters.size > 0 &&
-      membersOf(type).some(isNamed);
+      branchesOf(type).some(isNamed);
     return {
       name,
       type,
       doc,
+      order: "ascending",
+      aliases: [],
       default: isValidDefault(type, node) ? node : undefined,
-      properties: new Map(hasParameters ? [["connect.parameters", parameters]] : []),
+      attributes: new Map(hasParameters ? [["connect.parameters", parameters]] : []),
     };
   }
 }

@@ -1,9 +1,10 @@
 /** Decodes JsonConverter's records, with or without an envelope. */
 import { LRUCache } from "lru-cache";
+import type { JsonNode } from "../../../lib/text/json_tree.ts";
 import { DataError } from "../../data/errors.ts";
 import type { SchemaAndValue } from "../../data/record.ts";
 import type { Schema } from "../../data/schema.ts";
-import { type JsonNode, JsonParser, parseJson } from "./json_parser.ts";
+import { JsonParser, parseJson } from "./json_parser.ts";
 import { readSchema } from "./json_schema.ts";
 import { compileReader, type NodeReader, readSchemaless } from "./json_values.ts";
 

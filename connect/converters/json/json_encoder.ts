@@ -1,4 +1,5 @@
 /** Encodes values and their schemas as Java's JsonConverter does. */
+import { DEPTH_MAX } from "../../../lib/text/json_tree.ts";
 import { isDecimalSchema, locationOf, scaleOf, typeName } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
@@ -7,7 +8,6 @@ import type { MapSchema, Schema, StructSchema } from "../../data/schema.ts";
 import type { Struct, Value } from "../../data/value.ts";
 import { Output } from "../output.ts";
 import { checkedWriter, decimalBytes, type ValueWriter } from "../value_writer.ts";
-import { DEPTH_MAX } from "./json_parser.ts";
 import { writeBytes, writeString } from "./json_text.ts";
 import { structWriter } from "./struct_writer.ts";
 

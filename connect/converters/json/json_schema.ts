@@ -1,7 +1,7 @@
 /** Reads the `schema` member of JsonConverter's envelope. */
+import { type JsonNode, JsonNumber } from "../../../lib/text/json_tree.ts";
 import { DataError } from "../../data/errors.ts";
 import type { Field, PrimitiveType, Schema, SchemaMetadata } from "../../data/schema.ts";
-import { type JsonNode, JsonNumber } from "./json_parser.ts";
 import { compileReader } from "./json_values.ts";
 
 type JsonMembers = ReadonlyMap<string, JsonNode>;

@@ -1,5 +1,6 @@
 /** Converts parsed JSON to values. A value of the wrong type is an error, although Java reads it as 0, false or null. */
 import { compareDecimals } from "../../../lib/text/decimals.ts";
+import { type JsonNode, JsonNumber } from "../../../lib/text/json_tree.ts";
 import {
   isDecimalSchema,
   locationOf,
@@ -11,7 +12,7 @@ import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
 import type { MapSchema, Schema } from "../../data/schema.ts";
 import { Struct, type Value } from "../../data/value.ts";
-import { type JsonNode, JsonNumber, nodeType } from "./json_parser.ts";
+import { nodeType } from "./json_parser.ts";
 
 export type NodeReader = (node: JsonNode) => Value;
 /** Returns undefined if the node has the wrong type. */

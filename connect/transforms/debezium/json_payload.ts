@@ -1,11 +1,7 @@
 /** Expands the JSON payload of an outbox event into a struct with an inferred schema. */
 import { LRUCache } from "lru-cache";
-import {
-  type JsonNode,
-  JsonNumber,
-  nodeType,
-  parseJson,
-} from "../../converters/json/json_parser.ts";
+import { type JsonNode, JsonNumber } from "../../../lib/text/json_tree.ts";
+import { nodeType, parseJson } from "../../converters/json/json_parser.ts";
 import { typeName } from "../../data/check_value.ts";
 import { DataError } from "../../data/errors.ts";
 import {

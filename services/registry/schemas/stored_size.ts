@@ -3,7 +3,8 @@
  * of the text is no such bound: the canonical form drops whitespace, comments, duplicate keys, repeated
  * definitions and more. Only the parts that survive, even with `normalize`, are counted.
  */
-import { isObject, type Json, type JsonObject, withoutComments } from "./avro/json.ts";
+import { withoutComments } from "../../../lib/text/json_tree.ts";
+import { isObject, type Json, type JsonObject } from "./avro/json.ts";
 import type { SchemaSource } from "./parsed_schema.ts";
 
 /** The parsers reject deeper schemas. */

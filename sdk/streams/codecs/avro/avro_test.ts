@@ -229,13 +229,13 @@ Deno.test("avro: sized blocks and the key __proto__ are read", () => {
 
 Deno.test("avro: an invalid schema is rejected", () => {
   const cases: [unknown, string][] = [
-    [record("R", ["a", "Missing"]), 'unknown type "Missing"'],
-    [record("R", ["a", "int"], ["a", "int"]), 'duplicate field "a"'],
+    [record("R", ["a", "Missing"]), "Undefined schema: Missing"],
+    [record("R", ["a", "int"], ["a", "int"]), "Duplicate field a"],
     [record("R", ["a", "int", { default: "1" }]), "not a valid default"],
-    [{ type: "record", name: "R" }, 'requires the array "fields"'],
-    [{ type: "enum", symbols: [] }, "not a valid name"],
-    [["int", ["null"]], "contains a union"],
-    [{ type: "array" }, "expected a type"],
+    [{ type: "record", name: "R" }, "Record has no fields"],
+    [{ type: "enum", symbols: [] }, "No name in schema"],
+    [["int", ["null"]], "Nested union"],
+    [{ type: "array" }, "Array has no items type"],
   ];
   for (const [schema, message] of cases) {
     assertThrows(() => encode(schema, null), TypeError, message);

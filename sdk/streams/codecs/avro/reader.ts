@@ -1,15 +1,17 @@
 /** Compiles a writer's and a reader's Avro schema to a function that decodes values (schema resolution). */
-import { DEPTH_MAX, Input, invalidData } from "./binary.ts";
-import { defaultOf } from "./defaults.ts";
 import {
-  type AvroEnum,
-  type AvroField,
-  type AvroRecord,
+  type ArrayType,
   type AvroType,
-  type AvroUnion,
-  branchName,
+  type EnumType,
+  type Field,
+  fullName,
+  type MapType,
+  type RecordType,
   simpleName,
-} from "./schema.ts";
+  type UnionType,
+} from "../../../../lib/avro/types.ts";
+import { DEPTH_MAX, Input, invalidData } from "./binary.ts";
+import { defaultOf, isWrappedUnion, unitOf } from "./schema.ts";
 import { compileWriter } from "./writer.ts";
 
 type Read = (input: Input) => unknown;
@@ -38,7 +40,7 @@ function isSameType(writer: AvroType, reader: AvroType): boolean {
   if (writer.kind === "fixed" && reader.kind === "fixed" && writer.size !== reader.size) {
     return false;
   }
-  return [reader.name, ...reader.aliases].map(simpleName).includes(simpleName(writer.name));
+  return [reader.name, ...reader.aliases].map(simpleName).includes(writer.name);
 }
 
 const isPromoted = (writer: AvroType, reader: AvroType) =>
@@ -59,18 +61,18 @@ function readSafeLong(input: Input): number {
   );
 }
 
-function readEnum(writer: AvroEnum, reader: AvroEnum): Read {
+function readEnum(writer: EnumType, reader: EnumType): Read {
   const known = new Set(reader.symbols);
   const symbols = writer.symbols.map((written): Read => {
     const symbol = known.has(written) ? written : reader.default;
-    return symbol === undefined ? failing(`${reader.name} has no symbol ${written}`) : () => symbol;
+    return symbol === null ? failing(`${fullName(reader)} has no symbol ${written}`) : () => symbol;
   });
   return (input) => input.choice(symbols)(input);
 }
 
 class Resolver {
   /** The records that are compiled or being compiled, which ends the recursion of recursive types. */
-  private readonly records = new Map<AvroRecord, Map<AvroRecord, Read>>();
+  private readonly records = new Map<RecordType, Map<RecordType, Read>>();
   /** Reads the fields that the reader lacks. Their longs may have any size. */
   private readonly skipper: Resolver;
 
@@ -82,10 +84,10 @@ class Resolver {
   compile(writer: AvroType, reader: AvroType, location: string): Read {
     if (writer.kind === "union") {
       // A skipped field is resolved against itself, and a search for each branch would take quadratic time.
-      const readerOf = (branch: AvroType) =>
-        writer === reader ? { ...writer, branches: [branch] } : reader;
       const branches = writer.branches.map((branch) =>
-        this.compile(branch, readerOf(branch), location)
+        writer === reader
+          ? this.asBranch(branch, branch, writer, location)
+          : this.compile(branch, reader, location)
       );
       return (input) => input.choice(branches)(input);
     }
@@ -93,26 +95,28 @@ class Resolver {
       ? this.intoUnion(writer, reader, location)
       : (isSameType(writer, reader) || isPromoted(writer, reader)) &&
         this.matched(writer, reader, location);
-    return read || failing(`${location} is ${branchName(writer)}, not ${branchName(reader)}`);
+    return read || failing(`${location} is ${fullName(writer)}, not ${fullName(reader)}`);
   }
 
-  private intoUnion(
-    writer: AvroType,
-    { branches, isWrapped }: AvroUnion,
-    location: string,
-  ): Read | false {
+  private intoUnion(writer: AvroType, union: UnionType, location: string): Read | false {
+    const { branches } = union;
     const same = branches.filter((branch) => isSameType(writer, branch));
-    const branch = same.find((branch) => branchName(branch) === branchName(writer)) ?? same[0] ??
+    const branch = same.find((branch) => fullName(branch) === fullName(writer)) ?? same[0] ??
       branches.find((branch) => isPromoted(writer, branch));
-    if (branch === undefined) return false;
+    return branch !== undefined && this.asBranch(writer, branch, union, location);
+  }
+
+  private asBranch(writer: AvroType, branch: AvroType, union: UnionType, location: string): Read {
     const read = this.matched(writer, branch, location);
-    const name = branchName(branch);
-    return isWrapped && branch.kind !== "null" ? (input) => ({ [name]: read(input) }) : read;
+    const name = fullName(branch);
+    return isWrappedUnion(union) && branch.kind !== "null"
+      ? (input) => ({ [name]: read(input) })
+      : read;
   }
 
   private matched(writer: AvroType, reader: AvroType, location: string): Read {
     // Java ignores this mismatch, and so returns a number that is off by a power of ten.
-    const [written, expected] = [writer, reader].map((type) => "unit" in type && type.unit);
+    const [written, expected] = [writer, reader].map(unitOf);
     if (written && expected && written !== expected) {
       return failing(`${location} is ${written}, not ${expected}`);
     }
@@ -137,23 +141,22 @@ class Resolver {
       case "fixed":
         return (input) => input.bytes(writer.size);
       case "enum":
-        return readEnum(writer, reader as AvroEnum);
+        return readEnum(writer, reader as EnumType);
       case "array":
-      case "map": {
-        const read = this.compile(
-          writer.items,
-          (reader as typeof writer).items,
-          `an item of ${location}`,
+        return readArray(
+          this.compile(writer.items, (reader as ArrayType).items, `an item of ${location}`),
         );
-        return writer.kind === "array" ? readArray(read) : readMap(read);
-      }
+      case "map":
+        return readMap(
+          this.compile(writer.values, (reader as MapType).values, `an item of ${location}`),
+        );
       default:
-        return this.record(writer as AvroRecord, reader as AvroRecord);
+        return this.record(writer as RecordType, reader as RecordType);
     }
   }
 
-  private record(writer: AvroRecord, reader: AvroRecord): Read {
-    const known = this.records.get(writer) ?? new Map<AvroRecord, Read>();
+  private record(writer: RecordType, reader: RecordType): Read {
+    const known = this.records.get(writer) ?? new Map<RecordType, Read>();
     if (known.has(reader)) return known.get(reader)!;
     const steps: { readonly name: string | undefined; readonly read: Read }[] = [];
     // The template gives the fields the reader's order, so that JSON of the value does not depend on the writer.
@@ -181,7 +184,7 @@ class Resolver {
         [...missing].find((field) => field.aliases.includes(name) && !writtenNames.has(field.name));
       if (field !== undefined) missing.delete(field);
       const resolver = field === undefined ? this.skipper : this;
-      const read = resolver.compile(type, field?.type ?? type, `${reader.name}.${name}`);
+      const read = resolver.compile(type, field?.type ?? type, `${fullName(reader)}.${name}`);
       steps.push({ name: field?.name, read });
     }
     for (const field of missing) {
@@ -191,8 +194,8 @@ class Resolver {
   }
 
   /** Decodes the default for each record, so that records never share a mutable value. */
-  private fallback(record: AvroRecord, field: AvroField): Read {
-    const location = `${record.name}.${field.name}`;
+  private fallback(record: RecordType, field: Field): Read {
+    const location = `${fullName(record)}.${field.name}`;
     const value = defaultOf(field);
     if (value === undefined) return failing(`${location} is missing, and has no default`);
     const bytes = compileWriter(field.type, "bigint")(value);

@@ -1,22 +1,22 @@
 /** Compiles an Avro schema to a function that checks and encodes values. */
+import { AvroOutput } from "../../../../lib/avro/output.ts";
+import {
+  type AvroType,
+  fullName,
+  type RecordType,
+  type UnionType,
+} from "../../../../lib/avro/types.ts";
 import { describe, formatPath } from "../describe.ts";
 import { isPlainObject } from "../json_text.ts";
 import { encodeUtf8 } from "../utf8.ts";
-import { DEPTH_MAX, Output } from "./binary.ts";
-import { defaultOf } from "./defaults.ts";
-import {
-  type AvroRecord,
-  type AvroType,
-  type AvroUnion,
-  branchName,
-  javaScriptTypeOf,
-} from "./schema.ts";
+import { DEPTH_MAX } from "./binary.ts";
+import { defaultOf, isWrappedUnion, javaScriptTypeOf } from "./schema.ts";
 
-type Write = (output: Output, value: unknown) => void;
+type Write = (output: AvroOutput, value: unknown) => void;
 
 interface Context {
   /** The records that are compiled or being compiled, which ends the recursion of recursive types. */
-  readonly records: Map<AvroRecord, Write>;
+  readonly records: Map<RecordType, Write>;
   readonly longs: "number" | "bigint";
 }
 
@@ -29,7 +29,7 @@ class Mismatch extends Error {
   }
 }
 
-function writeAt(key: PropertyKey, write: Write, output: Output, value: unknown): void {
+function writeAt(key: PropertyKey, write: Write, output: AvroOutput, value: unknown): void {
   try {
     write(output, value);
   } catch (error) {
@@ -41,7 +41,7 @@ function writeAt(key: PropertyKey, write: Write, output: Output, value: unknown)
 function checked<T>(
   expected: string,
   isValid: (value: unknown) => boolean,
-  write: (output: Output, value: T) => void,
+  write: (output: AvroOutput, value: T) => void,
 ): Write {
   return (output, value) => {
     if (!isValid(value)) throw new Mismatch(expected, value);
@@ -58,7 +58,7 @@ function typeOfValue(value: unknown): string {
 
 const isNumber = (value: unknown) => typeof value === "number";
 const isBytes = (value: unknown): value is Uint8Array => typeOfValue(value) === "bytes";
-const writeLong = (output: Output, value: number | bigint) => output.long(value);
+const writeLong = (output: AvroOutput, value: number | bigint) => output.long(value);
 
 const SAFE_LONG = checked(
   'a safe integer (or set { longs: "bigint" })',
@@ -91,10 +91,10 @@ const PRIMITIVES = {
   ),
 };
 
-function compileRecord(type: AvroRecord, context: Context): Write {
+function compileRecord(type: RecordType, context: Context): Write {
   const fields: { name: string; write: Write; fallback: unknown; isInherited: boolean }[] = [];
   const writeRecord = checked<Record<string, unknown>>(
-    `an object for the record ${type.name}`,
+    `an object for the record ${fullName(type)}`,
     (value) => typeOfValue(value) === "object",
     (output, record) => {
       if (++output.depth > DEPTH_MAX) {
@@ -118,10 +118,12 @@ function compileRecord(type: AvroRecord, context: Context): Write {
   return writeRecord;
 }
 
-function compileUnion({ branches, isWrapped }: AvroUnion, context: Context): Write {
+function compileUnion(union: UnionType, context: Context): Write {
+  const { branches } = union;
+  const isWrapped = isWrappedUnion(union);
   const writes = branches.map((branch) => compile(branch, context));
-  const labels = branches.map(isWrapped ? branchName : javaScriptTypeOf);
-  const names = branches.map(branchName).join(", ");
+  const labels = branches.map(isWrapped ? fullName : javaScriptTypeOf);
+  const names = branches.map(fullName).join(", ");
   const expected = isWrapped ? `{ [branch]: value } with one of ${names}` : `one of ${names}`;
   return (output, value) => {
     const keys = isWrapped && isPlainObject(value) ? Object.keys(value) : [];
@@ -165,7 +167,7 @@ function compile(type: AvroType, context: Context): Write {
       });
     }
     case "map": {
-      const write = compile(type.items, context);
+      const write = compile(type.values, context);
       return checked<Record<string, unknown>>("a plain object", isPlainObject, (output, map) => {
         const keys = Object.keys(map);
         if (keys.length > 0) output.long(keys.length);
@@ -187,7 +189,7 @@ export function compileWriter(
   longs: "number" | "bigint",
 ): (value: unknown) => Uint8Array {
   const write = compile(type, { records: new Map(), longs });
-  const output = new Output();
+  const output = new AvroOutput();
   return (value) => {
     output.reset();
     try {

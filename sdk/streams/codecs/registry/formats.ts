@@ -1,9 +1,10 @@
 /** The formats of a registry codec's payload. */
 import type { RegisteredSchema } from "../../../../client/schema_registry/registry_client.ts";
+import type { AvroType } from "../../../../lib/avro/types.ts";
 import { requireKnownOptions } from "../../../runtime/options.ts";
 import type { AvroOptions, JsonSchemaOptions, StandardSchema } from "../../api.d.ts";
 import { compileReader } from "../avro/reader.ts";
-import { type AvroType, parseAvroSchema } from "../avro/schema.ts";
+import { parseAvroSchema } from "../avro/schema.ts";
 import { compileWriter } from "../avro/writer.ts";
 import { json } from "../json.ts";
 import { validatorOf } from "../standard_schema.ts";

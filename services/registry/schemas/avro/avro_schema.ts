@@ -1,4 +1,6 @@
 /** The Avro implementation of `ParsedSchema`. */
+import { type AvroType, fullName } from "../../../../lib/avro/types.ts";
+import { writeType } from "../../../../lib/avro/write.ts";
 import type { JsonShape } from "../json_shape.ts";
 import {
   type DecodeOptions,
@@ -16,8 +18,6 @@ import { avroExample } from "./example.ts";
 import { type AvroTree, parseAvro } from "./parse.ts";
 import { avroShape } from "./shape.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
-import { type AvroType, fullName } from "./types.ts";
-import { writeType } from "./write.ts";
 
 /** Throws `InvalidSchemaError`. */
 export function parseAvroSchema(source: SchemaSource): ParsedSchema {

@@ -3,8 +3,6 @@
  * Resolution"). The incompatibility types and paths are those of Avro for Java, which Confluent
  * Schema Registry reports.
  */
-import type { Incompatibility } from "../parsed_schema.ts";
-import type { AvroTree } from "./parse.ts";
 import {
   type AvroType,
   type EnumType,
@@ -14,7 +12,9 @@ import {
   isNamed,
   type NamedAvroType,
   type RecordType,
-} from "./types.ts";
+} from "../../../../lib/avro/types.ts";
+import type { Incompatibility } from "../parsed_schema.ts";
+import type { AvroTree } from "./parse.ts";
 
 /** The writer types that can be promoted to each reader type. */
 const PROMOTED: Readonly<Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>>> = {

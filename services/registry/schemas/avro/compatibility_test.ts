@@ -1,11 +1,11 @@
 import avsc from "avsc";
 import { Buffer } from "node:buffer";
+import type { RecordType } from "../../../../lib/avro/types.ts";
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
 import { avroIncompatibilities } from "./compatibility.ts";
 import { parseAvro } from "./parse.ts";
-import type { RecordType } from "./types.ts";
 
 /**
  * An unnamed type. `toAvro` derives names from the path, so that they match between two schemas.

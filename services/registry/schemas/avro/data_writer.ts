@@ -1,12 +1,17 @@
 /** Encodes JSON (Avro specification, "JSON Encoding") as Avro binary data. */
+import { AvroOutput } from "../../../../lib/avro/output.ts";
+import {
+  type AvroType,
+  fullName,
+  type RecordType,
+  type UnionType,
+} from "../../../../lib/avro/types.ts";
 import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { integerText } from "../integer_text.ts";
 import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { isObject, type Json, type JsonObject, numberText, parseJson } from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
-import { type AvroType, fullName, type RecordType, type UnionType } from "./types.ts";
 
-const INITIAL_BYTES = 256;
 const utf8 = new TextEncoder();
 
 /** Throws `SchemaDataError` with the path of the invalid value. */
@@ -18,7 +23,7 @@ export function writeData(type: AvroType, json: string, options: EncodeOptions =
     // Confluent's serializers write a top-level `bytes` value without its length.
     if (type.kind === "bytes") return writer.bytesValue(type, value, "");
     writer.value(type, value, "");
-    return writer.written();
+    return writer.copy();
   } catch (error) {
     if (error instanceof RangeError) throw new SchemaDataError("The data is nested too deeply");
     if (!(error instanceof SyntaxError)) throw error;
@@ -44,57 +49,14 @@ function bytesOf(json: Json | undefined, path: string): Uint8Array {
   return Uint8Array.from(json, (character) => character.charCodeAt(0));
 }
 
-class DataWriter {
-  private bytes = new Uint8Array(INITIAL_BYTES);
-  private view = new DataView(this.bytes.buffer);
-  private at = 0;
-
-  constructor(private readonly options: EncodeOptions) {}
-
-  written(): Uint8Array {
-    return this.bytes.slice(0, this.at);
-  }
-
-  /** Reserves `length` bytes, growing the buffer if necessary, and returns their offset. */
-  private reserve(length: number): number {
-    const start = this.at;
-    this.at += length;
-    if (this.at > this.bytes.length) {
-      const larger = new Uint8Array(Math.max(this.at, 2 * this.bytes.length));
-      larger.set(this.bytes);
-      this.bytes = larger;
-      this.view = new DataView(larger.buffer);
-    }
-    return start;
-  }
-
-  private append(bytes: Uint8Array): void {
-    const at = this.reserve(bytes.length);
-    this.bytes.set(bytes, at);
-  }
-
-  private long(value: bigint): void {
-    let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
-    while (rest >= 0x80n) {
-      this.byte(Number(rest & 0x7fn) | 0x80);
-      rest >>= 7n;
-    }
-    this.byte(Number(rest));
-  }
-
-  private byte(value: number): void {
-    const at = this.reserve(1);
-    this.bytes[at] = value;
-  }
-
-  private withLength(bytes: Uint8Array): void {
-    this.long(BigInt(bytes.length));
-    this.append(bytes);
+class DataWriter extends AvroOutput {
+  constructor(private readonly options: EncodeOptions) {
+    super();
   }
 
   private string(text: string, path: string): void {
     if (!text.isWellFormed()) fail(path, "a string without a lone surrogate", text);
-    this.withLength(utf8.encode(text));
+    this.bytes(utf8.encode(text));
   }
 
   bytesValue(type: AvroType, json: Json | undefined, path: string): Uint8Array {
@@ -135,29 +97,23 @@ class DataWriter {
         return this.integer(type, json, 32, path);
       case "long":
         return this.integer(type, json, 64, path);
-      case "float": {
-        const value = this.floating("float", json, path);
-        const at = this.reserve(4);
-        return this.view.setFloat32(at, value, true);
-      }
-      case "double": {
-        const value = this.floating("double", json, path);
-        const at = this.reserve(8);
-        return this.view.setFloat64(at, value, true);
-      }
+      case "float":
+        return this.float(this.floating("float", json, path));
+      case "double":
+        return this.double(this.floating("double", json, path));
       case "string":
         return typeof json === "string" ? this.string(json, path) : fail(path, "a string", json);
       case "bytes":
-        return this.withLength(this.bytesValue(type, json, path));
+        return this.bytes(this.bytesValue(type, json, path));
       case "fixed": {
         const bytes = this.bytesValue(type, json, path);
         if (bytes.length !== type.size) fail(path, `a string of ${type.size} bytes`, json);
-        return this.append(bytes);
+        return this.raw(bytes);
       }
       case "enum": {
         const index = type.symbols.indexOf(json as string);
         if (index < 0) fail(path, `one of ${type.symbols.join(", ")}`, json);
-        return this.long(BigInt(index));
+        return this.long(index);
       }
       case "union":
         return this.union(type, json, path);
@@ -197,14 +153,14 @@ class DataWriter {
       const forms = names.map((name) => name === "null" ? name : `{"${name}": ...}`);
       fail(path, forms.join(" or "), json);
     }
-    this.long(BigInt(index));
+    this.long(index);
     this.value(branches[index], value, path);
   }
 
   /** Writes all elements as one block, followed by the empty block that terminates the sequence. */
   private block<T>(elements: readonly T[], write: (element: T, i: number) => void): void {
     if (elements.length > 0) {
-      this.long(BigInt(elements.length));
+      this.long(elements.length);
       elements.forEach(write);
     }
     this.byte(0);

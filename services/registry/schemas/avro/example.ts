@@ -1,7 +1,7 @@
 /** Generates example data for an Avro type, in the JSON form that `writeData` accepts with logical types. */
+import { type AvroType, fullName, type RecordType } from "../../../../lib/avro/types.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
-import { type AvroType, fullName, type RecordType } from "./types.ts";
 
 /** Named types are shared, so a small schema can expand to a huge value. */
 const VALUES_MAX = 2_000;
@@ -75,7 +75,7 @@ class AvroExample {
 }
 
 function logicalType({ attributes }: Exclude<AvroType, { kind: "union" }>): string {
-  const name = attributes.find(([name]) => name === "logicalType")?.[1];
+  const name = attributes.get("logicalType");
   return typeof name === "string" ? name : "";
 }
 

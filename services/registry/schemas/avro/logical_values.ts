@@ -2,13 +2,14 @@
  * Readable JSON forms of Avro logical types. A readable form never has both the JSON type and the length of the
  * raw form, so the writer can accept either.
  */
+import { logicalAttributes } from "../../../../lib/avro/logical_types.ts";
+import type { Attributes, AvroType } from "../../../../lib/avro/types.ts";
+import type { JsonNumber } from "../../../../lib/text/json_tree.ts";
 import { hyphenatedUuid } from "../../../../lib/uuid.ts";
 import { BIG_DECIMAL, decimalCodec } from "./decimals.ts";
 import { integerOf, isObject, type Json } from "./json.ts";
 import type { LogicalCodec } from "./logical_codec.ts";
-import { logicalAttributes } from "./logical_types.ts";
 import { DATE, timeCodec, timestampCodec } from "./times.ts";
-import type { AvroType } from "./types.ts";
 
 const UUID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const UUID_BYTES = 16;
@@ -48,7 +49,7 @@ const DURATION: LogicalCodec<Uint8Array> = {
   },
 };
 
-const INTEGER_CODECS = new Map<Json | undefined, LogicalCodec<bigint>>([
+const INTEGER_CODECS = new Map<unknown, LogicalCodec<bigint>>([
   ["date", DATE],
   ["time-millis", timeCodec(3)],
   ["time-micros", timeCodec(6)],
@@ -62,14 +63,14 @@ const INTEGER_CODECS = new Map<Json | undefined, LogicalCodec<bigint>>([
 
 /** Caches a codec per type, and returns null for a type without a valid logical type. */
 function codecLookup<Raw>(
-  create: (attributes: ReadonlyMap<string, Json>, type: AvroType) => LogicalCodec<Raw> | null,
+  create: (attributes: Attributes, type: AvroType) => LogicalCodec<Raw> | null,
 ): (type: AvroType) => LogicalCodec<Raw> | null {
   const codecs = new WeakMap<AvroType, LogicalCodec<Raw> | null>();
   return (type) => {
-    if (type.kind === "union" || type.attributes.length === 0) return null;
+    if (type.attributes.size === 0) return null;
     let codec = codecs.get(type);
     if (codec === undefined) {
-      codec = logicalAttributes(type).length === 0 ? null : create(new Map(type.attributes), type);
+      codec = logicalAttributes(type).length === 0 ? null : create(type.attributes, type);
       codecs.set(type, codec);
     }
     return codec;
@@ -87,8 +88,8 @@ export const bytesCodecOf: (type: AvroType) => LogicalCodec<Uint8Array> | null =
     switch (attributes.get("logicalType")) {
       case "decimal":
         return decimalCodec(
-          Number(integerOf(attributes.get("precision"))),
-          Number(integerOf(attributes.get("scale")) ?? 0n),
+          (attributes.get("precision") as JsonNumber).value,
+          Number((attributes.get("scale") as JsonNumber | undefined)?.text ?? 0),
           type.kind === "fixed" ? type.size : null,
         );
       case "big-decimal":

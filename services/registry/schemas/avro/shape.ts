@@ -1,6 +1,6 @@
 /** The shape of the JSON that `data_reader.ts` writes: union wrappers and field aliases. */
+import { type AvroType, fullName } from "../../../../lib/avro/types.ts";
 import { collectionShape, type JsonShape, objectShape } from "../json_shape.ts";
-import { type AvroType, fullName } from "./types.ts";
 
 const shapes = new WeakMap<AvroType, JsonShape | null>();
 

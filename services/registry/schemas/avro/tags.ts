@@ -2,15 +2,23 @@
  * The `confluent:tags` of records and fields. A path is the record's full name, followed by
  * `.field` for a field.
  */
+import {
+  type Attributes,
+  type AvroType,
+  type Field,
+  fullName,
+  type RecordType,
+} from "../../../../lib/avro/types.ts";
+import { formatJson } from "../../../../lib/text/json_tree.ts";
 import { InvalidSchemaError, type TaggedEntity } from "../parsed_schema.ts";
-import { type Json } from "./json.ts";
-import { type Attributes, type AvroType, type Field, fullName, type RecordType } from "./types.ts";
 
 const TAGS = "confluent:tags";
 
 function readTags(attributes: Attributes): string[] {
-  const tags = attributes.find(([name]) => name === TAGS)?.[1];
-  return Array.isArray(tags) ? tags.map(String) : [];
+  const tags = attributes.get(TAGS);
+  return Array.isArray(tags)
+    ? tags.map((tag) => typeof tag === "string" ? tag : formatJson(tag))
+    : [];
 }
 
 /** Returns each record once, outermost first. */
@@ -57,9 +65,8 @@ export function changeTags(
     }
     const tags = new Set(readTags(target.attributes));
     edit(tags);
-    const others = target.attributes.filter(([name]) => name !== TAGS);
-    const tagged: Attributes = tags.size === 0 ? others : [...others, [TAGS, [...tags] as Json]];
-    (target as { attributes: Attributes }).attributes = tagged;
+    target.attributes.delete(TAGS);
+    if (tags.size > 0) target.attributes.set(TAGS, [...tags]);
   };
   for (const entity of toAdd) change(entity, (tags) => entity.tags.forEach((tag) => tags.add(tag)));
   for (const entity of toRemove) {

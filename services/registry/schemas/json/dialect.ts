@@ -1,5 +1,5 @@
 /** The JSON Schema drafts, as identified by `$schema`. */
-import { isObject, type JsonValue } from "./json_text.ts";
+import { isObject, type JsonNode } from "../../../../lib/text/json_tree.ts";
 
 export type Draft = "4" | "6" | "7" | "2019-09" | "2020-12";
 
@@ -22,7 +22,7 @@ export function draftOfUri(uri: string): Draft | undefined {
  * Returns a document's draft. Like Confluent Schema Registry, defaults to draft 7 if `$schema` is
  * missing or unknown.
  */
-export function draftOf(document: JsonValue): Draft {
+export function draftOf(document: JsonNode): Draft {
   const uri = isObject(document) ? document.get("$schema") : undefined;
   return typeof uri === "string" ? draftOfUri(uri) ?? "7" : "7";
 }

@@ -1,13 +1,14 @@
 /**
  * Resolves `$ref`: within a document, to another document by URI, or to a schema reference by name.
  */
+import { isArray, isObject, type JsonNode } from "../../../../lib/text/json_tree.ts";
 import { InvalidSchemaError, type SchemaSource } from "../parsed_schema.ts";
 import { type Draft, draftOf, draftOfUri, idKeyword, isModern } from "./dialect.ts";
-import { isArray, isObject, type JsonValue, parseJson } from "./json_text.ts";
+import { parseJson } from "./json_text.ts";
 
 /** The main schema or one of its references. */
 export interface SchemaDocument {
-  readonly root: JsonValue;
+  readonly root: JsonNode;
   readonly draft: Draft;
   /** The absolute URI. A document without an ID gets a synthetic one. */
   readonly uri: string;
@@ -15,7 +16,7 @@ export interface SchemaDocument {
 
 /** A location in a document. */
 export interface Target {
-  readonly raw: JsonValue;
+  readonly raw: JsonNode;
   readonly document: SchemaDocument;
   /** The base URI for references at this location. */
   readonly base: string;
@@ -145,7 +146,7 @@ export class SchemaDocuments {
 }
 
 /** Returns the base URI for the references inside `raw`, given its enclosing scope. */
-export function baseOf(raw: JsonValue, { document, base }: Omit<Target, "raw">): string {
+export function baseOf(raw: JsonNode, { document, base }: Omit<Target, "raw">): string {
   const id = isObject(raw) ? raw.get(idKeyword(document.draft)) : undefined;
   // Before draft 2019-09, an ID that is only a fragment defines an anchor.
   return typeof id === "string" && !id.startsWith("#") ? resolveUri(id, base) : base;

@@ -1,5 +1,5 @@
 /** Assigns the same number to equal JSON values, in a single pass regardless of their depth. */
-import { isArray, isObject, JsonNumber, type JsonValue } from "./json_text.ts";
+import { isArray, isObject, type JsonNode, JsonNumber } from "../../../../lib/text/json_tree.ts";
 
 /** Returns the same key for numbers of the same value: `1`, `1.0` and `10e-1`. */
 function numberKey(number: JsonNumber): string {
@@ -16,7 +16,7 @@ function numberKey(number: JsonNumber): string {
 }
 
 /** Returns the same key for equal values, even across schemas. */
-export function valueKey(value: JsonValue): string {
+export function valueKey(value: JsonNode): string {
   if (value instanceof JsonNumber) return numberKey(value);
   if (isArray(value)) return `[${value.map(valueKey).join()}]`;
   if (!isObject(value)) return JSON.stringify(value);
@@ -26,9 +26,9 @@ export function valueKey(value: JsonValue): string {
 
 export class Identities {
   readonly #numbers = new Map<string, number>();
-  readonly #cache = new Map<JsonValue, number>();
+  readonly #cache = new Map<JsonNode, number>();
 
-  of(value: JsonValue): number {
+  of(value: JsonNode): number {
     const isNested = isArray(value) || isObject(value);
     const cached = isNested ? this.#cache.get(value) : undefined;
     if (cached !== undefined) return cached;
@@ -39,7 +39,7 @@ export class Identities {
     return number;
   }
 
-  #keyOf(value: JsonValue): string {
+  #keyOf(value: JsonNode): string {
     if (value instanceof JsonNumber) return numberKey(value);
     if (isArray(value)) return `[${value.map((each) => this.of(each)).join()}`;
     if (!isObject(value)) return JSON.stringify(value);

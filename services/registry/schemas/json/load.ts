@@ -1,9 +1,14 @@
 /** Builds the node graph of a JSON Schema, and resolves all of its references. */
+import {
+  isArray,
+  isObject,
+  type JsonNode,
+  type JsonObject,
+} from "../../../../lib/text/json_tree.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { idKeyword, isModern } from "./dialect.ts";
 import { baseOf, type SchemaDocuments, type Target } from "./documents.ts";
 import { valueKey } from "./identities.ts";
-import { isArray, isObject, type JsonObject, type JsonValue } from "./json_text.ts";
 import type { PlainNode, ReferenceNode, SchemaNode } from "./model.ts";
 import type { Patterns } from "./patterns.ts";
 import { KeywordReader, throwInvalidKeyword } from "./reader.ts";
@@ -24,7 +29,7 @@ const TYPES: Readonly<Record<string, TypedKind | "boolean" | "null">> = {
 type Scope = Omit<Target, "raw">;
 
 class Loader {
-  readonly #targets = new Map<JsonValue, SchemaNode>();
+  readonly #targets = new Map<JsonNode, SchemaNode>();
   readonly #pending: { reference: ReferenceNode; reader: KeywordReader; scope: Scope }[] = [];
 
   constructor(readonly documents: SchemaDocuments, readonly patterns: Patterns) {}
@@ -60,7 +65,7 @@ class Loader {
   }
 
   /** `part` distinguishes the nodes that are built from the same schema object. */
-  #common(raw: JsonValue, part = "") {
+  #common(raw: JsonNode, part = "") {
     const schema = isObject(raw) ? raw : undefined;
     return {
       source: [part, raw] as const,
@@ -69,11 +74,11 @@ class Loader {
     };
   }
 
-  #plain(kind: PlainNode["kind"], raw: JsonValue): PlainNode {
+  #plain(kind: PlainNode["kind"], raw: JsonNode): PlainNode {
     return { kind, ...this.#common(raw, kind) };
   }
 
-  #read(raw: JsonValue, path: string, scope: Scope): SchemaNode {
+  #read(raw: JsonNode, path: string, scope: Scope): SchemaNode {
     if (typeof raw === "boolean") return this.#plain(raw ? "any" : "never", raw);
     if (!isObject(raw)) {
       throw new InvalidSchemaError(`${path}: a schema must be an object, true or false`);
@@ -151,7 +156,7 @@ class Loader {
     const { raw, path } = reader;
     const { draft } = scope.document;
     const declared = new Set<string>();
-    const readType = (name: JsonValue): SchemaNode => {
+    const readType = (name: JsonNode): SchemaNode => {
       const kind = typeof name === "string" && Object.hasOwn(TYPES, name) ? TYPES[name] : undefined;
       if (kind === undefined) {
         return throwInvalidKeyword(path, "type", `one of ${Object.keys(TYPES).join(", ")}`, name);
@@ -195,14 +200,14 @@ export interface LoadedSchema {
   /**
    * Loads a definition that may not have been referenced. Returns null if it is not a valid schema.
    */
-  read(definition: JsonValue): SchemaNode | null;
+  read(definition: JsonNode): SchemaNode | null;
 }
 
 /** Throws `InvalidSchemaError`. */
 export function loadSchema(documents: SchemaDocuments, patterns: Patterns): LoadedSchema {
   const loader = new Loader(documents, patterns);
   const { root, uri } = documents.main;
-  const read = (raw: JsonValue, path: string) => {
+  const read = (raw: JsonNode, path: string) => {
     return loader.load({ raw, document: documents.main, base: uri }, path);
   };
   return {

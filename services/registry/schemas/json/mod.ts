@@ -1,4 +1,6 @@
 /** JSON Schema drafts 4 to 2020-12, compatible with Confluent Schema Registry. */
+import { isArray, isObject, type JsonNode } from "../../../../lib/text/json_tree.ts";
+import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import {
   type CompatibilityPolicy,
   type EncodeOptions,
@@ -10,13 +12,12 @@ import {
   type SchemaSource,
   type TaggedEntity,
 } from "../parsed_schema.ts";
-import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { compareNodes, type Finding, TooComplexError } from "./compare/comparison.ts";
 import { summaryOf } from "./compare/summaries.ts";
 import { draftOf, isModern } from "./dialect.ts";
 import { SchemaDocuments } from "./documents.ts";
 import { jsonExample } from "./example.ts";
-import { isArray, isObject, type JsonValue, parseJson, writeJson } from "./json_text.ts";
+import { parseJson, writeJson } from "./json_text.ts";
 import { type LoadedSchema, loadSchema } from "./load.ts";
 import { Patterns, PatternStepsError } from "./patterns.ts";
 import { toPlain } from "./portable.ts";
@@ -24,7 +25,7 @@ import { changeTags, taggedEntities } from "./tags.ts";
 import { createValidator, type Validate } from "./validation.ts";
 
 /** Copies the members that the validator added to `plain` into `value`. */
-function withDefaults(value: JsonValue, plain: unknown): JsonValue {
+function withDefaults(value: JsonNode, plain: unknown): JsonNode {
   if (isArray(value)) return value.map((each, i) => withDefaults(each, (plain as unknown[])[i]));
   if (!isObject(value)) return value;
   const members = Object.entries(plain as object).map(([name, member]) => {
@@ -134,14 +135,14 @@ class JsonSchema implements ParsedSchema {
   }
 
   /** Throws `SchemaDataError`. */
-  #validText(value: JsonValue): string {
+  #validText(value: JsonNode): string {
     this.#validate ??= createValidator(this.#documents, this.#patterns, false);
     this.#validate(toPlain(value));
     return writeJson(value);
   }
 
   /** Returns null if the value is not valid with defaults. It may still be valid without them. */
-  #validTextWithDefaults(value: JsonValue): string | null {
+  #validTextWithDefaults(value: JsonNode): string | null {
     const plain = toPlain(value);
     this.#validateWithDefaults ??= createValidator(this.#documents, this.#patterns, true);
     try {
@@ -165,7 +166,7 @@ function decode(payload: Uint8Array): string {
   }
 }
 
-function parseData(text: string): JsonValue {
+function parseData(text: string): JsonNode {
   try {
     return parseJson(text);
   } catch (error) {

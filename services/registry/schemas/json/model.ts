@@ -3,12 +3,12 @@
  * constraints for one type. A schema that has keywords for several types, or a combination next to
  * other keywords, becomes an `allOf`.
  */
-import type { JsonValue } from "./json_text.ts";
+import type { JsonNode } from "../../../../lib/text/json_tree.ts";
 import type { TextPattern } from "./patterns.ts";
 
 interface Common {
   /** The origin of the node, used to deduplicate identical subschemas of a combination. */
-  readonly source: readonly [keyword: string, raw: JsonValue];
+  readonly source: readonly [keyword: string, raw: JsonNode];
   readonly hasDefault: boolean;
   /** Kafka Connect's bytes, such as decimals, may change between string and number. */
   readonly isConnectBytes: boolean;
@@ -75,7 +75,7 @@ export interface ArrayNode extends Common {
 export interface EnumNode extends Common {
   readonly kind: "enum";
   /** Keyed by `valueKey`. */
-  readonly values: ReadonlyMap<string, JsonValue>;
+  readonly values: ReadonlyMap<string, JsonNode>;
 }
 
 export interface ConstNode extends Common {

@@ -2,9 +2,15 @@
  * Converts a schema of any draft and its references to one equivalent draft 2020-12 schema, so that
  * a single validator handles all drafts.
  */
+import {
+  isArray,
+  isObject,
+  type JsonNode,
+  JsonNumber,
+  type JsonObject,
+} from "../../../../lib/text/json_tree.ts";
 import { type Draft, isModern } from "./dialect.ts";
 import { baseOf, type SchemaDocuments, type Target } from "./documents.ts";
-import { isArray, isObject, JsonNumber, type JsonObject, type JsonValue } from "./json_text.ts";
 
 const SCHEMAS = [
   "additionalProperties",
@@ -77,7 +83,7 @@ function hasKeyword(draft: Draft, keyword: string): boolean {
 }
 
 /** Converts to the representation that `JSON.parse` returns. */
-export function toPlain(value: JsonValue): unknown {
+export function toPlain(value: JsonNode): unknown {
   if (value instanceof JsonNumber) return value.value;
   if (isArray(value)) return value.map(toPlain);
   if (!isObject(value)) return value;
@@ -95,7 +101,7 @@ export type PortableSchema = {
 export const DEFINITION_PREFIX = "#/$defs/";
 
 class Writer {
-  readonly #names = new Map<JsonValue, string>();
+  readonly #names = new Map<JsonNode, string>();
   readonly #pending: { name: string; target: Target }[] = [];
 
   constructor(readonly documents: SchemaDocuments) {}
@@ -138,7 +144,7 @@ class Writer {
     const { draft } = document;
     const scope = { document, base: baseOf(raw, { document, base }) };
     const written: Record<string, unknown> = {};
-    const convertChild = (value: JsonValue) => this.#subschema({ raw: value, ...scope });
+    const convertChild = (value: JsonNode) => this.#subschema({ raw: value, ...scope });
     for (const keyword of ["$ref", "$dynamicRef", "$recursiveRef"]) {
       const reference = raw.get(keyword);
       if (typeof reference !== "string" || keyword !== "$ref" && !isModern(draft)) continue;
@@ -157,7 +163,7 @@ class Writer {
       else if (MAPS.includes(keyword)) {
         written[keyword] = mapSchemas(value as JsonObject, convertChild);
       } else if (LISTS.includes(keyword)) {
-        const schemas = (value as readonly JsonValue[]).map(convertChild);
+        const schemas = (value as readonly JsonNode[]).map(convertChild);
         written[keyword] = [...(written[keyword] as Schema[] | undefined ?? []), ...schemas];
       }
     }
@@ -170,7 +176,7 @@ class Writer {
   }
 }
 
-function mapSchemas(schemas: JsonObject, convertChild: (value: JsonValue) => Schema) {
+function mapSchemas(schemas: JsonObject, convertChild: (value: JsonNode) => Schema) {
   return Object.fromEntries([...schemas].map(([name, value]) => [name, convertChild(value)]));
 }
 
@@ -179,7 +185,7 @@ function translate(
   raw: JsonObject,
   draft: Draft,
   written: Record<string, unknown>,
-  convertChild: (value: JsonValue) => Schema,
+  convertChild: (value: JsonNode) => Schema,
 ): void {
   const items = raw.get("items");
   if (isArray(items)) {

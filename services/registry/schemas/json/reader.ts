@@ -1,6 +1,12 @@
 /** Reads and type-checks JSON Schema keywords. */
+import {
+  isArray,
+  isObject,
+  type JsonNode,
+  JsonNumber,
+  type JsonObject,
+} from "../../../../lib/text/json_tree.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
-import { isArray, isObject, JsonNumber, type JsonObject, type JsonValue } from "./json_text.ts";
 import type { Limit } from "./model.ts";
 import type { Patterns, TextPattern } from "./patterns.ts";
 
@@ -8,7 +14,7 @@ import type { Patterns, TextPattern } from "./patterns.ts";
 const LIMIT_CHARACTERS_MAX = 100;
 const LIMIT_EXPONENT_MAX = 400;
 
-function describe(value: JsonValue): string {
+function describe(value: JsonNode): string {
   if (value === null) return "null";
   if (isArray(value)) return "an array";
   if (isObject(value)) return "an object";
@@ -20,7 +26,7 @@ export function throwInvalidKeyword(
   path: string,
   keyword: string,
   expected: string,
-  found: JsonValue,
+  found: JsonNode,
 ): never {
   throw new InvalidSchemaError(
     `${path}: ${JSON.stringify(keyword)} must be ${expected}, got ${describe(found)}`,
@@ -35,7 +41,7 @@ export class KeywordReader {
     return keywords.some((keyword) => this.raw.has(keyword));
   }
 
-  get(keyword: string): JsonValue | undefined {
+  get(keyword: string): JsonNode | undefined {
     return this.raw.get(keyword);
   }
 
@@ -78,7 +84,7 @@ export class KeywordReader {
     return isObject(value) ? value : throwInvalidKeyword(this.path, keyword, "an object", value);
   }
 
-  array(keyword: string): readonly JsonValue[] {
+  array(keyword: string): readonly JsonNode[] {
     const value = this.get(keyword);
     if (value === undefined) return [];
     return isArray(value) ? value : throwInvalidKeyword(this.path, keyword, "an array", value);
@@ -99,7 +105,7 @@ export class KeywordReader {
 }
 
 export function stringSet(
-  values: readonly JsonValue[],
+  values: readonly JsonNode[],
   path: string,
   keyword: string,
 ): ReadonlySet<string> {

@@ -3,9 +3,14 @@
  * `object.items.array.object.id` or `object.choice.oneof.1.object`. Alternatives are numbered in
  * Confluent Schema Registry's sort order.
  */
+import {
+  isArray,
+  isObject,
+  type JsonNode,
+  type JsonObject,
+} from "../../../../lib/text/json_tree.ts";
 import { InvalidSchemaError, type TaggedEntity } from "../parsed_schema.ts";
 import { valueKey } from "./identities.ts";
-import { isArray, isObject, type JsonObject, type JsonValue } from "./json_text.ts";
 import type { LoadedSchema } from "./load.ts";
 import type { SchemaNode } from "./model.ts";
 
@@ -136,7 +141,7 @@ export function changeTags(
     if (found === undefined) {
       throw new InvalidSchemaError(`No matching path '${path}' found in the schema`);
     }
-    const raw = found.raw as Map<string, JsonValue>;
+    const raw = found.raw as Map<string, JsonNode>;
     const tags = edit(tagsOf(raw));
     if (tags.length > 0) raw.set(TAGS, tags);
     else raw.delete(TAGS);

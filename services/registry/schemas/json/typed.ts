@@ -1,13 +1,13 @@
 /** Reads the keywords that apply to one value type. */
+import { isArray, isObject, type JsonNode } from "../../../../lib/text/json_tree.ts";
 import { type Draft, isModern } from "./dialect.ts";
-import { isArray, isObject, type JsonValue } from "./json_text.ts";
 import type { ArrayNode, NumberNode, ObjectNode, SchemaNode, StringNode } from "./model.ts";
 import { type KeywordReader, stringSet, throwInvalidKeyword } from "./reader.ts";
 
 export type TypedKind = "string" | "number" | "object" | "array";
 
 /** Reads the subschema at the relative path `step`. */
-export type ReadChild = (raw: JsonValue, step: string) => SchemaNode;
+export type ReadChild = (raw: JsonNode, step: string) => SchemaNode;
 
 type Common = Pick<SchemaNode, "source" | "hasDefault" | "isConnectBytes">;
 

@@ -1,13 +1,5 @@
 /** Field defaults. Unlike in the JSON encoding, a union value is not wrapped in its branch name. */
-import {
-  doubleText,
-  type ExactNumber,
-  integerOf,
-  isObject,
-  type Json,
-  numberText,
-  shortestFloat,
-} from "./json.ts";
+import { integerOf, isObject, type JsonNode, JsonNumber } from "../text/json_tree.ts";
 import type { AvroType, Field } from "./types.ts";
 
 const INT_MAX = 2n ** 31n;
@@ -19,7 +11,7 @@ function isWithin(value: bigint | undefined, max: bigint): boolean {
   return value !== undefined && value >= -max && value < max;
 }
 
-export function isValidDefault(type: AvroType, value: Json | undefined): boolean {
+export function isValidDefault(type: AvroType, value: JsonNode | undefined): boolean {
   if (value === undefined) return false;
   switch (type.kind) {
     case "null":
@@ -32,7 +24,7 @@ export function isValidDefault(type: AvroType, value: Json | undefined): boolean
       return isWithin(integerOf(value), LONG_MAX);
     case "float":
     case "double":
-      return numberText(value) !== undefined ||
+      return value instanceof JsonNumber ||
         (typeof value === "string" && NOT_FINITE.test(value));
     case "string":
     case "bytes":
@@ -43,7 +35,7 @@ export function isValidDefault(type: AvroType, value: Json | undefined): boolean
       return Array.isArray(value) && value.every((each) => isValidDefault(type.items, each));
     case "map":
       return isObject(value) &&
-        Object.values(value).every((each) => isValidDefault(type.values, each));
+        [...value.values()].every((each) => isValidDefault(type.values, each));
     case "union":
       return type.branches.some((branch) => isValidDefault(branch, value));
     case "record":
@@ -51,23 +43,48 @@ export function isValidDefault(type: AvroType, value: Json | undefined): boolean
         type.fields.every((field) =>
           isValidDefault(
             field.type,
-            Object.hasOwn(value, field.name) ? value[field.name] : field.default,
+            value.has(field.name) ? value.get(field.name) : field.default,
           )
         );
   }
 }
 
+/**
+ * Like Java's `Double.toString`: at least one fractional digit, and an exponent for very large or
+ * small values.
+ */
+export function doubleText(value: number): string {
+  if (!Number.isFinite(value)) return `"${value}"`;
+  if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
+  const [mantissa, exponent] = value.toExponential().split("e");
+  const size = Math.abs(value);
+  if (size >= 1e-3 && size < 1e7) {
+    const text = String(value);
+    return text.includes(".") ? text : `${text}.0`;
+  }
+  return `${mantissa.includes(".") ? mantissa : `${mantissa}.0`}E${Number(exponent)}`;
+}
+
+/** Returns the shortest decimal that rounds to the same 32-bit float. */
+export function shortestFloat(value: number): number {
+  if (!Number.isFinite(value)) return value;
+  for (let digits = 1; digits < 9; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Math.fround(short) === value) return short;
+  }
+  return Number(value.toPrecision(9));
+}
+
 /** Formats a number as a double: 1 becomes `1.0`. */
-function decimal(value: number): ExactNumber | string {
-  if (!Number.isFinite(value)) return String(value);
-  return (JSON as unknown as { rawJSON(text: string): ExactNumber }).rawJSON(doubleText(value));
+function decimal(value: number): JsonNode {
+  return Number.isFinite(value) ? new JsonNumber(doubleText(value)) : String(value);
 }
 
 /**
  * Converts a default to the representation of its type. Returns undefined if it does not match the
  * type.
  */
-export function typedDefault(type: AvroType, value: Json): Json | undefined {
+export function typedDefault(type: AvroType, value: JsonNode): JsonNode | undefined {
   if (value === null) return null;
   if (type.kind === "union") {
     for (const branch of type.branches) {
@@ -76,13 +93,10 @@ export function typedDefault(type: AvroType, value: Json): Json | undefined {
     }
     return undefined;
   }
-  const number = numberText(value);
-  if (number !== undefined) {
-    if (type.kind === "double") return decimal(Number(number));
-    if (type.kind === "float") return decimal(shortestFloat(Math.fround(Number(number))));
-    return (type.kind === "int" || type.kind === "long") && integerOf(value) !== undefined
-      ? value
-      : undefined;
+  if (value instanceof JsonNumber) {
+    if (type.kind === "double") return decimal(value.value);
+    if (type.kind === "float") return decimal(shortestFloat(Math.fround(value.value)));
+    return (type.kind === "int" || type.kind === "long") && value.isInteger ? value : undefined;
   }
   if (Array.isArray(value)) {
     return type.kind === "array"
@@ -96,8 +110,8 @@ export function typedDefault(type: AvroType, value: Json): Json | undefined {
         : type.kind === "record"
         ? fieldOf(type.fields, name)?.type
         : undefined;
-    return Object.fromEntries(
-      Object.entries(value).map(([name, each]) => {
+    return new Map(
+      [...value].map(([name, each]) => {
         const inner = typeOf(name);
         return [name, (inner === undefined ? each : typedDefault(inner, each)) ?? null];
       }),

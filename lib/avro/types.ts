@@ -1,8 +1,9 @@
 /**
  * An Avro schema as a graph of types. Named types are shared objects, so a recursive schema forms a
- * cycle.
+ * cycle. `avsc` does not fit: it drops custom attributes, rounds 64-bit numbers, and trusts the item
+ * counts of corrupt data.
  */
-import type { Json } from "./json.ts";
+import type { JsonNode } from "../text/json_tree.ts";
 
 const PRIMITIVES = [
   "null",
@@ -17,7 +18,7 @@ const PRIMITIVES = [
 export type PrimitiveName = typeof PRIMITIVES[number];
 
 /** Custom attributes, including logical types, in source order. */
-export type Attributes = readonly (readonly [name: string, value: Json])[];
+export type Attributes = Map<string, JsonNode>;
 
 export interface PrimitiveType {
   readonly kind: PrimitiveName;
@@ -38,12 +39,17 @@ export interface MapType {
 
 export interface UnionType {
   readonly kind: "union";
+  /** Always empty, because a union has no syntax for attributes. */
+  readonly attributes: Attributes;
   readonly branches: AvroType[];
 }
 
-interface NamedType {
+export interface Name {
   readonly name: string;
   readonly namespace: string | null;
+}
+
+interface NamedType extends Name {
   readonly doc: string | null;
   /** Full names. */
   readonly aliases: readonly string[];
@@ -67,7 +73,7 @@ export interface Field {
   type: AvroType;
   readonly doc: string | null;
   /** Undefined if the field has no default. */
-  readonly default: Json | undefined;
+  readonly default: JsonNode | undefined;
   readonly order: "ascending" | "descending" | "ignore";
   readonly aliases: readonly string[];
   readonly attributes: Attributes;
@@ -100,4 +106,24 @@ export function qualify(name: string, namespace: string | null): string {
  */
 export function fullName(type: AvroType): string {
   return isNamed(type) ? qualify(type.name, type.namespace) : type.kind;
+}
+
+/**
+ * Splits a name. A dotted name includes its namespace, which may be empty and overrides
+ * `namespace`.
+ */
+export function splitName(text: string, namespace: string | null): Name {
+  const dot = text.lastIndexOf(".");
+  if (dot < 0) return { name: text, namespace: namespace || null };
+  return { name: text.slice(dot + 1), namespace: text.slice(0, dot) || null };
+}
+
+export const simpleName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
+
+export function unionOf(branches: AvroType[]): UnionType {
+  return { kind: "union", branches, attributes: new Map() };
+}
+
+export function branchesOf(type: AvroType): readonly AvroType[] {
+  return type.kind === "union" ? type.branches : [type];
 }

@@ -2,7 +2,7 @@
  * The logical types that Avro for Java recognizes, and their underlying types. It writes their
  * attributes first.
  */
-import { integerOf, type Json } from "./json.ts";
+import { integerOf } from "../text/json_tree.ts";
 import type { AvroType } from "./types.ts";
 
 const UNDERLYING_PRIMITIVES: Readonly<Record<string, AvroType["kind"]>> = {
@@ -23,8 +23,7 @@ const DURATION_BYTES = 12;
 
 /** Returns the attribute names of a valid logical type, or an empty list if the type has none. */
 export function logicalAttributes(type: AvroType): readonly string[] {
-  if (type.kind === "union") return [];
-  const attributes = new Map<string, Json>(type.attributes);
+  const { attributes } = type;
   const name = attributes.get("logicalType");
   if (typeof name !== "string") return [];
   if (Object.hasOwn(UNDERLYING_PRIMITIVES, name)) {

@@ -2,8 +2,8 @@
  * Writes Avro schemas in the format of Avro for Java, which Confluent Schema Registry uses to
  * compare them: no whitespace, a separate `namespace` attribute, and each type defined once.
  */
-import { typedDefault } from "./defaults.ts";
-import { type Json, writeJson } from "./json.ts";
+import { formatJson, type JsonNode, JsonNumber } from "../text/json_tree.ts";
+import { doubleText, typedDefault } from "./defaults.ts";
 import { logicalAttributes } from "./logical_types.ts";
 import {
   type Attributes,
@@ -23,6 +23,8 @@ export interface WriteOptions {
    * - `equality` sorts attributes and omits docs and aliases, which do not affect type equality.
    */
   readonly form?: "plain" | "normal" | "equality";
+  /** By default, a number with a fraction or an exponent is rewritten as a Java double. */
+  readonly formatNumber?: (number: JsonNumber) => string;
 }
 
 /** These names must be qualified, or they would be parsed as built-in types. */
@@ -30,8 +32,14 @@ const KINDS = new Set(
   "record enum array map union fixed string bytes int long float double boolean null".split(" "),
 );
 
-export function writeType(type: AvroType, { known, form = "plain" }: WriteOptions = {}): string {
-  return new SchemaWriter(new Set(known), form).type(type, null);
+const javaNumber = (number: JsonNumber): string =>
+  number.isInteger ? number.text : doubleText(number.value);
+
+export function writeType(
+  type: AvroType,
+  { known, form = "plain", formatNumber = javaNumber }: WriteOptions = {},
+): string {
+  return new SchemaWriter(new Set(known), form, formatNumber).type(type, null);
 }
 
 type Entry = readonly [name: string, json: string];
@@ -45,6 +53,7 @@ class SchemaWriter {
   constructor(
     private readonly known: Set<string>,
     private readonly form: "plain" | "normal" | "equality",
+    private readonly formatNumber: (number: JsonNumber) => string,
   ) {}
 
   type(type: AvroType, namespace: string | null): string {
@@ -105,14 +114,16 @@ class SchemaWriter {
     const entries: Entry[] = [text("name", field.name), ["type", this.type(field.type, namespace)]];
     if (field.doc !== null && this.form !== "equality") entries.push(text("doc", field.doc));
     const value = this.default(field);
-    if (value !== undefined) entries.push(["default", writeJson(value, this.form !== "plain")]);
+    if (value !== undefined) {
+      entries.push(["default", formatJson(value, this.form !== "plain", this.formatNumber)]);
+    }
     if (field.order !== "ascending") entries.push(text("order", field.order));
     const aliases = this.aliases(field.aliases).map((alias) => JSON.stringify(alias));
     if (aliases.length > 0) entries.push(["aliases", list(aliases)]);
     return object([...entries, ...this.attributes(field.attributes)]);
   }
 
-  private default(field: Field): Json | undefined {
+  private default(field: Field): JsonNode | undefined {
     return field.default === undefined || this.form !== "normal"
       ? field.default
       : typedDefault(field.type, field.default);
@@ -125,16 +136,12 @@ class SchemaWriter {
 
   private attributes(attributes: Attributes, type?: AvroType): Entry[] {
     const isSorted = this.form !== "plain";
-    let ordered = attributes;
-    if (isSorted) {
-      const sorted = attributes.toSorted(([a], [b]) => a < b ? -1 : 1);
-      const first = type === undefined ? [] : logicalAttributes(type);
-      ordered = [
-        ...first.map((name) => sorted.find((each) => each[0] === name)!),
-        ...sorted.filter(([name]) => !first.includes(name)),
-      ];
-    }
-    return ordered.map(([name, value]) => [name, writeJson(value, isSorted)]);
+    const first = isSorted && type !== undefined ? logicalAttributes(type) : [];
+    const rest = [...attributes.keys()].filter((name) => !first.includes(name));
+    if (isSorted) rest.sort();
+    return [...first, ...rest].map((
+      name,
+    ) => [name, formatJson(attributes.get(name)!, isSorted, this.formatNumber)]);
   }
 }
 
