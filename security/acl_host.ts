@@ -1,33 +1,30 @@
 /** The host of an ACL: `*`, an IP address, or a CIDR range (KIP-1276). */
-import { addressBytes, canonicalAddress } from "../lib/net/ip_address.ts";
+import {
+  addressBytes,
+  type AddressRange,
+  canonicalAddress,
+  isInRange,
+  parseAddressRange,
+} from "../lib/net/ip_address.ts";
 import { type Acl, PermissionType, WILDCARD } from "./acl.ts";
 
-interface Range {
-  readonly bytes: Uint8Array;
-  readonly bits: number;
-}
-
-const IPV4_RANGE = /^([\d.]{7,15})\/(\d{1,2})$/;
-const IPV6_RANGE = /^([^/]{2,64})\/(\+?\d{1,10})$/;
+const IPV4_RANGE = /^[\d.]{7,15}\/\d{1,2}$/;
+const IPV6_RANGE = /^[^/]{2,64}\/\+?\d{1,10}$/;
 
 /** Null for an ACL whose host matches only as text. */
-const ranges = new WeakMap<Acl, Range | null>();
+const ranges = new WeakMap<Acl, AddressRange | null>();
 
 /** As in Kafka, host bits are ignored, and an IPv4-mapped IPv6 range is invalid. */
-function parseRange(text: string): Range | null {
+function parseRange(text: string): AddressRange | null {
   const [syntax, length] = text.includes(":") ? [IPV6_RANGE, 16] : [IPV4_RANGE, 4];
-  const [, address = "", bits] = syntax.exec(text) ?? [];
-  const bytes = addressBytes(address);
-  return bytes?.length === length && Number(bits) <= 8 * length
-    ? { bytes, bits: Number(bits) }
-    : null;
+  const range = syntax.test(text) ? parseAddressRange(text.replace("/+", "/")) : null;
+  return range?.bytes.length === length ? range : null;
 }
 
 /** Kafka compares single addresses as text, so it would ignore a DENY for `::1`. */
-function rangeOf({ host, permissionType }: Acl): Range | null {
+function rangeOf({ host, permissionType }: Acl): AddressRange | null {
   if (host.includes("/")) return parseRange(host);
-  const bytes = permissionType === PermissionType.DENY ? addressBytes(host) : null;
-  return bytes && { bytes, bits: 8 * bytes.length };
+  return permissionType === PermissionType.DENY ? parseAddressRange(host) : null;
 }
 
 /** Returns why the controller rejects a host, or null. Like Kafka, it checks only ranges. */
@@ -49,11 +46,6 @@ export function hostMatcher(address: string): (acl: Acl) => boolean {
     if (!ranges.has(acl)) ranges.set(acl, rangeOf(acl));
     const range = ranges.get(acl);
     if (!range) return false;
-    client ??= addressBytes(address);
-    if (client === null || client.length !== range.bytes.length) return false;
-    return client.every((byte, i) => {
-      const ignoredBits = Math.max(0, 8 * (i + 1) - range.bits);
-      return ignoredBits >= 8 || (byte ^ range.bytes[i]) >> ignoredBits === 0;
-    });
+    return isInRange(client ??= addressBytes(address), range);
   };
 }

@@ -1,5 +1,5 @@
 /** Takhin-specific broker configs, which have no Kafka equivalent. */
-import { canonicalAddress } from "../../lib/net/ip_address.ts";
+import { parseAddressRange } from "../../lib/net/ip_address.ts";
 import { type ConfigKeys, int, list, long, string } from "../define.ts";
 import { maskFieldsProblem } from "../mask_fields.ts";
 import { listOf } from "../parse.ts";
@@ -15,13 +15,7 @@ function addressProblem(value: string): string | null {
 }
 
 function networksProblem(value: string): string | null {
-  const isNetwork = (text: string) => {
-    const [address, bits = "0", ...rest] = text.split("/");
-    const canonical = canonicalAddress(address);
-    const bitsMax = canonical?.includes(":") ? 128 : 32;
-    return canonical !== null && rest.length === 0 && /^\d+$/.test(bits) && Number(bits) <= bitsMax;
-  };
-  return listOf(value).every(isNetwork)
+  return listOf(value).every((text) => parseAddressRange(text) !== null)
     ? null
     : "each entry must be an IP address such as 127.0.0.1, or a CIDR range such as 10.0.0.0/8";
 }

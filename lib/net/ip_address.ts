@@ -1,4 +1,4 @@
-/** Normalizes IP addresses, so that different notations of one address compare equal. */
+/** Normalizes IP addresses, so that different notations of one address compare equal, and matches CIDR ranges. */
 
 const IPV4 = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/;
 const BYTE_MAX = 255;
@@ -63,4 +63,26 @@ export function addressText(bytes: Uint8Array): string | null {
 /** Formats a canonical address as Java does: IPv6 has all eight groups, without zero padding. */
 export function javaAddress(address: string): string {
   return address.includes(":") ? parseIpv6Groups(address).join(":") : address;
+}
+
+export interface AddressRange {
+  readonly bytes: Uint8Array;
+  readonly bits: number;
+}
+
+/** Parses a CIDR range, whose host bits are ignored, or a single address. Returns null if it is invalid. */
+export function parseAddressRange(text: string): AddressRange | null {
+  const [, address = "", prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
+  const bytes = addressBytes(address);
+  if (bytes === null) return null;
+  const bits = Number(prefix ?? 8 * bytes.length);
+  return bits <= 8 * bytes.length ? { bytes, bits } : null;
+}
+
+/** An IPv4 address is never in an IPv6 range, and vice versa. */
+export function isInRange(address: Uint8Array | null, { bytes, bits }: AddressRange): boolean {
+  return address?.length === bytes.length && address.every((byte, i) => {
+    const ignoredBits = Math.max(0, 8 * (i + 1) - bits);
+    return ignoredBits >= 8 || (byte ^ bytes[i]) >> ignoredBits === 0;
+  });
 }

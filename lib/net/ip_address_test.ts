@@ -1,5 +1,12 @@
 import { assertEquals } from "../testing/assert.ts";
-import { addressBytes, addressText, canonicalAddress, hostPort } from "./ip_address.ts";
+import {
+  addressBytes,
+  addressText,
+  canonicalAddress,
+  hostPort,
+  isInRange,
+  parseAddressRange,
+} from "./ip_address.ts";
 
 Deno.test("canonicalAddress() normalizes every notation of an address", () => {
   const cases: [string, string | null][] = [
@@ -39,4 +46,19 @@ Deno.test("addressBytes() and addressText() round-trip", () => {
 Deno.test("hostPort() puts an IPv6 address in brackets", () => {
   assertEquals(hostPort("localhost", 80), "localhost:80");
   assertEquals(hostPort("::1", 80), "[::1]:80");
+});
+
+Deno.test("a range contains an address if they differ only after the prefix", () => {
+  for (const network of ["10.171.3.200", "2001:db8::ab:1"]) {
+    const bytes = addressBytes(network)!;
+    for (let bits = 0; bits <= 8 * bytes.length; bits++) {
+      const range = parseAddressRange(`${network}/${bits}`)!;
+      for (let bit = 0; bit < 8 * bytes.length; bit++) {
+        const flipped = bytes.with(bit >> 3, bytes[bit >> 3] ^ 0x80 >> bit % 8);
+        assertEquals(isInRange(flipped, range), bit >= bits);
+      }
+    }
+  }
+  const invalid = ["", "host/8", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/8/8", "::/129", "::/-1"];
+  assertEquals(invalid.filter(parseAddressRange), []);
 });

@@ -3,7 +3,13 @@
  * Anyone can send forwarding headers, so they are trusted only from the addresses in
  * `takhin.http.proxies`.
  */
-import { BlockList, isIP } from "node:net";
+import { isIP } from "node:net";
+import {
+  addressBytes,
+  type AddressRange,
+  isInRange,
+  parseAddressRange,
+} from "../../lib/net/ip_address.ts";
 import type { Principal } from "../../security/principal.ts";
 import { type Forwarded, resolveForwarded } from "./forwarded.ts";
 import { type AllowedHost, nameOf } from "./allowed_hosts.ts";
@@ -55,25 +61,20 @@ export interface RequestOrigin {
 
 /** The addresses and networks of trusted proxies. */
 export class TrustedProxies {
-  private readonly trusted = new BlockList();
+  private readonly trusted: readonly AddressRange[];
   /** The lowercase names of the headers that the proxies set. Empty if that is not configured. */
   readonly headers: readonly string[];
 
   /** `entries` are addresses, or networks such as `10.0.0.0/8`. */
-  constructor(private readonly entries: readonly string[], headers: readonly string[] = []) {
+  constructor(entries: readonly string[], headers: readonly string[] = []) {
     this.headers = headers.map((name) => name.toLowerCase());
-    for (const entry of entries) {
-      const [address, bits] = entry.split("/");
-      const family = isIP(address) === 6 ? "ipv6" : "ipv4";
-      if (bits === undefined) this.trusted.addAddress(address, family);
-      else this.trusted.addSubnet(address, Number(bits), family);
-    }
+    this.trusted = entries.flatMap((entry) => parseAddressRange(entry) ?? []);
   }
 
   include(address: string): boolean {
-    if (this.entries.length === 0) return false; // Fast path: this runs for every request.
-    const family = isIP(address);
-    return family !== 0 && this.trusted.check(address, family === 6 ? "ipv6" : "ipv4");
+    if (this.trusted.length === 0) return false; // Fast path: this runs for every request.
+    const bytes = isIP(address) === 0 ? null : addressBytes(address);
+    return this.trusted.some((range) => isInRange(bytes, range));
   }
 }
 
