@@ -1,12 +1,13 @@
 /** Outgoing HTTP and HTTPS requests, with a verified server, a timeout and a bounded response. */
 import { Buffer } from "node:buffer";
-import type { IncomingMessage } from "node:http";
-import { pipeline } from "node:stream";
-import { createGunzip } from "node:zlib";
-import { basicCredentials, openTunnel, proxyFor } from "./http_proxy.ts";
+import { gunzip } from "node:zlib";
+import { systemClock } from "../async/clock.ts";
+import { basicCredentials, isSocks, openSocksTunnel, openTunnel, proxyFor } from "./http_proxy.ts";
+import type { ConnectionPool } from "./keep_alive/connection_pool.ts";
+import type { HttpResponse } from "./keep_alive/response_reader.ts";
 import type { Socket } from "./sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../tls/tls_client.ts";
-import { closeSocket, streamOver } from "../tls/tls_stream.ts";
+import { closeSocket } from "../tls/tls_stream.ts";
 
 export interface HttpRequest {
   readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -19,8 +20,8 @@ export interface HttpRequest {
   /** For the whole exchange, including redirects and the body. */
   readonly timeoutMs?: number;
   readonly bodyBytesMax?: number;
-  /** Whether a body is truncated at `bodyBytesMax`, instead of failing the request. */
-  readonly truncatesBody?: boolean;
+  /** Whether a body over `bodyBytesMax` is dropped, instead of failing the request. */
+  readonly dropsLargeBody?: boolean;
   /** With false, a redirect is returned like any other response. */
   readonly followsRedirects?: boolean;
   readonly signal?: AbortSignal;
@@ -33,8 +34,9 @@ export class HttpClientError extends Error {
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_BODY_BYTES_MAX = 1024 * 1024;
-const HEADER_BYTES_MAX = 128 * 1024;
+const LINE_BYTES_MAX = 128 * 1024;
 const REDIRECTS_MAX = 5;
+const SOCKS_PORT = 1080;
 
 const DEFAULT_TLS: TlsClientSettings = { authorities: null, identity: null, checksHost: true };
 
@@ -44,57 +46,48 @@ const WITHOUT_BODY = [204, 205, 304];
 /** A request with any other header may carry credentials, and is not redirected. */
 const PUBLIC_HEADERS = ["accept", "user-agent"];
 
-async function bufferResponse(
-  body: AsyncIterable<Uint8Array> | null,
-  init: ResponseInit & { readonly status: number },
-  { bodyBytesMax = DEFAULT_BODY_BYTES_MAX, truncatesBody = false }: HttpRequest,
-): Promise<Response> {
-  const chunks: Uint8Array<ArrayBuffer>[] = [];
-  let length = 0;
-  for await (const chunk of body ?? []) {
-    chunks.push(new Uint8Array(chunk.subarray(0, bodyBytesMax - length)));
-    length += chunk.length;
-    if (length <= bodyBytesMax) continue;
-    if (truncatesBody) break;
-    throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
-  }
-  return new Response(WITHOUT_BODY.includes(init.status) ? null : new Blob(chunks), init);
-}
-
-async function sendPlain(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
-  const { method, headers, body } = request;
-  const response = await fetch(url, { method, headers, body, signal, redirect: "manual" });
-  const { status, statusText } = response;
-  return await bufferResponse(
-    response.body,
-    { status, statusText, headers: response.headers },
-    request,
+/** Object stores send a compressed file as is, even if the request does not accept gzip. Returns null if it is too large. */
+function decompress(body: Uint8Array, maxOutputLength: number): Promise<Uint8Array | null> {
+  return new Promise((resolve, reject) =>
+    gunzip(body, { maxOutputLength }, (error, result) => {
+      if (!error || error instanceof RangeError) resolve(error ? null : result);
+      else reject(new Error(`the response is incomplete or corrupt (${error.message})`));
+    })
   );
 }
 
-export function headersFor(url: URL, { headers, body }: HttpRequest): Record<string, string> {
+async function responseOf(
+  { status, headers, body }: HttpResponse,
+  bodyBytesMax: number,
+  dropsLargeBody = false,
+): Promise<Response> {
+  const isGzip = headers["content-encoding"]?.toLowerCase() === "gzip";
+  if (isGzip && body?.length) body = await decompress(body, bodyBytesMax);
+  if (body === null && !dropsLargeBody) {
+    throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
+  }
+  const content = WITHOUT_BODY.includes(status) ? null : body as Uint8Array<ArrayBuffer> | null;
+  return new Response(content, { status, headers: headers as Record<string, string> });
+}
+
+/** `Headers` rejects line breaks, and the caller's headers cannot change how the body is framed. */
+function headersFor(
+  url: URL,
+  { method = "GET", headers, body }: HttpRequest,
+): Record<string, string> {
   const all = new Headers({ accept: "*/*", "user-agent": "takhin", host: url.host });
-  if (url.username !== "") all.set("authorization", basicCredentials(url));
+  if (url.username + url.password !== "") all.set("authorization", basicCredentials(url));
   for (const [name, value] of Object.entries(headers ?? {})) all.set(name, value);
-  if (body !== undefined) all.set("content-length", String(Buffer.byteLength(body)));
+  all.delete("transfer-encoding");
+  if (body === undefined && (method === "GET" || method === "DELETE")) all.delete("content-length");
+  else all.set("content-length", String(Buffer.byteLength(body ?? "")));
   return Object.fromEntries(all);
 }
 
 const addressOf = ({ hostname, port, protocol }: URL) => ({
   hostname: hostname.replace(/^\[|\]$/g, ""),
-  port: Number(port || (protocol === "https:" ? 443 : 80)),
+  port: Number(port || (protocol === "https:" ? 443 : protocol === "http:" ? 80 : SOCKS_PORT)),
 });
-
-/** Object stores send a compressed file as is, even if the request does not accept gzip. */
-async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
-  const isGzip = response.headers["content-encoding"]?.toLowerCase() === "gzip";
-  try {
-    // The pipeline's errors are thrown by its last stream.
-    yield* isGzip ? pipeline(response, createGunzip(), () => {}) : response;
-  } catch (error) {
-    throw new Error(`the response is incomplete or corrupt (${(error as Error).message})`);
-  }
-}
 
 /**
  * Connects to the server of a URL. For HTTPS, it uses the proxy of the environment and verifies the
@@ -104,10 +97,11 @@ export async function connectTo(
   url: URL,
   settings: TlsClientSettings,
   signal: AbortSignal,
+  plainProxy: URL | null = null,
 ): Promise<{ readonly socket: Socket; readonly plain: Deno.TcpConn }> {
   const { hostname, port } = addressOf(url);
   const isSecure = url.protocol === "https:";
-  const proxy = isSecure ? proxyFor(hostname) : null;
+  const proxy = isSecure ? proxyFor(hostname) : plainProxy;
   const plain = await Deno.connect({ ...addressOf(proxy ?? url), signal });
   // Closing the connection aborts whichever step is in progress.
   const abort = () => closeSocket(plain);
@@ -118,7 +112,8 @@ export async function connectTo(
     if (proxy?.protocol === "https:") {
       socket = await secureAsClient(socket, proxy.hostname, DEFAULT_TLS);
     }
-    if (proxy !== null) await openTunnel(socket, proxy, `${url.hostname}:${port}`);
+    if (proxy !== null && isSocks(proxy)) await openSocksTunnel(socket, proxy, hostname, port);
+    else if (proxy !== null && isSecure) await openTunnel(socket, proxy, `${url.hostname}:${port}`);
     if (isSecure) socket = await secureAsClient(socket, hostname, settings);
     return { socket, plain };
   } catch (error) {
@@ -126,43 +121,6 @@ export async function connectTo(
     throw error;
   } finally {
     signal.removeEventListener("abort", abort);
-  }
-}
-
-/** The runtime's `fetch` ignores key usage, and cannot be limited to a truststore (ADR 15). */
-async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
-  // Loaded on first use, so that it does not slow down broker startup.
-  const { request: nodeRequest } = await import("node:http");
-  const { method = "GET", truststore = null } = request;
-  const settings = request.tls ?? { ...DEFAULT_TLS, authorities: truststore };
-  const headers = headersFor(url, request);
-  const { socket, plain } = await connectTo(url, settings, signal);
-  const abort = () => closeSocket(plain);
-  signal.addEventListener("abort", abort);
-  try {
-    signal.throwIfAborted();
-    const connection = streamOver(socket);
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const path = url.pathname + url.search;
-      const options = { method, path, headers, maxHeaderSize: HEADER_BYTES_MAX };
-      nodeRequest({ ...options, createConnection: () => connection }, resolve)
-        .on("error", reject)
-        .on("close", () => reject(new Error("the server closed the connection")))
-        .end(request.body);
-    });
-    const received = Object.entries(response.headers)
-      .map(([name, value]): [string, string] => [name, String(value)]);
-    const init = {
-      status: response.statusCode!,
-      statusText: response.statusMessage,
-      headers: received,
-    };
-    const complete = await bufferResponse(bodyOf(response), init, request);
-    signal.throwIfAborted();
-    return complete;
-  } finally {
-    signal.removeEventListener("abort", abort);
-    closeSocket(socket);
   }
 }
 
@@ -184,44 +142,104 @@ function redirectTarget(from: URL, location: string, request: HttpRequest): URL 
 
 const redactedUrl = (url: URL) => `${url.protocol}//${url.host}${url.pathname}`;
 
-async function follow(first: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
-  if (!/^https?:$/.test(first.protocol)) throw new Error("the URL must start with http: or https:");
-  for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const send = url.protocol === "http:" ? sendPlain : sendOverTls;
-    const response = await send(url, request, signal);
-    if (request.followsRedirects === false) return response;
-    const location = response.headers.get("location");
-    if (!REDIRECTS.includes(response.status) || location === null) return response;
-    url = redirectTarget(url, location, request);
+type TlsOptions = Pick<HttpRequest, "tls" | "truststore">;
+
+/** Loaded on first use, so that it does not slow down broker startup. */
+const loadKeepAlive = () =>
+  Promise.all([import("./keep_alive/connection_pool.ts"), import("./keep_alive/exchange.ts")]);
+
+/**
+ * Keeps its connections alive until it is closed. If the server closes a reused connection without a response, the
+ * request is sent again, so it must be safe to repeat. The runtime's `fetch` accepts invalid certificates (ADR 15).
+ */
+export class HttpClient {
+  /** By origin. They are not shared with other clients, whose TLS settings may differ. */
+  private readonly pools = new Map<string, ConnectionPool>();
+  private readonly tls: TlsClientSettings;
+  private keepAlive: ReturnType<typeof loadKeepAlive> | undefined;
+
+  constructor({ tls, truststore = null }: TlsOptions) {
+    this.tls = tls ?? { ...DEFAULT_TLS, authorities: truststore };
   }
-  throw new Error(`more than ${REDIRECTS_MAX} redirects`);
+
+  /** Resolves with the buffered response. Rejects with `HttpClientError`. */
+  async request(
+    url: string | URL,
+    request: Omit<HttpRequest, keyof TlsOptions>,
+  ): Promise<Response> {
+    const target = URL.parse(url);
+    if (target === null) throw new HttpClientError("request failed: the URL is invalid");
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = request;
+    const end = new AbortController();
+    const abort = (reason: string) => end.abort(new Error(reason));
+    const timer = systemClock.schedule(timeoutMs, () => abort(`timed out after ${timeoutMs} ms`));
+    const cancel = () => {
+      const { name, message } = signal!.reason ?? {};
+      abort(name !== "AbortError" && message || "the request was canceled");
+    };
+    signal?.addEventListener("abort", cancel);
+    if (signal?.aborted) cancel();
+    try {
+      return await this.follow(target, request, end.signal);
+    } catch (error) {
+      const { message } = end.signal.reason ?? error;
+      throw new HttpClientError(`request to ${redactedUrl(target)} failed: ${message}`);
+    } finally {
+      timer.cancel();
+      signal?.removeEventListener("abort", cancel);
+    }
+  }
+
+  close(): void {
+    for (const pool of this.pools.values()) pool.close();
+  }
+
+  private async follow(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
+    if (!/^https?:$/.test(url.protocol)) throw new Error("the URL must start with http: or https:");
+    for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+      const response = await this.send(url, request, signal);
+      if (request.followsRedirects === false) return response;
+      const location = response.headers.get("location");
+      if (!REDIRECTS.includes(response.status) || location === null) return response;
+      url = redirectTarget(url, location, request);
+    }
+    throw new Error(`more than ${REDIRECTS_MAX} redirects`);
+  }
+
+  private async send(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
+    const [{ ConnectionPool }, { Exchange }] = await (this.keepAlive ??= loadKeepAlive());
+    const { method = "GET", body = "", bodyBytesMax = DEFAULT_BODY_BYTES_MAX } = request;
+    const proxy = url.protocol === "http:"
+      ? proxyFor(addressOf(url).hostname, undefined, "HTTP_PROXY", { allowsSocks: true })
+      : null;
+    const connect = (signal: AbortSignal) => connectTo(url, this.tls, signal, proxy);
+    const pool = this.pools.get(url.origin) ??
+      new ConnectionPool(connect, systemClock, LINE_BYTES_MAX);
+    this.pools.set(url.origin, pool);
+    const headers = headersFor(url, request);
+    const isProxied = proxy !== null && !isSocks(proxy);
+    if (isProxied && proxy.username !== "") {
+      headers["proxy-authorization"] = basicCredentials(proxy);
+    }
+    const chunks = [typeof body === "string" ? Buffer.from(body) : body];
+    const limits = { bodyBytesMax, errorBodyBytesMax: bodyBytesMax };
+    const outgoing = { method, url, headers, isProxied, body: chunks, ...limits };
+    // Each stale connection is closed, so this ends with a new one at the latest.
+    for (;;) {
+      signal.throwIfAborted();
+      const exchange = new Exchange(outgoing, systemClock, Infinity);
+      signal.onabort = () => exchange.cancel();
+      try {
+        return await responseOf(await exchange.run(pool), bodyBytesMax, request.dropsLargeBody);
+      } catch (error) {
+        if (!exchange.wasConnectionStale) throw error;
+      }
+    }
+  }
 }
 
-/** `fetch` reports the reason in the error's cause, which may repeat the full URL. */
-function describeFailure(error: Error): string {
-  const { message } = error instanceof TypeError && error.cause instanceof Error
-    ? error.cause
-    : error;
-  return message.replace(/^error sending request.*? for (?:url )?\S+(?: \(\S+\))?:? /, "");
-}
-
-/** Sends a request, and resolves with the buffered response. Rejects with `HttpClientError`. */
-export async function httpRequest(url: string | URL, request: HttpRequest = {}): Promise<Response> {
-  const target = URL.parse(url);
-  if (target === null) throw new HttpClientError("request failed: the URL is invalid");
-  const { timeoutMs = DEFAULT_TIMEOUT_MS } = request;
-  const timeout = new AbortController();
-  const timer = setTimeout(
-    () => timeout.abort(new Error(`timed out after ${timeoutMs} ms`)),
-    timeoutMs,
-  );
-  const signal = AbortSignal.any([timeout.signal, ...request.signal ? [request.signal] : []]);
-  try {
-    return await follow(target, request, signal);
-  } catch (error) {
-    const reason = describeFailure(signal.aborted ? signal.reason : error);
-    throw new HttpClientError(`request to ${redactedUrl(target)} failed: ${reason}`);
-  } finally {
-    clearTimeout(timer);
-  }
+/** Sends one request on a new connection, so it is never repeated. Rejects with `HttpClientError`. */
+export function httpRequest(url: string | URL, request: HttpRequest = {}): Promise<Response> {
+  const client = new HttpClient(request);
+  return client.request(url, request).finally(() => client.close());
 }

@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { assertEquals, assertRejects, assertThrows } from "../testing/assert.ts";
 import { HttpClientError, httpRequest } from "./http_client.ts";
-import { openTunnel, proxyFor } from "./http_proxy.ts";
+import { openSocksTunnel, openTunnel, proxyFor } from "./http_proxy.ts";
 import type { Socket } from "./sockets.ts";
 import { altNames, authority, certificate } from "../testing/certificates.ts";
 
@@ -77,6 +77,22 @@ for (const scheme of ["http", "https"]) {
       HttpClientError,
       "larger than 10 bytes",
     );
+  });
+
+  Deno.test(`http client: returns a large error body, and any header bytes (${scheme})`, async () => {
+    const init = { status: 400, headers: { a: "\x80\xe9" } };
+    await using server = serve(scheme, () => new Response("x".repeat(100_000), init));
+    const response = await httpRequest(server.url, { truststore });
+    assertEquals([(await response.text()).length, response.headers.get("a")], [
+      100_000,
+      "\x80\xe9",
+    ]);
+    const dropped = await httpRequest(server.url, {
+      truststore,
+      bodyBytesMax: 9,
+      dropsLargeBody: true,
+    });
+    assertEquals([dropped.status, await dropped.text()], [400, ""]);
   });
 
   Deno.test(`http client: decompresses gzip, up to the size limit (${scheme})`, async () => {
@@ -176,4 +192,26 @@ Deno.test("http proxy: a tunnel opens only if the proxy accepts CONNECT", async 
   );
   await assertRejects(() => open("HTTP/1.1 407 No\r\n\r\n"), Error, "status 407");
   await assertRejects(() => open("HTTP/1.1 200"), Error, "no valid response");
+});
+
+Deno.test("http proxy: a SOCKS tunnel authenticates, and consumes exactly the proxy's responses", async () => {
+  const open = async (responses: string) => {
+    const unread = [...Uint8Array.fromHex(responses)];
+    const sent: string[] = [];
+    const socket = {
+      write: (bytes: Uint8Array) => Promise.resolve((sent.push(bytes.toHex()), bytes.length)),
+      read: (target: Uint8Array) =>
+        Promise.resolve(unread.length === 0 ? null : (target[0] = unread.shift()!, 1)),
+    } as unknown as Socket;
+    await openSocksTunnel(socket, new URL("socks5://a:b@127.0.0.1"), "c", 8080);
+    return [sent, unread];
+  };
+  assertEquals(await open("05020100050000017f000001000109"), [[
+    "05020002",
+    "0101610162",
+    "0501000301631f90",
+  ], [9]]);
+  for (const responses of ["05ff", "05020101", "05000505000100", "0500"]) {
+    await assertRejects(() => open(responses), Error, "rejected the connection");
+  }
 });

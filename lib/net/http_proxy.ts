@@ -1,5 +1,5 @@
-/** Tunnels outgoing HTTPS through the proxy that is set in the environment. */
-import { BlockList, isIP } from "node:net";
+/** Routes outgoing requests through the proxy that is set in the environment. */
+import { addressBytes, isInRange, parseAddressRange } from "./ip_address.ts";
 import type { Socket } from "./sockets.ts";
 
 /** The longest response to CONNECT, in bytes. */
@@ -10,20 +10,19 @@ type Environment = (name: string) => string | undefined;
 /** An entry of `NO_PROXY` is `*`, a domain, an address, or a network such as 10.0.0.0/8. */
 function isExempt(host: string, entry: string): boolean {
   if (entry === "*") return true;
-  const [address, bits] = entry.split("/");
-  if (isIP(address) === 0) return `.${host}`.endsWith(`.${entry.replace(/^\*?\./, "")}`);
-  if (isIP(address) !== isIP(host)) return false;
-  const [family, allBits] = isIP(host) === 4 ? ["ipv4", 32] as const : ["ipv6", 128] as const;
-  const network = new BlockList();
-  network.addSubnet(address, Number(bits ?? allBits), family);
-  return network.check(host, family);
+  const range = parseAddressRange(entry);
+  if (range !== null) return isInRange(addressBytes(host), range);
+  return `.${host}`.endsWith(`.${entry.replace(/^\*?\./, "")}`);
 }
+
+export const isSocks = (proxy: URL): boolean => /^socks5h?:$/.test(proxy.protocol);
 
 /** Returns null for a direct connection. Throws if the proxy's URL is not supported. */
 export function proxyFor(
   host: string,
   get: Environment = (name) => Deno.env.get(name),
   variable: "HTTPS_PROXY" | "HTTP_PROXY" = "HTTPS_PROXY",
+  { allowsSocks = false } = {},
 ): URL | null {
   const valueOf = (name: string) => get(name) || get(name.toLowerCase());
   const proxy = valueOf(variable) || valueOf("ALL_PROXY");
@@ -31,7 +30,7 @@ export function proxyFor(
   const exempt = (valueOf("NO_PROXY") ?? "").toLowerCase().split(/[\s,]+/).filter(Boolean);
   if (exempt.some((entry) => isExempt(host, entry))) return null;
   const url = URL.parse(proxy.includes("://") ? proxy : `http://${proxy}`);
-  if (url !== null && /^https?:$/.test(url.protocol)) return url;
+  if (url !== null && (/^https?:$/.test(url.protocol) || allowsSocks && isSocks(url))) return url;
   throw new Error(
     `${variable} or ALL_PROXY must be an http: or https: URL, or NO_PROXY must list the host`,
   );
@@ -64,4 +63,45 @@ export async function openTunnel(socket: Socket, proxy: URL, target: string): Pr
   if (!status.startsWith("2")) {
     throw new Error(`the proxy ${proxy.host} responded with status ${status}`);
   }
+}
+
+/** Opens a SOCKS5 tunnel (RFC 1928), with the URL's username and password if the proxy requires them (RFC 1929). */
+export async function openSocksTunnel(
+  socket: Socket,
+  proxy: URL,
+  host: string,
+  port: number,
+): Promise<void> {
+  const failure = new Error(`the SOCKS proxy ${proxy.host} rejected the connection`);
+  const call = async (request: readonly number[], responseBytes: number) => {
+    const [bytes, response] = [Uint8Array.from(request), new Uint8Array(responseBytes)];
+    for (let sent = 0; sent < bytes.length;) sent += await socket.write(bytes.subarray(sent));
+    for (let length = 0; length < responseBytes;) {
+      const read = await socket.read(response.subarray(length));
+      if (read === null) throw failure;
+      length += read;
+    }
+    return response;
+  };
+  const field = (text: string) => {
+    const bytes = new TextEncoder().encode(decodeURIComponent(text));
+    if (bytes.length > 255) throw new Error("SOCKS limits names and passwords to 255 bytes");
+    return [bytes.length, ...bytes];
+  };
+  const [VERSION, CONNECT, IPV4, DOMAIN, IPV6] = [5, 1, 1, 3, 4];
+  const [NO_AUTH, PASSWORD_AUTH, PASSWORD_VERSION] = [0, 2, 1];
+  const methods = proxy.username === "" ? [NO_AUTH] : [NO_AUTH, PASSWORD_AUTH];
+  const [, method] = await call([VERSION, methods.length, ...methods], 2);
+  if (!methods.includes(method)) throw failure;
+  const credentials = [PASSWORD_VERSION, ...field(proxy.username), ...field(proxy.password)];
+  if (method === PASSWORD_AUTH && (await call(credentials, 2))[1] !== 0) throw failure;
+  const ip = addressBytes(host);
+  const target = ip === null ? [DOMAIN, ...field(host)] : [ip.length === 4 ? IPV4 : IPV6, ...ip];
+  const [, status, , type, first] = await call(
+    [VERSION, CONNECT, 0, ...target, port >> 8, port],
+    5,
+  );
+  if (status !== 0) throw failure;
+  // The response ends with the rest of the proxy's address, and a port.
+  await call([], (type === DOMAIN ? first : type === IPV4 ? 3 : 15) + 2);
 }

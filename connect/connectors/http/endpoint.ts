@@ -1,10 +1,9 @@
 /** Posts to one URL, and retries after connection errors and temporary failures. */
-import { HttpClientError, httpRequest } from "../../../lib/net/http_client.ts";
-import { HttpsClient, type PostRequest } from "../../../lib/net/keep_alive/https_client.ts";
+import { HttpClient, HttpClientError } from "../../../lib/net/http_client.ts";
 import { RetriableError, type TaskContext } from "../../../sdk/connect/mod.ts";
 import type { HTTP_KEYS } from "./config.ts";
 
-/** Large enough for a token response. The rest of a body is not read. */
+/** Large enough for a token response. A larger body is not read. */
 const RESPONSE_BYTES_MAX = 64 * 1024;
 /** A task must not be blocked for so long that it leaves its consumer group. */
 const RETRY_AFTER_MS_MAX = 120_000;
@@ -29,7 +28,7 @@ export interface Post {
 export interface Reply {
   readonly status: number;
   readonly retryAfter: string | null;
-  /** It is empty or truncated if it exceeds `RESPONSE_BYTES_MAX`. */
+  /** It is empty if it exceeds `RESPONSE_BYTES_MAX`. */
   readonly body: Uint8Array;
 }
 
@@ -44,17 +43,16 @@ function retryAfterMs({ retryAfter }: Reply, nowMs: number): number {
 
 export class Endpoint {
   private readonly url: URL;
-  /** Null for plain HTTP, whose connections the runtime keeps alive. */
-  private readonly https: HttpsClient | null;
+  private readonly client: HttpClient;
 
   constructor(url: string, private readonly context: HttpContext) {
     this.url = new URL(url);
     const truststore = context.config["http.ssl.truststore.certificates"] || null;
-    this.https = this.url.protocol === "https:" ? new HttpsClient(this.url, truststore) : null;
+    this.client = new HttpClient({ truststore });
   }
 
   close(): void {
-    this.https?.close();
+    this.client.close();
   }
 
   /** Messages omit the path, because a webhook's path is often its secret. */
@@ -62,28 +60,22 @@ export class Endpoint {
     return `${this.url.origin} responded with status ${status}`;
   }
 
-  private async send(request: PostRequest): Promise<Reply> {
-    if (this.https !== null) {
-      const { status, headers, body } = await this.https.post(request);
-      return { status, retryAfter: headers["retry-after"] ?? null, body: body ?? new Uint8Array() };
-    }
-    const options = { method: "POST", truncatesBody: true, followsRedirects: false } as const;
-    const response = await httpRequest(this.url, { ...request, ...options });
-    const { status, headers } = response;
-    return { status, retryAfter: headers.get("retry-after"), body: await response.bytes() };
-  }
-
   /** Returns the reason if no response arrived. */
   private async attempt({ headers, body }: Post): Promise<Reply | string> {
     const { config, signal } = this.context;
     try {
-      return await this.send({
+      const response = await this.client.request(this.url, {
+        method: "POST",
         headers: await headers(),
         body,
         timeoutMs: config["http.timeout"] * 1000,
         bodyBytesMax: RESPONSE_BYTES_MAX,
+        dropsLargeBody: true,
+        followsRedirects: false,
         signal,
       });
+      const retryAfter = response.headers.get("retry-after");
+      return { status: response.status, retryAfter, body: await response.bytes() };
     } catch (error) {
       if (!(error instanceof HttpClientError)) throw error;
       return error.message.replaceAll(this.url.origin + this.url.pathname, this.url.origin);

@@ -2,27 +2,26 @@
  * One connection to an HTTP server. Unlike `node:http`, it reads a body directly into the caller's
  * buffer: a buffer per read would triple the CPU time, and hold about 70 MiB until it is collected.
  */
+import { asBuffer } from "../../bytes.ts";
 import type { Socket } from "../sockets.ts";
 import { closeSocket } from "../../tls/tls_stream.ts";
 
-/** Also the limit for the length of a line. */
-const BUFFER_BYTES = 16 * 1024;
 const LINE_FEED = 0x0a;
-
-const decoder = new TextDecoder("latin1");
 
 export const incompleteResponse = (): Error => new Error("the response is incomplete");
 
 export class Connection {
   /** Called after each completed read and write. */
   onProgress: (() => void) | null = null;
-  private readonly buffer = new Uint8Array(BUFFER_BYTES);
+  private readonly buffer: Uint8Array;
   /** The part of `buffer` that was received but not yet consumed. */
-  private unread = this.buffer.subarray(0, 0);
+  private unread: Uint8Array = new Uint8Array(0);
   private filling: Promise<boolean> | null = null;
 
   /** `plain` is the TCP connection under `socket`. */
-  constructor(private readonly socket: Socket, readonly plain: Deno.TcpConn) {}
+  constructor(private readonly socket: Socket, readonly plain: Deno.TcpConn, lineBytesMax: number) {
+    this.buffer = new Uint8Array(lineBytesMax);
+  }
 
   get hasUnread(): boolean {
     return this.unread.length > 0;
@@ -35,7 +34,7 @@ export class Connection {
 
   private async readMore(): Promise<boolean> {
     const { length } = this.unread;
-    if (length === BUFFER_BYTES) throw new Error(`a line is longer than ${BUFFER_BYTES} bytes`);
+    if (length === this.buffer.length) throw new Error(`a line is longer than ${length} bytes`);
     this.buffer.set(this.unread);
     const read = await this.socket.read(this.buffer.subarray(length));
     this.unread = this.buffer.subarray(0, length + (read ?? 0));
@@ -49,7 +48,7 @@ export class Connection {
       if (!await this.fill()) throw incompleteResponse();
     }
     const end = this.unread.indexOf(LINE_FEED);
-    const line = decoder.decode(this.unread.subarray(0, end));
+    const line = asBuffer(this.unread).toString("latin1", 0, end);
     this.unread = this.unread.subarray(end + 1);
     return line.replace(/\r$/, "");
   }

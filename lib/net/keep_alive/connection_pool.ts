@@ -1,12 +1,13 @@
-/** The keep-alive connections to one origin. They use the project's TLS client (ADR 15). */
+/** The keep-alive connections to one origin. */
 import type { Clock, Timer } from "../../async/clock.ts";
-import { connectTo } from "../http_client.ts";
+import type { Socket } from "../sockets.ts";
 import { Connection } from "./connection.ts";
 
 /** The callers bound the number of concurrent requests, and so of busy connections. */
 const IDLE_CONNECTIONS_MAX = 32;
 /** Shorter than the 20 seconds after which Amazon S3 closes an idle connection. */
 export const IDLE_TIMEOUT_MS = 15_000;
+const LINE_BYTES_MAX = 16 * 1024;
 
 export class ConnectionPool {
   /** From least to most recently used, with their timeouts. */
@@ -14,9 +15,11 @@ export class ConnectionPool {
   private isClosed = false;
 
   constructor(
-    private readonly origin: URL,
-    private readonly readAuthorities: () => Promise<string | null>,
+    private readonly open: (
+      signal: AbortSignal,
+    ) => Promise<{ socket: Socket; plain: Deno.TcpConn }>,
     private readonly clock: Clock,
+    private readonly lineBytesMax = LINE_BYTES_MAX,
   ) {}
 
   /** Returns null if no connection is idle. */
@@ -29,11 +32,9 @@ export class ConnectionPool {
   }
 
   async connect(signal: AbortSignal): Promise<Connection> {
-    const authorities = this.origin.protocol === "https:" ? await this.readAuthorities() : null;
-    const tls = { authorities, identity: null, checksHost: true };
-    const { socket, plain } = await connectTo(this.origin, tls, signal);
+    const { socket, plain } = await this.open(signal);
     plain.setNoDelay(true);
-    return new Connection(socket, plain);
+    return new Connection(socket, plain, this.lineBytesMax);
   }
 
   /** Accepts a connection whose response was read completely. It does not keep the process alive. */

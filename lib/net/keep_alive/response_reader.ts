@@ -7,6 +7,7 @@ export interface BodyOptions {
   readonly target?: Uint8Array;
   /** The limit for any other body of a successful response. */
   readonly bodyBytesMax: number;
+  readonly errorBodyBytesMax?: number;
 }
 
 export interface HttpResponse {
@@ -23,6 +24,7 @@ interface Head extends Omit<HttpResponse, "body"> {
 
 const ERROR_BODY_BYTES_MAX = 64 * 1024;
 const FIELDS_MAX = 200;
+const FIELD_BYTES_MAX = 128 * 1024;
 const INTERIM_RESPONSES_MAX = 8;
 const WITHOUT_BODY = [204, 304];
 
@@ -34,12 +36,12 @@ const invalid = (part: string) => new Error(`the response has an invalid HTTP ${
 /** `isReusable` is whether the connection can carry another request. */
 export async function readResponse(
   connection: Connection,
-  { target, bodyBytesMax }: BodyOptions,
+  { target, bodyBytesMax, errorBodyBytesMax = ERROR_BODY_BYTES_MAX }: BodyOptions,
 ): Promise<{ readonly response: HttpResponse; readonly isReusable: boolean }> {
   const { status, headers, isKeptAlive } = await readHead(connection);
   const isSuccess = status < 300;
   const sink = isSuccess ? target : undefined;
-  const limit = isSuccess ? Math.max(bodyBytesMax, sink?.length ?? 0) : ERROR_BODY_BYTES_MAX;
+  const limit = isSuccess ? Math.max(bodyBytesMax, sink?.length ?? 0) : errorBodyBytesMax;
   const framing = WITHOUT_BODY.includes(status) ? 0 : framingOf(headers);
   let body: Uint8Array | null;
   if (framing === "chunked") body = await readChunked(connection, limit);
@@ -69,9 +71,11 @@ async function readHead(connection: Connection): Promise<Head> {
 /** Reads headers or trailers. The values of a repeated name are joined. */
 async function readFields(connection: Connection): Promise<Head["headers"]> {
   const fields: Record<string, string> = Object.create(null);
-  for (let count = 0; count <= FIELDS_MAX; count++) {
+  for (let count = 0, bytes = 0; count <= FIELDS_MAX; count++) {
     const line = await connection.readLine();
     if (line === "") return fields;
+    bytes += line.length;
+    if (bytes > FIELD_BYTES_MAX) throw new Error(`the headers exceed ${FIELD_BYTES_MAX} bytes`);
     const name = /^([^\s:]+):/.exec(line)?.[1].toLowerCase();
     if (name === undefined) throw invalid("header");
     const value = line.slice(name.length + 1).trim();

@@ -1,5 +1,6 @@
 /** The address at which a bucket is reached, which a proxy or a temporary redirect can change. */
 import type { Clock } from "../../async/clock.ts";
+import { connectTo } from "../../net/http_client.ts";
 import { proxyFor } from "../../net/http_proxy.ts";
 import { ConnectionPool } from "../../net/keep_alive/connection_pool.ts";
 import { StoreError } from "../object_store.ts";
@@ -28,11 +29,12 @@ function plainProxyFor({ protocol, hostname }: URL, env: Environment): URL | nul
 export function routeTo(url: string, env: Environment, clock: Clock): Route {
   const origin = new URL("/", url);
   const proxy = plainProxyFor(origin, env);
-  return {
-    url,
-    proxy,
-    pool: new ConnectionPool(proxy ?? origin, () => readAuthorities(env), clock),
+  const server = proxy ?? origin;
+  const connect = async (signal: AbortSignal) => {
+    const authorities = server.protocol === "https:" ? await readAuthorities(env) : null;
+    return await connectTo(server, { authorities, identity: null, checksHost: true }, signal);
   };
+  return { url, proxy, pool: new ConnectionPool(connect, clock) };
 }
 
 const domainOf = (url: URL): string =>

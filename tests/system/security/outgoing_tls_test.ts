@@ -38,7 +38,6 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     "examples/connect/plugin.ts",
     // It calls the node that it starts, without TLS.
     "examples/streams/cdc/main.ts",
-    "lib/net/http_client.ts",
     "lib/tls/runtime_tls_client.ts",
     // It runs only on Node.js and Bun.
     "sdk/runtime/node_connect.ts",

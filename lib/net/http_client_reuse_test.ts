@@ -2,10 +2,9 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { assertEquals, assertRejects } from "../../testing/assert.ts";
-import { altNames, authority, certificate } from "../../testing/certificates.ts";
-import { HttpClientError } from "../http_client.ts";
-import { HttpsClient } from "./https_client.ts";
+import { assertEquals, assertRejects } from "../testing/assert.ts";
+import { altNames, authority, certificate } from "../testing/certificates.ts";
+import { HttpClient, HttpClientError } from "./http_client.ts";
 
 const issuer = authority({ name: "Root" });
 const { key, pem } = certificate({ name: "server", issuer, extensions: [altNames("127.0.0.1")] });
@@ -18,13 +17,13 @@ async function serve(respond: (request: IncomingMessage, response: ServerRespons
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const url = new URL(`https://127.0.0.1:${(server.address() as AddressInfo).port}/`);
-  const client = new HttpsClient(url, issuer.pem);
+  const client = new HttpClient({ truststore: issuer.pem });
   const body = Uint8Array.of(1);
   return {
     /** The client's port in each request. */
     ports,
     post: (timeoutMs = 60_000, signal = new AbortController().signal) =>
-      client.post({ headers: {}, body, timeoutMs, bodyBytesMax: 10, signal }),
+      client.request(url, { method: "POST", body, timeoutMs, bodyBytesMax: 10, signal }),
     async [Symbol.asyncDispose]() {
       client.close();
       server.closeAllConnections();
