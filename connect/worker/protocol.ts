@@ -1,7 +1,7 @@
 /** The calls between a node and a worker process, which runs the tasks of one connector, or one job. */
 import type { Address } from "../../client/address.ts";
 import type { RegistryResponse } from "../../client/schema_registry/registry_client.ts";
-import type { ErrorCodec } from "../../lib/ipc/channel.ts";
+import type { ErrorCodec } from "../../lib/async/calls.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";

@@ -222,8 +222,8 @@ export class HttpClient {
       headers["proxy-authorization"] = basicCredentials(proxy);
     }
     const chunks = [typeof body === "string" ? Buffer.from(body) : body];
-    const limits = { bodyBytesMax, errorBodyBytesMax: bodyBytesMax };
-    const outgoing = { method, url, headers, isProxied, body: chunks, ...limits };
+    const options = { bodyBytesMax, errorBodyBytesMax: bodyBytesMax, encoding: "latin1" } as const;
+    const outgoing = { method, url, headers, isProxied, body: chunks, ...options };
     // Each stale connection is closed, so this ends with a new one at the latest.
     for (;;) {
       signal.throwIfAborted();

@@ -38,13 +38,13 @@ for (const scheme of ["http", "https"]) {
     });
     const request = {
       method: "POST",
-      headers: { Authorization: "x" },
+      headers: { Authorization: "ü" },
       body: "é",
       truststore,
     } as const;
     const response = await httpRequest(`${server.url}/a?b`, request);
     assertEquals([response.status, response.headers.get("a")], [201, "b"]);
-    assertEquals(await response.text(), `POST ${server.url}/a?b x é${" ".repeat(300_000)}`);
+    assertEquals(await response.text(), `POST ${server.url}/a?b ü é${" ".repeat(300_000)}`);
   });
 
   Deno.test(`http client: follows redirects only without credentials (${scheme})`, async () => {

@@ -1,4 +1,5 @@
 /** One HTTP request and its response, with streamed bodies and an inactivity timeout. */
+import { Buffer } from "node:buffer";
 import type { Clock, Timer } from "../../async/clock.ts";
 import { concatenate } from "../../bytes.ts";
 import type { Connection } from "./connection.ts";
@@ -12,6 +13,8 @@ export interface ExchangeRequest extends BodyOptions {
   readonly isProxied?: boolean;
   /** They are sent as they are, so they must be valid, and include the host and the body's length. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The default is UTF-8, in which S3 signs headers. */
+  readonly encoding?: "latin1";
   readonly body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 }
 
@@ -20,13 +23,10 @@ export type ExchangeResponse = HttpResponse;
 /** Each completed write counts as progress, so a slow upload of a large chunk does not time out. */
 const WRITE_BYTES_MAX = 256 * 1024;
 
-function encodeHead({ method, url, headers, isProxied }: ExchangeRequest): Uint8Array {
+function encodeHead({ method, url, headers, isProxied, encoding }: ExchangeRequest): Uint8Array {
   const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`).join("");
-  return new TextEncoder().encode(
-    `${method} ${
-      isProxied ? url.origin : ""
-    }${url.pathname}${url.search} HTTP/1.1\r\n${fields}\r\n`,
-  );
+  const target = (isProxied ? url.origin : "") + url.pathname + url.search;
+  return Buffer.from(`${method} ${target} HTTP/1.1\r\n${fields}\r\n`, encoding);
 }
 
 export class Exchange {

@@ -92,5 +92,3 @@ export function renderDataOrError(
   const retried = render(concatenate([FIRST_MESSAGE, data]));
   return retried instanceof SchemaDataError ? rendered : retried;
 }
-
-export { readSchemaMark } from "../../../client/schema_registry/wire_format.ts";
