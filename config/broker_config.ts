@@ -13,9 +13,15 @@ import {
   CLUSTER_DEFAULTS,
   DEFAULTS,
 } from "./broker/mod.ts";
-import { type ConfigKey, declaredKey } from "./define.ts";
+import { type ConfigKey, declaredKey, password, safeToIgnore, UNUSED } from "./define.ts";
 import { canonicalValue, ConfigError, listOf, numberOf } from "./parse.ts";
-import { isRemotePluginKey, REMOTE_PLUGIN_CONFIG } from "./remote_plugin_keys.ts";
+
+/** Only the plugin knows which of its keys are secret, so all of them are hidden. */
+const REMOTE_PLUGIN_CONFIG: ConfigKey = password(null, {
+  doc: "A config of Kafka's RemoteStorageManager or RemoteLogMetadataManager.",
+  update: "cluster-wide",
+  ...safeToIgnore(UNUSED.remotePlugins),
+});
 
 /** The source of a value, with Kafka's IDs (`DescribeConfigsResponse.ConfigSource`). */
 export const ConfigSource = {
@@ -290,4 +296,9 @@ export function checkBrokerConfigs(
     if (isUnsetNodeId(values.get("broker.id"))) values.set("broker.id", nodeId);
   }
   return values;
+}
+
+/** The configs that Kafka passes to its tiered storage plugins, which Takhin accepts and ignores. */
+function isRemotePluginKey(name: string): boolean {
+  return name.startsWith("rsm.config.") || name.startsWith("rlmm.config.");
 }

@@ -1,8 +1,23 @@
 /** The configs of a client metrics subscription (resource type CLIENT_METRICS, KIP-714). */
 import type { ConfigValues } from "./broker_config.ts";
-import { CLIENT_METRICS_CONFIGS } from "./client_metrics_configs.ts";
-import { type ConfigKey, declaredKey } from "./define.ts";
+import { type ConfigKey, type ConfigKeys, declaredKey, int, list } from "./define.ts";
 import { canonicalValue, ConfigError, ConfigRequestError, listOf, numberOf } from "./parse.ts";
+
+/** The configs of a client metrics subscription (KIP-714). */
+export const CLIENT_METRICS_CONFIGS = {
+  "metrics": list("", {
+    doc: 'Name prefixes of the metrics that clients push; "*" subscribes to all metrics, and an ' +
+      "empty list to none.",
+  }),
+  "interval.ms": int(300_000, {
+    doc: "Interval at which clients push metrics, in milliseconds.",
+  }),
+  "match": list("", {
+    doc: "Clients that the subscription applies to, as attribute=regex entries with attributes " +
+      "such as client_id or client_software_name. If empty, it applies to all clients.",
+  }),
+} as const satisfies ConfigKeys;
+
 
 export const CLIENT_METRICS_CONFIG_NAMES = Object.keys(CLIENT_METRICS_CONFIGS);
 

@@ -5,7 +5,7 @@ import { BROKER_CONFIGS, KAFKA_BROKER_CONFIGS } from "./broker/mod.ts";
 import { ONE_NODE_DEFAULTS } from "./broker/one_node_defaults.ts";
 import { REPLICATION_THROTTLE_CONFIGS } from "./broker/replication_throttle.ts";
 import { TAKHIN_CONFIGS } from "./broker/takhin.ts";
-import { CLIENT_METRICS_CONFIGS } from "./client_metrics_configs.ts";
+import { CLIENT_METRICS_CONFIGS } from "./client_metrics_config.ts";
 import { DEAD_LETTER_BROKER_CONFIGS } from "./broker/dead_letters.ts";
 import { type ConfigKey, type ConfigKeys, REQUIRED } from "./define.ts";
 import { KAFKA_GROUP_CONFIGS } from "./group_config.ts";

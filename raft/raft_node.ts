@@ -21,7 +21,7 @@ import { electionStateOf, ElectionStore } from "./election_store.ts";
 import { resolveStaticVoters } from "./membership/static_voters.ts";
 import { JoinMarker } from "./membership/join_marker.ts";
 import { type Address, type Endpoint, MemberAddresses } from "./transport/member_addresses.ts";
-import { Membership } from "./membership/membership.ts";
+import { QuorumMembership } from "./membership/membership.ts";
 import type { MetadataLogConfig } from "./log/metadata_log_config.ts";
 import type { PeerReply } from "./transport/peer_messages.ts";
 import type { QuorumPeers } from "./transport/peers.ts";
@@ -92,7 +92,7 @@ export class RaftNode {
   private addresses: MemberAddresses | null = null;
   private staticVoterIds: readonly number[] = [];
   /** Null before `start`, or if there are no peers. */
-  private membership: Membership | null = null;
+  private membership: QuorumMembership | null = null;
   private isStarted = false;
   private isClosed = false;
   private failure: { readonly error: unknown } | null = null;
@@ -275,7 +275,7 @@ export class RaftNode {
     });
     if (peers !== undefined) {
       const self = { replica: this.self, endpoints: localEndpoints };
-      this.membership = new Membership({
+      this.membership = new QuorumMembership({
         self,
         log,
         driver,

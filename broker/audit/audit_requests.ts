@@ -9,7 +9,7 @@ import type { Fields } from "../../protocol/schema/schema.ts";
 import { principalText } from "../../security/principal.ts";
 import type { ApiHandler, RequestContext } from "../dispatch/api_handler.ts";
 import { interBrokerListener } from "../network/listeners.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { claimedNodeId } from "../lifecycle/node_client_id.ts";
 import { Access } from "../authorization/access.ts";
 import type { AuditLog } from "./audit_log.ts";
 import { CHANGE_APIS, type Struct } from "./change_apis.ts";
@@ -42,8 +42,8 @@ function mustRecord({ services: { audit }, client, ...context }: AuditedContext)
  */
 function isRelayed(api: string, context: RequestContext): boolean {
   const { services: { image, config }, client, clientId } = context;
-  const id = Number(/\d+$/.exec(clientId?.slice(0, NAME_BYTES_MAX) ?? "")?.[0]);
-  return clientId === nodeClientId(id) && (image.brokers.has(id) || image.controllers.has(id)) &&
+  const id = claimedNodeId(clientId);
+  return id !== null && (image.brokers.has(id) || image.controllers.has(id)) &&
     client.listener === interBrokerListener(config) &&
     (Access.of(api, context)?.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ?? true);
 }

@@ -64,7 +64,7 @@ function toAuditValue(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
 }
 
 /** Distributes items over lines. */
-class Parts {
+class EventLines {
   readonly all: Record<string, unknown[]>[] = [{}];
   private bytes = 0;
 
@@ -152,7 +152,7 @@ export function* describeChange(
       yield;
     }
   }
-  const parts = new Parts();
+  const parts = new EventLines();
   let unchanged = 0;
   for (const [list, item, errorCode] of outcomes) {
     const outcome = codes.size > 1 && errorCode !== ErrorCode.NONE ? { errorCode } : {};

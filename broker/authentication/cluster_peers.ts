@@ -4,7 +4,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { claimedNodeId } from "../lifecycle/node_client_id.ts";
 import type { Client } from "../network/client.ts";
 import { interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
 import type { PeerIdentity } from "../network/peer_admission.ts";
@@ -29,8 +29,8 @@ export class ClusterPeers implements PeerIdentity {
 
   /** Without an authorizer, any client of these listeners may already send a node's requests. */
   isPeer({ listener, role, principal, host }: Client, clientId: string): boolean {
-    const id = Number(/(?<!\d)\d+$/.exec(clientId)?.[0] ?? 0);
-    if (clientId !== nodeClientId(id) || !this.usesListener({ name: listener, role })) return false;
+    const id = claimedNodeId(clientId);
+    if (id === null || !this.usesListener({ name: listener, role })) return false;
     const { brokers, controllers } = this.image();
     // A node connects to the controllers before it is registered.
     if (role === "broker" && !brokers.has(id) && !controllers.has(id)) return false;

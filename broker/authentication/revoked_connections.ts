@@ -12,7 +12,7 @@ import { REVOCATION_GRACE_MS, REVOCATION_POLL_MS } from "../../security/revocati
 import type { RevocationCheck } from "../../security/sasl/exchange.ts";
 import type { Client } from "../network/client.ts";
 import { interBrokerListener, listenerSpecs } from "../network/listeners.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { claimedNodeId } from "../lifecycle/node_client_id.ts";
 import type { NodeUsers } from "./node_users.ts";
 
 export interface RevokedConnectionsOptions {
@@ -135,8 +135,8 @@ export class RevokedConnections {
   }
 
   private hasNodeClientId({ clientId, role }: Client): boolean {
-    const id = Number(/\d{1,10}$/.exec(clientId ?? "")?.[0] ?? 0);
-    if (clientId !== nodeClientId(id)) return false;
+    const id = claimedNodeId(clientId);
+    if (id === null) return false;
     // Only brokers use the inter-broker listener. Controllers connect before they are registered.
     const { brokers } = this.options.image();
     return role === "controller" || (brokers.size > 1 && brokers.has(id));

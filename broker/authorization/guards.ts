@@ -44,7 +44,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler } from "../dispatch/api_handler.ts";
 import { inSteps, inStepsThen } from "../dispatch/incremental.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { claimedNodeId } from "../lifecycle/node_client_id.ts";
 import { Access } from "./access.ts";
 import { ADMINISTRATION_GUARDS } from "./administration_guards.ts";
 import { GROUP_GUARDS } from "./group_guards.ts";
@@ -118,8 +118,7 @@ const fetch = guard(Fetch, (request, access) => {
 
 /** A leader with a full disk queries its followers, and Kafka's brokers need only ClusterAction. */
 const describeLogDirs = guard(DescribeLogDirs, (request, access) => {
-  const clientId = access.context.clientId ?? "";
-  const isNode = clientId === nodeClientId(Number(/\d{1,10}$/.exec(clientId)?.[0] ?? 0)) &&
+  const isNode = claimedNodeId(access.context.clientId) !== null &&
     access.permitsQuietly("CLUSTER_ACTION", "CLUSTER");
   if (!isNode) access.require("DESCRIBE", "CLUSTER");
   return { request };

@@ -7,8 +7,7 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
-import { createErrorCodeVisitor } from "./response_errors.ts";
-import { type RequestCounts, RequestMetrics } from "./request_metrics.ts";
+import { createErrorCodeVisitor, type RequestCounts, RequestMetrics } from "./request_metrics.ts";
 
 const { NONE, UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE } = ErrorCode;
 

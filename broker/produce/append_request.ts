@@ -21,8 +21,9 @@ import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { WaitingSteps } from "../dispatch/incremental.ts";
 import { CloseConnectionError } from "../network/connection.ts";
+import { nodeClientId } from "../lifecycle/node_client_id.ts";
+import { interBrokerListener } from "../network/listeners.ts";
 import type { Write } from "./acknowledgment.ts";
-import { mayWriteConnectConfigs } from "./connect_configs.ts";
 import { prepareBatch } from "./offloading.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
@@ -371,4 +372,16 @@ function failureResponse(
     batchIndexErrorMessage: message,
   }));
   return { ...response, logStartOffset, recordErrors, errorMessage: error.message };
+}
+
+/**
+ * Keeps Kafka clients from writing connector configs if there is no authorizer. Such a record would make
+ * the brokers open connections and files, even if their HTTP addresses are unreachable or disabled.
+ * Without ACLs, only the listener and the client ID identify another broker.
+ */
+function mayWriteConnectConfigs({ services, client, clientId }: RequestContext): boolean {
+  const { authorizer, config, image, nodeId } = services;
+  if (authorizer !== null || client.isNode) return true;
+  return client.listener === interBrokerListener(config) &&
+    image.brokers.keys().some((id) => id !== nodeId && clientId === nodeClientId(id));
 }

@@ -7,9 +7,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid, ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import type {
-  GetTelemetrySubscriptionsResponse,
-} from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
+import type { GetTelemetrySubscriptionsResponse } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
 import type { PushTelemetryRequest } from "../../protocol/messages/72_push_telemetry.ts";
 import {
   Compression,
@@ -19,9 +17,50 @@ import {
   MAX_COMPRESSION_ID,
 } from "../../protocol/records/compression/compression.ts";
 import type { Client } from "../network/client.ts";
-import { type TrackedMetricName, trackedMetricName } from "./tracked_metrics.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
 import { type ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
+
+interface TrackedMetric {
+  /** Matches the end of the metric name, after `org.apache.kafka.`. */
+  readonly pattern: RegExp;
+  /**
+   * The description of the metric. A client reports one value per connection or partition; the
+   * maximum is used.
+   */
+  readonly meaning: string;
+}
+
+const TRACKED_METRICS = {
+  requestLatencyMs: {
+    pattern: /\.node\.request\.latency\.avg$/,
+    meaning: "request latency of the slowest broker",
+  },
+  throttleMs: {
+    pattern: /\.throttle\.time\.avg$/,
+    meaning: "quota throttle time",
+  },
+  queueMs: {
+    pattern: /\.record\.queue\.time\.avg$/,
+    meaning: "record queue time in the producer",
+  },
+  recordsLag: { pattern: /\.records\.lag\.max$/, meaning: "consumer lag in records" },
+  fetchLatencyMs: { pattern: /\.fetch\.latency\.avg$/, meaning: "fetch latency" },
+  commitLatencyMs: { pattern: /\.commit\.latency\.avg$/, meaning: "commit latency" },
+  rebalanceLatencyMs: { pattern: /\.rebalance\.latency\.avg$/, meaning: "rebalance latency" },
+  pollIdleRatio: {
+    pattern: /\.poll\.idle\.ratio\.avg$/,
+    meaning: "fraction of time that the consumer waits for records",
+  },
+  lastPollSeconds: { pattern: /\.last\.poll\.seconds\.ago$/, meaning: "time since the last poll" },
+  assignedPartitions: {
+    pattern: /\.assigned\.partitions$/,
+    meaning: "partitions assigned to the consumer",
+  },
+} as const satisfies Record<string, TrackedMetric>;
+
+type TrackedMetricName = keyof typeof TRACKED_METRICS;
+
+const ENTRIES = Object.entries(TRACKED_METRICS) as [TrackedMetricName, TrackedMetric][];
 
 /** The maximum number of client instances. The least recently active one is evicted first. */
 const INSTANCES_MAX = 1_000;
@@ -222,4 +261,9 @@ function parseTrackedMetrics(
     throw new KafkaError("INVALID_RECORD", `Failed to parse the metrics: ${error.message}`);
   }
   return values;
+}
+
+/** Returns the tracked metric that a KIP-714 name matches, or null. */
+function trackedMetricName(metric: string): TrackedMetricName | null {
+  return ENTRIES.find(([, { pattern }]) => pattern.test(metric))?.[0] ?? null;
 }

@@ -21,10 +21,10 @@ import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log
 import { ExitCode } from "../command.ts";
 import { ENVIRONMENT_PREFIX } from "../config/keys.ts";
 import { isKafkaVariable } from "../config/kafka_variables.ts";
+import { denoFlags } from "../../lib/os/deno_flags.ts";
 import type { NodeLog } from "./node_log.ts";
 import { splitSecrets } from "./node_secrets.ts";
 import { printNodeError } from "./node_output.ts";
-import { selfCommand } from "./self_command.ts";
 import { onReloadRequested } from "./signals.ts";
 
 /**
@@ -187,4 +187,13 @@ async function supervise(
   } finally {
     await supervisor.kill();
   }
+}
+
+/**
+ * Builds the command line that launches this program again, whether it runs from source, a bundle or an
+ * executable. The caller appends a command and its options.
+ */
+function selfCommand(): string[] {
+  if (Deno.build.standalone) return [Deno.execPath()];
+  return [Deno.execPath(), "run", ...denoFlags(Deno.mainModule), Deno.mainModule];
 }

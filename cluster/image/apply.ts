@@ -7,7 +7,6 @@ import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import { KRAFT_VERSION } from "../features.ts";
 import { AccessBuilder } from "./access.ts";
-import { compactPartition } from "./compacted.ts";
 import {
   type BrokerImage,
   configResourceKey,
@@ -19,6 +18,8 @@ import {
   type TopicImage,
 } from "./metadata_image.ts";
 import { changedPartition, directoriesFor } from "./partition_image.ts";
+
+const EMPTY: readonly never[] = [];
 
 /** What a sequence of records changed, so that listeners do not have to compare whole images. */
 export interface ImageChanges {
@@ -360,4 +361,31 @@ function featureOf(
   },
 ) {
   return { name, min: minSupportedVersion, max: maxSupportedVersion };
+}
+
+/**
+ * Returns `shared` if it equals the list, otherwise a copy without the spare capacity left by
+ * decoding.
+ */
+function compact<T>(list: readonly T[], shared: readonly T[] = EMPTY): readonly T[] {
+  const isEqual = list.length === shared.length && list.every((each, i) => each === shared[i]);
+  return isEqual ? shared : list.slice();
+}
+
+/**
+ * Reduces the memory used by partitions, of which an image may hold 100,000. Returns the partition with
+ * each of its seven arrays trimmed or shared.
+ */
+function compactPartition(partition: PartitionImage): PartitionImage {
+  const replicas = compact(partition.replicas);
+  return {
+    ...partition,
+    replicas,
+    directories: compact(partition.directories),
+    isr: compact(partition.isr, replicas),
+    removingReplicas: compact(partition.removingReplicas),
+    addingReplicas: compact(partition.addingReplicas),
+    elr: compact(partition.elr),
+    lastKnownElr: compact(partition.lastKnownElr),
+  };
 }

@@ -15,7 +15,7 @@ export function brokersOf(image: MetadataImage): number[] {
   return [...ids].sort((a, b) => a - b);
 }
 
-export class Placement {
+export class RestoredPlacement {
   /** A broker keeps its replicas, and those of a missing broker go to a new one. */
   private readonly successors = new Map<number, number>();
   private turn = 0;

@@ -3,7 +3,7 @@ import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { idOf } from "../testing/test_controller.ts";
-import { Placement } from "./placement.ts";
+import { RestoredPlacement } from "./placement.ts";
 
 const topicId = idOf(1);
 
@@ -26,7 +26,7 @@ const { image } = applyRecords(
 );
 
 function placedOn(...brokers: number[]): number[][] {
-  const placement = new Placement(image, brokers);
+  const placement = new RestoredPlacement(image, brokers);
   return image.topicsById.get(topicId)!.partitions.map((each) => placement.replicasOf(each));
 }
 

@@ -9,17 +9,28 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { sumOf, totalsOf } from "../../storage/remote/manifest.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_settings.ts";
-import type { MetadataImage } from "../image/metadata_image.ts";
+import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
+import { batchesIn } from "../../storage/remote/object_builder.ts";
+import { firstSchemaIdAfter, highestSchemaIdIn } from "../backup/schema_ids.ts";
 import { type Checkpoint, generationOfCheckpoint } from "./checkpoint.ts";
-import { findFirstSchemaId } from "./first_schema_id.ts";
 import type { ImageDraft } from "./image_draft.ts";
-import { CheckedObjects } from "./partition/recovery.ts";
-import { brokersOf, Placement } from "./placement.ts";
+import { CheckedObjects, recoverPartition, type RecoveryOptions } from "./partition/recovery.ts";
+import { brokersOf, RestoredPlacement } from "./placement.ts";
 import { RestoreError } from "./restore_error.ts";
 import { Selection, type SelectionOptions } from "./selection.ts";
 import { readSource, type RestoreSource } from "./source.ts";
-import { isInImage, listPartitions, readIntactManifests } from "./store_contents.ts";
+import {
+  isInImage,
+  listPartitions,
+  readIntactManifests,
+  type StoredPartition,
+} from "./store_contents.ts";
 import { type PlannedTopic, TopicPlanner } from "./topic_plan.ts";
+
+interface SchemaIdOptions extends Pick<RecoveryOptions, "io" | "clock" | "random" | "checked"> {
+  readonly cipher: BatchCipher;
+}
 
 /** The checksums of tiered records are checked by default only if the store is at most this large. */
 const CHECKED_BYTES_MAX = 1024 ** 3;
@@ -73,7 +84,7 @@ export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
   requireSecrets(checkpoint, options);
   const oldBrokers = brokersOf(checkpoint.image);
   const brokers = options.chooseBrokers(oldBrokers);
-  const placement = new Placement(checkpoint.image, brokers);
+  const placement = new RestoredPlacement(checkpoint.image, brokers);
   const config = options.configWith(checkpoint.image);
   const directories = await listPartitions(options.io);
   const partitions = await readIntactManifests(directories);
@@ -145,4 +156,41 @@ function preserveSettings(draft: ImageDraft, { origin }: Checkpoint, config: Bro
   draft.warnings.push(
     `The old ${OFFSETS_RETENTION} is unknown. Group offsets are kept until you set it on the brokers.`,
   );
+}
+
+/**
+ * Finds the lowest ID for new schemas in the store, so that excluded and lost schemas count too.
+ * @param
+ * images The metadata that may have the lowest ID of an earlier restore.
+ */
+async function findFirstSchemaId(
+  options: SchemaIdOptions,
+  directories: readonly StoredPartition[],
+  images: readonly MetadataImage[],
+): Promise<number> {
+  const { io, cipher } = options;
+  const reading = { ...options, isCompacted: true, readsData: true, dropsStaleKeys: false };
+  let highest = Math.max(
+    ...images.map((image) =>
+      Number(configsOf(image, ConfigResourceType.TOPIC, SCHEMAS_TOPIC).get(FIRST_SCHEMA_ID) ?? 0)
+    ),
+  );
+  let unread = 0;
+  for (const { objects } of directories.filter(({ topic }) => topic === SCHEMAS_TOPIC)) {
+    const { entries, fillers, losses } = await recoverPartition(reading, objects);
+    unread += sumOf(losses, ({ baseOffset, nextOffset }) => nextOffset - baseOffset);
+    for (const entry of entries) {
+      if (fillers.some((filler) => filler.entry === entry)) continue;
+      if (entry.keyIds.some((id) => !cipher.keysInUse.byId.has(id))) {
+        unread += entry.nextOffset - entry.baseOffset;
+        continue;
+      }
+      for (const chunk of entry.chunks) {
+        const { batches } = await io.readChunk(objects.prefix + entry.name, chunk);
+        const decrypted = batchesIn(batches).map((batch) => cipher.decrypted(batch));
+        highest = Math.max(highest, highestSchemaIdIn(decrypted));
+      }
+    }
+  }
+  return firstSchemaIdAfter(highest, unread);
 }

@@ -10,21 +10,33 @@ import { isNodeFile } from "../../storage/backup/target_directory.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { MANIFEST_NAME } from "../../storage/remote/layout.ts";
-import type { RemoteIo } from "../../storage/remote/remote_io.ts";
+import type { MetadataStore, RemoteIo } from "../../storage/remote/remote_io.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { writeMetadataLog } from "../backup/metadata_log.ts";
 import type { OffsetReset } from "../backup/groups/commits.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
+import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
+import { isOwnerRunning } from "../../storage/remote/store_owner.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import { fencePartition, fenceStore } from "./fence.ts";
-import { findRunningOwner, type LivenessOptions } from "./liveness.ts";
 import { type Decisions, obstaclesOf } from "./obstacles.ts";
 import { CheckedObjects } from "./partition/recovery.ts";
 import { type PlanOptions, planRestore, type RestorePlan } from "./plan.ts";
 import { RestoreError } from "./restore_error.ts";
 import { LogsRestoration, type RestoreLogsOptions } from "./restore_logs.ts";
 import { restoredMetadata } from "./restore_metadata.ts";
+import { generationOfCheckpoint, listCheckpoints, storeIdOf } from "./checkpoint.ts";
+
+/** How long a store without a heartbeat is watched for writes. */
+const WATCH_MS = 1000;
+
+interface LivenessOptions {
+  readonly io: MetadataStore;
+  readonly clock: Clock;
+  /** Whether an address accepts connections. Without it, only the store is watched. */
+  readonly isListening?: (host: string, port: number) => Promise<boolean>;
+}
 
 /** Lists the topics while a restore is writing to the directory, so that the next one may remove them. */
 const INCOMPLETE_MARKER = "restore.incomplete";
@@ -161,4 +173,44 @@ function prepare(files: FileSystem, directory: string, { topics }: RestorePlan):
     if (isLog || isNodeFile(name)) files.remove(joinPath(directory, name));
   }
   files.writeFileAtomic(marker, new TextEncoder().encode([...names].join("\n")), true);
+}
+
+/** Returns the evidence that the store's owner is running, or null if there is none. Throws `StoreError`. */
+async function findRunningOwner(
+  options: LivenessOptions,
+  plan: RestorePlan,
+): Promise<string | null> {
+  const { io, clock, isListening } = options;
+  const { owner, newest, topics, checkpointKeys } = plan;
+  if (owner.heartbeat !== undefined && await isOwnerRunning(io, clock)) {
+    return "it is writing heartbeats to store.json";
+  }
+  // The brokers in the checkpoint of a copied store use the original one.
+  const storeId = newest.origin?.storeId;
+  if (storeId !== undefined && storeId !== storeIdOf(plan.config)) return null;
+  // An earlier restore has fenced the checkpoint's cluster, and its node has not been started.
+  if (owner.generation > generationOfCheckpoint(checkpointKeys.at(-1)!)) return null;
+  // A cluster has no heartbeat just after a crash, without a quorum, or with an earlier version.
+  const endpoints = [...newest.image.brokers.values()].flatMap(({ endpoints }) => endpoints);
+  const listening = await mapConcurrently(
+    endpoints,
+    async ({ host, port }) =>
+      await isListening?.(host, port)
+        ? [`its broker address ${host}:${port} accepts connections`]
+        : [],
+  );
+  const [evidence] = listening.flat();
+  if (evidence !== undefined) return evidence;
+  await sleepKeepingAlive(clock, WATCH_MS);
+  if ((await listCheckpoints(io)).at(-1) !== checkpointKeys.at(-1)) {
+    return "it has just written a checkpoint";
+  }
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  const changes = await mapConcurrently(
+    partitions,
+    async ({ objects, recovery }) =>
+      recovery !== null &&
+      ((await io.get(objects.prefix + MANIFEST_NAME))?.version ?? null) !== recovery.tag,
+  );
+  return changes.includes(true) ? "it has just written a manifest" : null;
 }

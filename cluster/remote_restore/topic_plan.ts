@@ -16,7 +16,7 @@ import { TopicLogConfigs } from "../replicas/topic_log_configs.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import type { ImageDraft } from "./image_draft.ts";
 import { recoverPartition, type Recovery, type RecoveryOptions } from "./partition/recovery.ts";
-import type { Placement } from "./placement.ts";
+import type { RestoredPlacement } from "./placement.ts";
 import { type Expiry, expiryOf, limitsToLift, UNLIMITED_RETENTION } from "./retention.ts";
 import { hasRecords } from "./selection.ts";
 import type { PartitionWithManifest } from "./store_contents.ts";
@@ -54,7 +54,7 @@ export interface PlannedPartition {
 export interface TopicPlanOptions extends Omit<RecoveryOptions, "isCompacted" | "dropsStaleKeys"> {
   readonly draft: ImageDraft;
   readonly config: BrokerConfig;
-  readonly placement: Placement;
+  readonly placement: RestoredPlacement;
   readonly newestImage: MetadataImage;
   /** By topic ID. */
   readonly stored: ReadonlyMap<string, readonly PartitionWithManifest[]>;

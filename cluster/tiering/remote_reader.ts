@@ -27,9 +27,11 @@ import { errorCodeOf } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import { RemotePendingError, type RemoteRecords } from "../replicas/partition_tier.ts";
-import { verifyChunk } from "./chunk_checks.ts";
+import { crc32cAppend } from "../../lib/crypto/crc32c.ts";
 import type { TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
+
+const scratch = new Uint8Array(128 * 1024);
 
 /** Compressed chunks are read further ahead, because each request transfers less in the same time. */
 const READ_AHEAD_STORED_BYTES = 16 * 1024 * 1024;
@@ -247,4 +249,29 @@ function batchAt(content: Content, offset: number): BatchPosition {
   if (batch === null) throw new CorruptBatchError(`${file.logPath} lacks offset ${offset}`);
   verifyChunk(content, position, batch.position + 1);
   return batch;
+}
+
+/**
+ * Verifies the indexed blocks that overlap a range, because the scrubber does not cover cached chunks.
+ * Throws `CorruptBatchError` or `UncachedError`.
+ */
+function verifyChunk(
+  { file, index }: NonNullable<CacheSlot["content"]>,
+  from: number,
+  to: number,
+): void {
+  const { positions, checksums } = index;
+  const first = Math.max(0, positions.findLastIndex((position) => position <= from));
+  const lastEnd = positions.find((position) => position >= to) ?? file.size;
+  file.requireCached(positions[first], lastEnd - positions[first]);
+  for (let block = first; positions[block] < to; block++) {
+    const end = positions[block + 1] ?? file.size;
+    let checksum = 0;
+    for (let at = positions[block]; at < end; at += scratch.length) {
+      const count = file.readInto(scratch.subarray(0, end - at), at);
+      checksum = crc32cAppend(checksum, scratch.subarray(0, count));
+    }
+    if (checksum === checksums[block]) continue;
+    throw new CorruptBatchError(`${file.logPath} is corrupt after position ${positions[block]}`);
+  }
 }

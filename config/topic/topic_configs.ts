@@ -13,10 +13,7 @@ import {
   string,
 } from "../define.ts";
 import { CONFLUENT_TOPIC_CONFIGS } from "./confluent_configs.ts";
-import { ENCRYPTION_TOPIC_CONFIGS } from "./encryption_configs.ts";
 import { MASKING_TOPIC_CONFIGS } from "./mask_sources.ts";
-import { REMOTE_TOPIC_CONFIGS } from "./remote_configs.ts";
-import { SCHEMAS_TOPIC_CONFIGS } from "./schemas_configs.ts";
 
 function checkThrottledReplicas(value: string): string | null {
   const replicas = value.split(",").map((part) => part.trim());
@@ -199,10 +196,25 @@ export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
   ...DEAD_LETTER_TOPIC_CONFIGS,
-  ...ENCRYPTION_TOPIC_CONFIGS,
+  "takhin.encryption": boolean(false, {
+    doc: "Whether new records are encrypted at rest with the last key in " +
+      "takhin.encryption.keys.file or takhin.encryption.keys. Encryption is transparent to " +
+      "clients.",
+    internal: true,
+  }),
   ...MASKING_TOPIC_CONFIGS,
-  ...REMOTE_TOPIC_CONFIGS,
-  ...SCHEMAS_TOPIC_CONFIGS,
+  "takhin.remote.lag.ms": long(600_000, {
+    doc: "Maximum time that a committed record exists only locally if the topic is tiered, in " +
+      "milliseconds. A lower value causes more requests to the object store.",
+    min: 0,
+    internal: true,
+  }),
+  "takhin.schemas.first.id": int(0, {
+    doc: "On _schemas, the lowest ID that the registry assigns to a new schema. If the topic has " +
+      "lost records or has several partitions, the registry assigns no IDs until this is set.",
+    min: 0,
+    internal: true,
+  }),
 } as const satisfies ConfigKeys;
 
 export type TopicConfigName = keyof typeof TOPIC_CONFIGS;

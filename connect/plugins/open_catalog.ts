@@ -1,6 +1,7 @@
 /** Builds the catalog of the plugins that a node's config enables. */
 import { BUILT_IN_PLUGINS, Catalog, kindOf } from "./catalog.ts";
-import { typescriptPlugins } from "./typescript/entries.ts";
+import type { PluginEntry } from "./plugin.ts";
+import { discoverPlugins, type PluginProblem } from "./typescript/discovery.ts";
 
 const FILE_CONNECTOR_PACKAGE = "org.apache.kafka.connect.file.";
 
@@ -33,4 +34,18 @@ export async function openCatalog(
     return false;
   });
   return new Catalog([...builtIn, ...installed], unavailable);
+}
+
+/** The catalog entries of the installed TypeScript plugins. */
+async function typescriptPlugins(
+  directories: readonly string[],
+): Promise<{ readonly entries: PluginEntry[]; readonly problems: readonly PluginProblem[] }> {
+  const { plugins, problems } = await discoverPlugins(directories);
+  const entries = plugins.map((plugin): PluginEntry => ({
+    className: plugin.name,
+    type: plugin.type === "transform" ? "transformation" : plugin.type,
+    version: plugin.version,
+    load: async () => (await import("./sandboxed_plugin.ts")).loadSandboxedPlugin(plugin),
+  }));
+  return { entries, problems };
 }

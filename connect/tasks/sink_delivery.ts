@@ -3,7 +3,8 @@ import { partitionName } from "../../client/admin/group_offsets.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import type { ConnectRecord, RecordOrigin, SinkRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
-import { requireUnmaskedOrigins } from "./dead_letter_origins.ts";
+import { originTopics } from "../../client/dead_letters.ts";
+import { FatalError } from "../data/errors.ts";
 import type { DeadLetterWriter } from "./dead_letter_writer.ts";
 import {
   BadRecord,
@@ -15,6 +16,8 @@ import {
 import type { RecordConverters } from "./record_converters.ts";
 import type { TaskControl } from "./task_control.ts";
 import type { TransformChain } from "./transform_chain.ts";
+
+const TOPIC_LENGTH_MAX = 249;
 
 const PUT_STAGE: Stage = {
   name: "TASK_PUT",
@@ -158,5 +161,30 @@ export class SinkDelivery {
   async flushDeadLetters(): Promise<void> {
     await this.writes;
     if (this.writeError !== null) throw this.writeError;
+  }
+}
+
+/**
+ * A sink cannot fetch a masked topic, but a dead letter from one can be stored in any topic (ADR 19).
+ * Throws `FatalError` if one of the records of `topic` came from a topic that is masked for the
+ * connector.
+ */
+async function requireUnmaskedOrigins(
+  topic: string,
+  records: readonly KafkaRecord[],
+  isMasked: (topic: string) => Promise<boolean>,
+): Promise<void> {
+  const checked = new Set<string>();
+  for (const { headers, offset } of records) {
+    if (headers.length === 0) continue;
+    for (const origin of originTopics(headers)) {
+      if (checked.has(origin) || origin.length > TOPIC_LENGTH_MAX) continue;
+      checked.add(origin);
+      if (!await isMasked(origin)) continue;
+      throw new FatalError(
+        `the dead letter at offset ${offset} of ${topic} has masked fields (takhin.mask.fields), and a ` +
+          "sink cannot mask them; add the connector to takhin.mask.exempt.connectors",
+      );
+    }
   }
 }

@@ -5,9 +5,11 @@ import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { GroupRecord } from "../../protocol/group_records/mod.ts";
+import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import type { DeleteGroupsResponse } from "../../protocol/messages/42_delete_groups.ts";
 import type { CoordinatorResult, CoordinatorShard, ShardContext } from "../runtime/shard.ts";
+import { estimatedBytes } from "../../lib/collections/estimated_bytes.ts";
+import type { StateUsage } from "../runtime/state_budget.ts";
 import { ClassicGroups } from "./classic/classic_groups.ts";
 import { ConsumerGroups } from "./consumer/consumer_groups.ts";
 import type { GroupFilter } from "./group_filter.ts";
@@ -17,10 +19,23 @@ import { type GroupEnvironment, GroupStore } from "./group_store.ts";
 import { connectProtocols } from "./migration/migration.ts";
 import type { DeletedTopic } from "./offsets/deletion.ts";
 import { OffsetManager } from "./offsets/offset_manager.ts";
-import { repairReplacedGroups } from "./replaced_groups.ts";
 import { ShareGroups } from "./share/share_groups.ts";
 import { StreamsGroups } from "./streams/streams_groups.ts";
-import { GroupUsage } from "./group_usage.ts";
+import type { OffsetRecord } from "./offsets/committed_offset.ts";
+import { ClassicGroup } from "./classic/classic_group.ts";
+import { ConsumerGroup } from "./consumer/consumer_group.ts";
+import { allRecords } from "./consumer/records.ts";
+
+/** The objects, map entries and timers behind one record. */
+const RECORD_BYTES = 256;
+
+const isOffset = (record: GroupRecord): record is OffsetRecord =>
+  record.type === "OffsetCommit" || record.type === "LegacyOffsetCommit";
+
+const idOf = ({ type, key }: GroupRecord) => type + JSON.stringify(key, Object.keys(key).sort());
+
+const bytesOf = ({ key, value }: GroupRecord) =>
+  value === null ? 0 : RECORD_BYTES + estimatedBytes(key) + estimatedBytes(value);
 
 const EXPIRATION_TIMER = "expire offsets";
 const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
@@ -194,4 +209,70 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     });
     return { records, response, nonAtomic: true };
   }
+}
+
+/** Estimates the size of a shard's groups from their latest records, whatever the record type. */
+class GroupUsage implements StateUsage<GroupRecord> {
+  /** Offsets are too numerous for this map, so their store tracks their size. */
+  private readonly sizes = new Map<string, number>();
+  private recordBytes = 0;
+
+  constructor(private readonly groups: GroupStore, private readonly offsets: OffsetManager) {}
+
+  get bytes(): number {
+    return this.recordBytes + this.groups.bytes + this.offsets.bytes;
+  }
+
+  replay(record: GroupRecord): void {
+    if (isOffset(record)) return;
+    const id = idOf(record);
+    const bytes = bytesOf(record);
+    this.recordBytes += bytes - (this.sizes.get(id) ?? 0);
+    if (bytes === 0) this.sizes.delete(id);
+    else this.sizes.set(id, bytes);
+  }
+
+  growthOf(record: GroupRecord): number {
+    if (isOffset(record)) return this.offsets.growthOf(record);
+    return bytesOf(record) - (this.sizes.get(idOf(record)) ?? 0);
+  }
+
+  createsId({ key, value }: GroupRecord): boolean {
+    return value !== null &&
+      this.groups.find("group" in key ? key.group : key.groupId) === undefined;
+  }
+}
+
+/**
+ * Repairs a log in which a group took the ID of a group of another type without its tombstones. Releases
+ * that skipped share and streams records wrote such logs. Kafka fails to load a partition if it meets a
+ * record, even a tombstone, while the ID belongs to another group type. So the missing tombstones must
+ * be at a position at which the ID is free, both before and after compaction. For Kafka, a GroupMetadata
+ * tombstone frees the ID of any group. Call this once the log is replayed.
+ */
+function repairReplacedGroups(environment: GroupEnvironment): void {
+  const { groups, context } = environment;
+  for (const groupId of groups.replacedIds) {
+    context.logger.warn("group ID was reused by another group type; the later group is kept", {
+      groupId,
+    });
+    const group = groups.find(groupId);
+    // A classic group's next record would supersede the tombstone that frees the ID.
+    if (group instanceof ClassicGroup) group.inheritedTombstones = groups.replacedOf(groupId);
+    else context.timers.schedule(`repair ${groupId}`, 0, () => repair(environment, groupId));
+  }
+}
+
+function repair({ groups }: GroupEnvironment, groupId: string): CoordinatorResult<GroupRecord> {
+  const group = groups.find(groupId);
+  // Other groups are skipped. The first load after its deletion repairs the log.
+  if (group !== undefined && !(group instanceof ConsumerGroup)) {
+    return { records: [], response: undefined };
+  }
+  const records = [
+    groupRecords.tombstone("GroupMetadata", { group: groupId }),
+    ...groups.replacedOf(groupId),
+    ...group === undefined ? [] : [...group.tombstones(), ...allRecords(group)],
+  ];
+  return { records, response: undefined };
 }

@@ -2,7 +2,7 @@
 import { systemClock } from "../async/clock.ts";
 import { libssl } from "../tls/libssl.ts";
 import { OpensslTls } from "../tls/openssl_tls.ts";
-import { opensslTlsClient } from "../tls/openssl_tls_client.ts";
+import { opensslTlsClient } from "../tls/tls_client.ts";
 import { RuntimeTls } from "../tls/runtime_tls.ts";
 import { runtimeTlsClient } from "../tls/runtime_tls_client.ts";
 import type { Socket } from "../net/sockets.ts";

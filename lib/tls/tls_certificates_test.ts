@@ -2,9 +2,6 @@ import { once } from "node:events";
 import { connect } from "node:tls";
 import { assert, assertEquals, assertMatch } from "../testing/assert.ts";
 import { httpRequest } from "../net/http_client.ts";
-import { libssl } from "./libssl.ts";
-import { OpensslTls } from "./openssl_tls.ts";
-import { opensslTlsClient } from "./openssl_tls_client.ts";
 import { permissiveLibssl } from "../testing/permissive_libssl.ts";
 import { type CertificateCase, certificateCases } from "../testing/certificate_cases.ts";
 import { altNames, certificate } from "../testing/certificates.ts";
@@ -15,7 +12,9 @@ import {
   sendingPassword,
   serverSettings,
 } from "../testing/tls_exchange.ts";
-import { secureAsClient } from "./tls_client.ts";
+import { libssl } from "./libssl.ts";
+import { OpensslTls } from "./openssl_tls.ts";
+import { opensslTlsClient, secureAsClient } from "./tls_client.ts";
 import type { TlsEngine, TlsSettings } from "./tls_settings.ts";
 import { streamOver, TlsSocket } from "./tls_stream.ts";
 

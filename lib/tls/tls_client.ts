@@ -1,9 +1,9 @@
 /** Client-side TLS over an existing connection. */
-import { libssl } from "./libssl.ts";
-import { WeakSignatureError } from "./openssl_context.ts";
-import { opensslTlsClient } from "./openssl_tls_client.ts";
-import { runtimeTlsClient } from "./runtime_tls_client.ts";
+import { LRUCache } from "lru-cache";
 import type { Socket } from "../net/sockets.ts";
+import { type Libssl, libssl } from "./libssl.ts";
+import { OpensslContext, WeakSignatureError } from "./openssl_context.ts";
+import { runtimeTlsClient } from "./runtime_tls_client.ts";
 import {
   type SecuredSocket,
   type TlsClientEngine,
@@ -11,6 +11,11 @@ import {
   TlsError,
 } from "./tls_settings.ts";
 import { closeSocket } from "./tls_stream.ts";
+import { OpensslSocket } from "./openssl_tls.ts";
+import { defaultAuthorities } from "./tls_default_cas.ts";
+
+/** How many contexts are cached. Creating one parses its key and indexes its truststore. */
+const CONTEXTS_MAX = 16;
 
 export type { TlsClientSettings };
 
@@ -52,4 +57,34 @@ export async function secureAsClient(
     if (error instanceof TlsError) throw error;
     throw new TlsError(`TLS handshake failed: ${(error as Error).message}`, { cause: error });
   }
+}
+
+/** Client-side TLS using the system's OpenSSL. */
+export function opensslTlsClient(library: Libssl): TlsClientEngine {
+  /** Keyed by the settings as JSON. */
+  const contexts = new LRUCache<string, OpensslContext>({
+    max: CONTEXTS_MAX,
+    dispose: (context) => context.retire(),
+  });
+  const contextFor = (settings: TlsClientSettings) => {
+    const key = JSON.stringify(settings);
+    const cached = contexts.get(key);
+    if (cached !== undefined) return cached;
+    const authorities = settings.skipsVerification
+      ? null
+      : settings.authorities ?? defaultAuthorities();
+    const context = OpensslContext.forClient(library, settings, authorities);
+    contexts.set(key, context);
+    return context;
+  };
+  return async (socket, host, settings) => {
+    const secured = new OpensslSocket(library, contextFor(settings), socket, new Uint8Array());
+    try {
+      await secured.connect(host, settings);
+      return secured;
+    } catch (error) {
+      secured.close();
+      throw error;
+    }
+  };
 }

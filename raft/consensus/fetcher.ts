@@ -34,7 +34,7 @@ export interface FetcherOptions {
   readonly nowMs: number;
 }
 
-export class Fetcher {
+export class MetadataFetcher {
   private inFlight: FetchRequest | null = null;
   /** Whether the last fetch response is still being applied to the log. */
   private isStoring = false;

@@ -1,9 +1,20 @@
 /** The leader role: advances the high watermark and serves fetches. */
 import type { QuorumEffect, QuorumLog, ReplyToken } from "./effects.ts";
 import { Followers } from "./followers.ts";
-import { DelayedFetches } from "./delayed_fetches.ts";
 import { validateFetchOffset } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
+
+/** The maximum time a fetch is delayed, in milliseconds (`MAX_FETCH_WAIT_MS` in Kafka). */
+const FETCH_WAIT_MS_MAX = 500;
+
+interface DelayedFetch {
+  readonly request: FetchRequest;
+  readonly token: ReplyToken;
+}
+
+interface Entry extends DelayedFetch {
+  readonly untilMs: number;
+}
 
 /** The check-quorum timeout, as a multiple of the fetch timeout. */
 const CHECK_QUORUM_FACTOR = 1.5;
@@ -21,7 +32,7 @@ export interface LeadershipOptions {
   readonly nowMs: number;
 }
 
-export class Leadership {
+export class QuorumLeadership {
   readonly kind = "leader";
   /** The epoch start offset. */
   readonly startOffset: number;
@@ -160,5 +171,47 @@ export class Leadership {
   /** Returns the latest time by which a majority had fetched. */
   majorityFetchMs(nowMs: number): number {
     return this.followers.majorityFetchMs(this.options.log.voters, nowMs);
+  }
+}
+
+/** Fetch requests that the leader delays until it has new data or the maximum wait has elapsed. */
+class DelayedFetches {
+  /** At most one per replica, oldest first. */
+  private readonly delayed = new Map<string, Entry>();
+
+  /** When the oldest fetch expires. */
+  get deadlineMs(): number {
+    const [first] = this.delayed.values();
+    return first?.untilMs ?? Infinity;
+  }
+
+  /** Delays a fetch. Returns the earlier fetch from the same replica that it supersedes, if any. */
+  add(request: FetchRequest, token: ReplyToken, nowMs: number): DelayedFetch | null {
+    const key = `${request.replica.id} ${request.replica.directoryId}`;
+    const before = this.delayed.get(key) ?? null;
+    this.delayed.delete(key);
+    this.delayed.set(key, { request, token, untilMs: nowMs + FETCH_WAIT_MS_MAX });
+    return before;
+  }
+
+  private take(isDue: (delayed: Entry) => boolean): DelayedFetch[] {
+    const due = [...this.delayed].filter(([, delayed]) => isDue(delayed));
+    for (const [key] of due) this.delayed.delete(key);
+    return due.map(([, delayed]) => delayed);
+  }
+
+  /** Removes the fetches of replicas that are behind the log end offset or the high watermark. */
+  takeOutdated(endOffset: number, highWatermark: number): DelayedFetch[] {
+    return this.take(({ request }) =>
+      request.fetchOffset < endOffset || request.highWatermark < highWatermark
+    );
+  }
+
+  takeExpired(nowMs: number): DelayedFetch[] {
+    return this.take(({ untilMs }) => untilMs <= nowMs);
+  }
+
+  takeAll(): DelayedFetch[] {
+    return this.take(() => true);
   }
 }

@@ -10,8 +10,8 @@ import { invariant } from "../../lib/invariant.ts";
 import { validateFetchOffset } from "./log_divergence.ts";
 import type { ElectionState, QuorumEffect, QuorumEvent, QuorumLog } from "./effects.ts";
 import { ElectionTimer } from "./election_timer.ts";
-import { Fetcher, type FetcherOptions } from "./fetcher.ts";
-import { Leadership } from "./leadership.ts";
+import { type FetcherOptions, MetadataFetcher } from "./fetcher.ts";
+import { QuorumLeadership } from "./leadership.ts";
 import {
   type FetchRequest,
   includesReplica,
@@ -44,7 +44,7 @@ export class Quorum {
   private flushed: number;
   /** The high watermark in the leader's last fetch response. */
   private leaderHighWatermark = 0;
-  readonly fetching: Fetcher;
+  readonly fetching: MetadataFetcher;
   private readonly elections: ElectionTimer;
   private effects: QuorumEffect[] = [];
 
@@ -53,7 +53,7 @@ export class Quorum {
     this.state = stateAtStart(stored, log, self);
     this.flushed = log.endOffset;
     this.committed = log.snapshotEnd.endOffset;
-    this.fetching = new Fetcher(options);
+    this.fetching = new MetadataFetcher(options);
     this.elections = new ElectionTimer(options);
     if (this.isOnlyVoter) this.state = { ...this.state, leaderId: -1 };
     this.role = roleAtStart(this.state, this.isOnlyVoter, this.elections, nowMs);
@@ -258,7 +258,7 @@ export class Quorum {
     invariant(log.lastEpoch < epoch, "a leader starts a new epoch", log.lastEpoch, epoch);
     this.persist({ epoch, leaderId: self.id, voted: self });
     const { fetchTimeoutMs } = this.options;
-    this.role = new Leadership({ self, epoch, log, fetchTimeoutMs, nowMs });
+    this.role = new QuorumLeadership({ self, epoch, log, fetchTimeoutMs, nowMs });
     this.effects.push({ kind: "appendLeaderChange", epoch, grantingVoters });
   }
 

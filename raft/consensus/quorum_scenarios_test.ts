@@ -7,7 +7,7 @@ import {
   patchMethod,
 } from "../../lib/testing/patches.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { Leadership } from "./leadership.ts";
+import { QuorumLeadership } from "./leadership.ts";
 import { Quorum } from "./quorum.ts";
 import { SimulatedLog } from "./testing/simulated_log.ts";
 import { SimulatedQuorum } from "./testing/simulated_quorum.ts";
@@ -36,7 +36,7 @@ const SCENARIOS: readonly [name: string, fault: string, inject: Patch, run: () =
   [
     "an isolated leader resigns (KAFKA-15489)",
     "the leader skips check quorum",
-    patchMethod(Leadership, "hasLostMajority", () => () => false),
+    patchMethod(QuorumLeadership, "hasLostMajority", () => () => false),
     () => {
       const { quorum, leader, isolate } = quorumWithLeader();
       isolate(leader);

@@ -1,7 +1,7 @@
 /** The Raft roles of a replica. */
 import type { ElectionState, QuorumLog } from "./effects.ts";
 import type { ElectionTimer } from "./election_timer.ts";
-import type { Leadership } from "./leadership.ts";
+import type { QuorumLeadership } from "./leadership.ts";
 import type { ReplicaKey } from "./messages.ts";
 import type { Candidacy } from "./voting.ts";
 
@@ -11,7 +11,7 @@ export type Role =
   | Candidacy
   /** The leader is presumed dead at the deadline. */
   | { readonly kind: "follower"; deadlineMs: number; hasFetched: boolean }
-  | Leadership;
+  | QuorumLeadership;
 
 /** Whether this replica is the leader or has successfully fetched from it. */
 export function hasLiveLeader(role: Role): boolean {

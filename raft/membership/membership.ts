@@ -3,12 +3,13 @@
  * changes.
  */
 import { includesReplica, type KnownLeader } from "../consensus/messages.ts";
-import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
-import { InitialVoters } from "./initial_voters.ts";
-import type { JoinMarker } from "./join_marker.ts";
-import { AutoJoin } from "./auto_join.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SAME_ID_LEADER } from "../transport/member_addresses.ts";
+import type { LeaderAndEpoch } from "../raft_listener.ts";
+import type { ReplicatedLog } from "../log/replicated_log.ts";
+import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
+import type { JoinMarker } from "./join_marker.ts";
+import { AutoJoin } from "./auto_join.ts";
 import { VoterChanges, type VoterChangesOptions } from "./voter_changes.ts";
 import { keyOf } from "./voter_set.ts";
 
@@ -22,7 +23,7 @@ export interface MembershipOptions extends VoterChangesOptions {
   readonly logger: LogOutput;
 }
 
-export class Membership {
+export class QuorumMembership {
   readonly changes: VoterChanges;
   private readonly initialVoters: InitialVoters;
   private readonly autoJoin: AutoJoin | null;
@@ -103,5 +104,43 @@ export class Membership {
 
   stop(): void {
     this.autoJoin?.stop();
+  }
+}
+
+/**
+ * Bootstraps a new quorum whose voters come from the configuration. The first leader waits for all of
+ * them, then writes them with their directory ids to the log before any other record (kraft.version 1).
+ * From then on a replaced disk is not a voter, so a majority that has lost its disks cannot start over
+ * with an empty log.
+ */
+class InitialVoters {
+  /** The leader change that is withheld from listeners until the voter set is committed. */
+  private leader: LeaderAndEpoch | null = null;
+
+  constructor(
+    private readonly log: ReplicatedLog,
+    private readonly changes: VoterChanges,
+    private readonly staticVoterIds: readonly number[],
+  ) {}
+
+  /** Records a leader change. Returns whether it can be delivered to listeners now. */
+  onLeaderChange(leader: LeaderAndEpoch, isLeader: boolean): boolean {
+    const isNew = !this.log.hasRecords && this.staticVoterIds.length > 1;
+    this.leader = isLeader && isNew ? leader : null;
+    return this.leader === null;
+  }
+
+  /** Advances the bootstrap. Returns the withheld leader change once the voter set is committed. */
+  advance(highWatermark: number): LeaderAndEpoch | null {
+    const { leader, log: { history } } = this;
+    if (leader === null) return null;
+    if (history.latest.kraftVersion === 0) {
+      const voters = this.changes.staticVoterEntries();
+      if (voters !== null) this.changes.append(voters);
+      return null;
+    }
+    if (highWatermark < history.endOffset) return null;
+    this.leader = null;
+    return leader;
   }
 }

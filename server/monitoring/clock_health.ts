@@ -3,7 +3,7 @@ import { type ClockProblem, CorroboratedClock } from "../../cluster/time/corrobo
 import type { Problem } from "../../services/host.ts";
 import type { NodeView } from "./node_view.ts";
 
-export function clockFacts({ services }: Pick<NodeView, "services">): ClockProblem | null {
+export function clockHealthInput({ services }: Pick<NodeView, "services">): ClockProblem | null {
   const { clock } = services.logs.logEnvironment;
   return clock instanceof CorroboratedClock ? clock.problem : null;
 }

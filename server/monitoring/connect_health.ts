@@ -9,7 +9,7 @@ interface AffectedTasks {
   readonly example: string;
 }
 
-export interface ConnectFacts {
+export interface ConnectHealthInput {
   readonly tasks: number;
   readonly failed: AffectedTasks | null;
   readonly restarting: AffectedTasks | null;
@@ -18,7 +18,7 @@ export interface ConnectFacts {
 }
 
 /** Returns null if the node has no tasks. */
-export function connectFacts(all: readonly TaskReport[]): ConnectFacts | null {
+export function connectHealthInput(all: readonly TaskReport[]): ConnectHealthInput | null {
   if (all.length === 0) return null;
   const affected = (tasks: readonly TaskReport[], detail: (task: TaskReport) => string | null) => {
     if (tasks.length === 0) return null;
@@ -43,7 +43,9 @@ export function connectFacts(all: readonly TaskReport[]): ConnectFacts | null {
   };
 }
 
-export function connectWithoutNames({ tasks, ...problems }: ConnectFacts): ConnectFacts {
+export function connectWithoutNames(
+  { tasks, ...problems }: ConnectHealthInput,
+): ConnectHealthInput {
   const entries = Object.entries(problems)
     .map(([name, each]) => [name, each && { ...each, example: "see the connectors' statuses" }]);
   return { tasks, ...Object.fromEntries(entries) };
@@ -75,7 +77,7 @@ const PROBLEMS = {
   },
 } as const;
 
-export function* connectProblems(facts: ConnectFacts): Iterable<Problem> {
+export function* connectProblems(facts: ConnectHealthInput): Iterable<Problem> {
   for (const [name, { code, verbs: [one, many], remedy }] of Object.entries(PROBLEMS)) {
     const affected = facts[name as keyof typeof PROBLEMS];
     if (affected === null) continue;

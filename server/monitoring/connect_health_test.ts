@@ -1,7 +1,7 @@
 import { newCounters } from "../../connect/tasks/counters.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { TaskReport } from "../../services/host.ts";
-import { connectFacts, connectProblems, connectWithoutNames } from "./connect_health.ts";
+import { connectHealthInput, connectProblems, connectWithoutNames } from "./connect_health.ts";
 
 const HEALTHY: TaskReport = {
   ...{ connector: "orders", task: 0, nodeId: 1, state: "RUNNING", counters: newCounters() },
@@ -9,7 +9,7 @@ const HEALTHY: TaskReport = {
 };
 
 Deno.test("connect health: starting and recovered tasks have no problems", () => {
-  const facts = connectFacts([
+  const facts = connectHealthInput([
     { ...HEALTHY, state: "UNASSIGNED" },
     { ...HEALTHY, state: "RESTARTING" },
     { ...HEALTHY, lastError: "earlier", progress: { retainedBytes: 2 ** 30 } },
@@ -18,7 +18,7 @@ Deno.test("connect health: starting and recovered tasks have no problems", () =>
 });
 
 Deno.test("connect health: failures and retained WAL are reported, with or without names", () => {
-  const facts = connectFacts([
+  const facts = connectHealthInput([
     { ...HEALTHY, task: 1, state: "RESTARTING", lastError: "no route", failureKind: "data" },
     { ...HEALTHY, task: 2, state: "RESTARTING", lastError: "no route" },
     { ...HEALTHY, progress: { retainedBytes: 2 ** 31 } },

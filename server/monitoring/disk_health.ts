@@ -2,7 +2,7 @@
 import type { Problem } from "../../services/host.ts";
 import type { NodeView } from "./node_view.ts";
 
-export interface DiskFacts {
+export interface DiskHealthInput {
   readonly path: string;
   readonly isFull: boolean;
   readonly reserveBytes: number;
@@ -11,7 +11,9 @@ export interface DiskFacts {
   readonly stalledMs: number | null;
 }
 
-export function diskFacts({ services: { logs } }: Pick<NodeView, "services">): DiskFacts[] {
+export function diskHealthInput(
+  { services: { logs } }: Pick<NodeView, "services">,
+): DiskHealthInput[] {
   const online = logs.io.disks?.all.filter(({ space }) => space.isWritable()) ?? [];
   return online.map(({ space: { path, isFull, reserveBytes, spare }, watchdog }) => ({
     path,
@@ -22,7 +24,7 @@ export function diskFacts({ services: { logs } }: Pick<NodeView, "services">): D
   }));
 }
 
-export function* diskProblems(disks: readonly DiskFacts[]): Iterable<Problem> {
+export function* diskProblems(disks: readonly DiskHealthInput[]): Iterable<Problem> {
   for (const { path, isFull, stalledMs } of disks) {
     if (isFull) {
       yield {

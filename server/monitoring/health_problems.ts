@@ -4,7 +4,7 @@ import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { clockProblems } from "./clock_health.ts";
 import { diskProblems } from "./disk_health.ts";
 import { connectProblems } from "./connect_health.ts";
-import type { HealthFacts } from "./health_facts.ts";
+import type { NodeHealthInput } from "./health_input.ts";
 import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
 import { metadataProblems } from "./metadata_health.ts";
@@ -17,7 +17,7 @@ const FREE_RATIO_MIN = 0.1;
 /** The event loop is overloaded if the 99th percentile of the timer delay exceeds this. */
 const DELAY_MS_MAX = 200;
 
-export function findHealthProblems(facts: HealthFacts): Problem[] {
+export function findHealthProblems(facts: NodeHealthInput): Problem[] {
   return [
     ...readinessProblems(facts),
     ...metadataProblems(facts.metadata),
@@ -36,7 +36,7 @@ export function findHealthProblems(facts: HealthFacts): Problem[] {
   ];
 }
 
-function* readinessProblems({ toRecover, notReadyBecause }: HealthFacts): Iterable<Problem> {
+function* readinessProblems({ toRecover, notReadyBecause }: NodeHealthInput): Iterable<Problem> {
   if (toRecover.length > 0) {
     const bytes = toRecover.reduce((sum, left) => sum + left.bytes, 0);
     yield {
@@ -53,7 +53,7 @@ function* readinessProblems({ toRecover, notReadyBecause }: HealthFacts): Iterab
   }
 }
 
-function* storageProblems({ directories, disks, missingKeys }: HealthFacts): Iterable<Problem> {
+function* storageProblems({ directories, disks, missingKeys }: NodeHealthInput): Iterable<Problem> {
   for (const { path, isOffline, cause, freeBytes, sizeBytes } of directories) {
     const isFull = disks.some((disk) => disk.path === path && disk.isFull);
     if (isOffline) {
@@ -79,7 +79,7 @@ function* storageProblems({ directories, disks, missingKeys }: HealthFacts): Ite
   }
 }
 
-function* controllerProblems({ controller, state }: HealthFacts): Iterable<Problem> {
+function* controllerProblems({ controller, state }: NodeHealthInput): Iterable<Problem> {
   if (controller.id === NO_LEADER && state === "running") {
     yield {
       code: "noController",
@@ -89,7 +89,7 @@ function* controllerProblems({ controller, state }: HealthFacts): Iterable<Probl
   }
 }
 
-function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Problem> {
+function* partitionProblems({ partitions, state }: NodeHealthInput): Iterable<Problem> {
   const { leaderless, offlineHere, underMinIsr, underReplicated } = partitions;
   if (offlineHere > 0) {
     yield {
@@ -127,7 +127,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   }
 }
 
-function* deadLetterProblems({ deadLetters }: HealthFacts): Iterable<Problem> {
+function* deadLetterProblems({ deadLetters }: NodeHealthInput): Iterable<Problem> {
   if (deadLetters === null) return;
   const { blockedPartitions: partitions, cause } = deadLetters;
   yield {
@@ -142,7 +142,7 @@ function* deadLetterProblems({ deadLetters }: HealthFacts): Iterable<Problem> {
   };
 }
 
-function* loadProblems({ eventLoopDelayMs }: HealthFacts): Iterable<Problem> {
+function* loadProblems({ eventLoopDelayMs }: NodeHealthInput): Iterable<Problem> {
   if (eventLoopDelayMs > DELAY_MS_MAX) {
     yield {
       code: "overloaded",

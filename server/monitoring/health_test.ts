@@ -5,7 +5,7 @@ import { ListenError } from "../../broker/network/server.ts";
 import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { type HealthFacts, notReadyReason } from "./health_facts.ts";
+import { type NodeHealthInput, notReadyReason } from "./health_input.ts";
 import { findHealthProblems } from "./health_problems.ts";
 import type { Problem } from "../../services/host.ts";
 
@@ -16,7 +16,7 @@ async function get(url: string | null, path: string): Promise<[status: number, t
   return [response.status, await response.text()];
 }
 
-async function report(node: TestBroker): Promise<HealthFacts & { problems: Problem[] }> {
+async function report(node: TestBroker): Promise<NodeHealthInput & { problems: Problem[] }> {
   return JSON.parse((await get(node.broker.httpUrl, "/health"))[1]);
 }
 
@@ -54,7 +54,7 @@ Deno.test("health: a node that is not ready reports the reason", () => {
   assertMatch(reason("stopping", { fenced: false })!, /stopping/);
 });
 
-const healthy: HealthFacts = {
+const healthy: NodeHealthInput = {
   state: "running",
   since: "",
   notReadyBecause: null,
@@ -106,7 +106,7 @@ const healthy: HealthFacts = {
 };
 
 Deno.test("health: each problem is reported with a remedy", () => {
-  const found = (overrides: Partial<HealthFacts>) => {
+  const found = (overrides: Partial<NodeHealthInput>) => {
     const problems = findHealthProblems({ ...healthy, ...overrides });
     assert(problems.every(({ remedy }) => /\.$/.test(remedy)));
     return problems.map(({ problem }) => problem).join("\n");

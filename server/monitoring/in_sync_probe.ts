@@ -3,7 +3,7 @@ import { type MetadataImage, NO_LEADER } from "../../cluster/image/metadata_imag
 import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
-import { notReadyReason } from "./health_facts.ts";
+import { notReadyReason } from "./health_input.ts";
 
 interface ReplicaCounts {
   readonly leaderless: number;

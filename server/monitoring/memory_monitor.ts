@@ -41,7 +41,7 @@ export interface MemoryMonitorOptions {
   readonly logger: LogOutput;
 }
 
-export interface MemoryFacts {
+export interface MemoryHealthInput {
   readonly heapUsedBytes: number;
   readonly heapLimitBytes: number;
   readonly isHeapAlmostFull: boolean;
@@ -94,7 +94,7 @@ export class MemoryMonitor {
     runToCompletion(enforceProducerBudget(this.options.tables(), this.options.heap().limitBytes));
   }
 
-  get facts(): MemoryFacts {
+  get facts(): MemoryHealthInput {
     const { usedBytes, limitBytes } = this.options.heap();
     const tables = this.options.tables();
     const sinceEvictionMs = this.options.clock.monotonic() - this.lastEvictionMs;
@@ -114,7 +114,7 @@ export class MemoryMonitor {
   }
 }
 
-export function* memoryProblems(facts: MemoryFacts): Iterable<Problem> {
+export function* memoryProblems(facts: MemoryHealthInput): Iterable<Problem> {
   if (facts.isHeapAlmostFull) {
     yield {
       code: "heapFull",

@@ -17,7 +17,7 @@ const PROBLEMS: Record<RepairState, { readonly code: string; readonly outcome: s
   repairing: { code: "replicaDamaged", outcome: "and being repaired" },
 };
 
-export function repairFacts({ services }: Pick<NodeView, "services">): RepairReport {
+export function repairHealthInput({ services }: Pick<NodeView, "services">): RepairReport {
   const { status } = services.replicas.repairs;
   const { lost = [], waiting = [], repairing = [] } = Object.groupBy(
     status.damaged,

@@ -7,7 +7,7 @@ import { type Chunks, Scrapes } from "./scrapes.ts";
 import { parseSelection } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
-import { healthFacts, notReadyReason, withoutNames } from "./health_facts.ts";
+import { healthInput, notReadyReason, withoutNames } from "./health_input.ts";
 import { findHealthProblems } from "./health_problems.ts";
 import type { HttpRoutes } from "../http/http_server.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
@@ -119,7 +119,7 @@ export function healthRoutes(view: NodeView): MonitoringRoutes {
     [
       "/health",
       readOnly(async (_request, _origin, showsNames: boolean) => {
-        const all = await view.services.pacer.run(healthFacts(view));
+        const all = await view.services.pacer.run(healthInput(view));
         const facts = showsNames ? all : withoutNames(all);
         return json({ ...facts, problems: findHealthProblems(facts) });
       }),

@@ -1,18 +1,18 @@
 /** The state of a node's stored data, for `cluster status` and the console. It needs no HTTP listener. */
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { StorageReport } from "../../services/host/reports.ts";
-import { clockFacts, clockProblems } from "./clock_health.ts";
-import { diskFacts, diskProblems } from "./disk_health.ts";
+import { clockHealthInput, clockProblems } from "./clock_health.ts";
+import { diskHealthInput, diskProblems } from "./disk_health.ts";
 import { metadataProblems } from "./metadata_health.ts";
-import { repairFacts } from "./repair_health.ts";
+import { repairHealthInput } from "./repair_health.ts";
 
 export type { StorageReport };
 
 export function storageReport(services: Services): StorageReport {
   const { integrity } = services.raft;
-  const disks = diskFacts({ services });
+  const disks = diskHealthInput({ services });
   return {
-    ...repairFacts({ services }),
+    ...repairHealthInput({ services }),
     isMetadataDamaged: integrity.damage !== null,
     metadataRepairs: integrity.repairs,
     fullDirectories: disks.filter(({ isFull }) => isFull).map(({ path }) => path),
@@ -20,7 +20,7 @@ export function storageReport(services: Services): StorageReport {
     problems: [
       ...metadataProblems(integrity),
       ...diskProblems(disks),
-      ...clockProblems(clockFacts({ services })),
+      ...clockProblems(clockHealthInput({ services })),
     ],
   };
 }

@@ -62,7 +62,7 @@ export interface AffectedPartitions {
   readonly examples: string[];
 }
 
-export interface TieringFacts {
+export interface TieringHealthInput {
   readonly failures: readonly TieringFailure[];
   /** Set while a copy of this cluster is running with the same store. */
   readonly hasTwin?: true;
@@ -101,7 +101,7 @@ function failuresOf(problems: Iterable<TieringProblem>): TieringFailure[] {
   });
 }
 
-export function* tieringFacts(tiering: TieringView): Steps<TieringFacts> {
+export function* tieringHealthInput(tiering: TieringView): Steps<TieringHealthInput> {
   const { config, stats, claim } = tiering.context;
   const none = (): AffectedPartitions => ({ count: 0, examples: [] });
   const affected = { late: none(), blocked: none(), held: none() };
@@ -122,8 +122,8 @@ export function* tieringFacts(tiering: TieringView): Steps<TieringFacts> {
 
 /** Removes partition names and error messages, which contain object keys. */
 export function tieringWithoutNames(
-  { failures, late, blocked, held, ...rest }: TieringFacts,
-): TieringFacts {
+  { failures, late, blocked, held, ...rest }: TieringHealthInput,
+): TieringHealthInput {
   const unnamed = ({ count }: AffectedPartitions) => ({ count, examples: [] });
   return {
     ...rest,
@@ -140,7 +140,7 @@ function describe({ count, examples }: AffectedPartitions): string {
 }
 
 export function* tieringProblems(
-  { failures, late, blocked, held, hasTwin }: TieringFacts,
+  { failures, late, blocked, held, hasTwin }: TieringHealthInput,
 ): Iterable<Problem> {
   for (const { kind, operations, cause } of failures) {
     const { code, problem, remedy } = FAILURES[kind];

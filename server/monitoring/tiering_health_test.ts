@@ -1,7 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { type TieringFacts, tieringProblems, tieringWithoutNames } from "./tiering_health.ts";
+import { type TieringHealthInput, tieringProblems, tieringWithoutNames } from "./tiering_health.ts";
 
-const FACTS: TieringFacts = {
+const FACTS: TieringHealthInput = {
   failures: [{ kind: "lost", operations: 2, since: "", cause: "reading secret-0: not found" }],
   late: { count: 0, examples: [] },
   blocked: { count: 4, examples: ["secret-0", "secret-1", "secret-2"] },

@@ -10,7 +10,13 @@ import { Listeners } from "../../lib/async/listeners.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
-import { RegistryError, schemaTooLarge, storeFailed, timedOut } from "./core/errors.ts";
+import {
+  notPermitted,
+  RegistryError,
+  schemaTooLarge,
+  storeFailed,
+  timedOut,
+} from "./core/errors.ts";
 import { SchemaParser } from "./core/parsing.ts";
 import { type Change, decodeChange, encodeChange } from "./core/records.ts";
 import type { RegistryResult } from "./core/registering.ts";
@@ -20,7 +26,8 @@ import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import { SchemasTopic } from "./store/schemas_topic.ts";
 import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
-import { REGISTRY_LIMIT_KEY, requireCapacity } from "./core/state_limit.ts";
+
+const REGISTRY_LIMIT_KEY = "takhin.registry.state.max.bytes";
 
 /** The maximum number of attempts for a change that conflicts with writes from other nodes. */
 const ATTEMPTS_MAX = 50;
@@ -228,4 +235,21 @@ export function sharedRegistry(serviceHost: ServiceHost): Registry {
     serviceHost.share(registry);
   }
   return registry;
+}
+
+/**
+ * Limits the size of the registry. Only growth is rejected, so a larger `_schemas` topic still loads.
+ * Throws `RegistryError` if the changes would grow the state beyond `bytesMax`.
+ */
+function requireCapacity(
+  changes: readonly Change[],
+  state: RegistryState,
+  bytesMax: number,
+): void {
+  const growth = changes.reduce((sum, change) => sum + state.growthOf(change), 0);
+  if (growth <= 0 || state.bytes + growth <= bytesMax) return;
+  throw notPermitted(
+    `The registry would take ${state.bytes + growth} bytes; the limit is ${bytesMax}. ` +
+      `Permanently delete unused subjects, or raise ${REGISTRY_LIMIT_KEY}.`,
+  );
 }

@@ -1,7 +1,7 @@
 /** Rebuilds the transaction indexes and producer state of an open log by replaying its batches. */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../log/log.ts";
-import type { LogParts } from "../log/log_parts.ts";
+import type { OpenLogState } from "../log/open_log_state.ts";
 import { writeProducerSnapshot } from "../producer/producer_snapshot.ts";
 import { ProducerState } from "../producer/producer_state.ts";
 import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
@@ -55,7 +55,7 @@ export async function repairTransactions(log: PartitionLog, pause: Pause): Promi
 /** Returns the producer state from which a replay reaches `offset`. */
 function producersBefore(
   log: PartitionLog,
-  { segments, environment }: LogParts,
+  { segments, environment }: OpenLogState,
   offset: number,
   needsAllProducers: boolean,
 ): ProducerState {
@@ -67,7 +67,7 @@ function producersBefore(
   return producers;
 }
 
-function adoptProducers(parts: LogParts, replayed: ProducerState): void {
+function adoptProducers(parts: OpenLogState, replayed: ProducerState): void {
   const { producerState, offsets: { logStartOffset, logEndOffset }, segments } = parts;
   if (parts.hasStaleProducers) return; // A truncation is rebuilding the state.
   // Reloading deletes the snapshots within the active segment, and restoring restarts the journal.

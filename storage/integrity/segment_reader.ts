@@ -3,7 +3,7 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { dropFromPageCache } from "../../lib/fs/drop_cache.ts";
 import { errorCodeOf, type FileHandle } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import type { LogParts } from "../log/log_parts.ts";
+import type { OpenLogState } from "../log/open_log_state.ts";
 import { loadAround } from "../segment/bad_sectors.ts";
 import type { Segment } from "../segment/segment.ts";
 
@@ -23,7 +23,7 @@ export class SegmentReader {
   /** The offset after the segment when this reader was created. */
   readonly endOffset: number;
 
-  constructor(readonly parts: LogParts, readonly segment: Segment, readonly pause: Pause) {
+  constructor(readonly parts: OpenLogState, readonly segment: Segment, readonly pause: Pause) {
     this.version = segment.integrity.version;
     this.nextBaseOffset = parts.segments.locate(segment.baseOffset).nextBaseOffset;
     this.endOffset = this.nextBaseOffset ?? parts.offsets.logEndOffset;

@@ -1,7 +1,7 @@
 /** Writes the replacement of a damaged segment as temporary files, and swaps it in. */
 import { BATCH_HEADER_BYTES, type BatchView } from "../../protocol/records/batch.ts";
 import { UNSYNCED_BYTES_MAX } from "../cleaner/cleaned_segment.ts";
-import type { LogParts } from "../log/log_parts.ts";
+import type { OpenLogState } from "../log/open_log_state.ts";
 import { POSITION_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { addRange } from "./find_damage.ts";
@@ -19,7 +19,7 @@ export class SegmentWriter {
   /** The end of the last gap, or 0. */
   private gapsEnd = 0;
 
-  constructor(private readonly parts: LogParts, private readonly old: Segment) {
+  constructor(private readonly parts: OpenLogState, private readonly old: Segment) {
     this.nextOffset = old.baseOffset;
   }
 

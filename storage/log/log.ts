@@ -14,7 +14,7 @@ import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts"
 import { LogHealth } from "./log_health.ts";
 import { LogIntegrity } from "./log_integrity.ts";
 import { verifyBytes, verifyRange } from "../segment/read_checks.ts";
-import { LogParts } from "./log_parts.ts";
+import { OpenLogState } from "./open_log_state.ts";
 import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
 import { EVICTED_MARKER, setMarker } from "./remote_markers.ts";
@@ -53,7 +53,7 @@ export class PartitionLog {
   /** The log's background fsyncs. */
   readonly syncs: LogSync;
   private readonly offsets: LogOffsets;
-  private readonly parts: LogParts;
+  private readonly parts: OpenLogState;
   private readonly health: LogHealth<PartitionLog>;
   /** Created lazily, because few logs are ever truncated. */
   private truncation: LogTruncation | null = null;
@@ -76,7 +76,7 @@ export class PartitionLog {
       environment.onFailure,
       environment.failsOnFullDisk,
     );
-    this.parts = new LogParts(environment, state, (error) => this.health.fail(error));
+    this.parts = new OpenLogState(environment, state, (error) => this.health.fail(error));
     this.segments = state.segments;
     this.leaderEpochs = state.leaderEpochs;
     this.producerState = state.producerState;

@@ -1,23 +1,24 @@
 /** The append paths of a log: with validation on the leader, and verbatim on a follower. */
 import { isOutOfResources } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
-import { requireFitsSegment, requireSize, requireValidBatch } from "./batch_checks.ts";
+import { BatchView, MAGIC_V2, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import { KEYLESS } from "../encryption/batch_cipher.ts";
-import type { AppendInfo } from "./log_environment.ts";
-import type { LogParts } from "./log_parts.ts";
 import type { TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducedBatch } from "../producer/producer_entry.ts";
 import { loadRecentBatches } from "../producer/recent_batches.ts";
+import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
+import { MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
+import type { AppendInfo } from "./log_environment.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 import {
   type AppendOrigin,
   assignOffsets,
   type ValidatedRecords,
   validateRecords,
 } from "./record_validator.ts";
-import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
-import { DamagedReadError } from "../segment/segment_integrity.ts";
-import type { AbortedTransaction } from "../segment/transaction_index.ts";
+import type { LogConfig } from "./log_config.ts";
 
 /** Work that was done before the append, under the log's current config. */
 export interface PreparedBatch {
@@ -32,7 +33,7 @@ export interface PreparedBatch {
  * LogAppendTime) timestamp. Throws `KafkaError` with Kafka's error code if the batch is invalid.
  */
 export function assignBatch(
-  { segments, offsets }: LogParts,
+  { segments, offsets }: OpenLogState,
   name: string,
   bytes: Uint8Array,
   { leaderEpoch, origin, nowMs }: { leaderEpoch: number; origin: AppendOrigin; nowMs: number },
@@ -55,7 +56,7 @@ export function assignBatch(
  * fails, or if the topic is encrypted and no key is configured.
  */
 export function appendOnce(
-  parts: LogParts,
+  parts: OpenLogState,
   batch: BatchView,
   origin: AppendOrigin,
   transaction: TransactionContext,
@@ -82,13 +83,17 @@ export function appendOnce(
 }
 
 /** The tag authenticates the header, so `sealed` is usable only if its header was predicted exactly. */
-function encrypt({ environment }: LogParts, batch: BatchView, sealed: BatchView | null): BatchView {
+function encrypt(
+  { environment }: OpenLogState,
+  batch: BatchView,
+  sealed: BatchView | null,
+): BatchView {
   const isUsable = sealed !== null && sealed.baseOffset === batch.baseOffset &&
     sealed.leaderEpoch === batch.leaderEpoch && sealed.maxTimestamp === batch.maxTimestamp;
   return isUsable ? sealed : (environment.cipher ?? KEYLESS).seal(batch);
 }
 
-function findDuplicate(parts: LogParts, batch: BatchView): ProducedBatch | undefined {
+function findDuplicate(parts: OpenLogState, batch: BatchView): ProducedBatch | undefined {
   const { producerState } = parts;
   const duplicate = producerState.findDuplicate(batch);
   if (duplicate !== undefined) return duplicate;
@@ -96,7 +101,7 @@ function findDuplicate(parts: LogParts, batch: BatchView): ProducedBatch | undef
 }
 
 /** Appends complete batches that already have offsets and leader epochs. */
-export function appendAssigned(parts: LogParts, bytes: Uint8Array): void {
+export function appendAssigned(parts: OpenLogState, bytes: Uint8Array): void {
   const batch = new BatchView(bytes);
   for (let at = 0; at < bytes.length; at += batch.size) {
     batch.moveTo(at);
@@ -119,7 +124,7 @@ function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
   return batch.lastOffset - logEndOffset <= RELATIVE_OFFSET_MAX ? logEndOffset : batch.baseOffset;
 }
 
-function appendBatch(parts: LogParts, batch: BatchView): void {
+function appendBatch(parts: OpenLogState, batch: BatchView): void {
   const { segments, offsets, producerState, progress, environment } = parts;
   if (batch.baseOffset > offsets.logEndOffset) segments.allowGapsBefore(batch.baseOffset);
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
@@ -148,7 +153,7 @@ function indexBatch(segment: Segment, batch: BatchView, position: number): void 
  * Indexes an aborted transaction before its marker is appended, because indexing can fail. An entry
  * without a marker is harmless, but a marker without an entry is not.
  */
-function indexAbortedTransaction({ segments }: LogParts, aborted: AbortedTransaction): void {
+function indexAbortedTransaction({ segments }: OpenLogState, aborted: AbortedTransaction): void {
   const { transactionIndex } = segments.active;
   try {
     transactionIndex.truncateTo(aborted.lastOffset); // A failed attempt may have left an entry.
@@ -156,4 +161,56 @@ function indexAbortedTransaction({ segments }: LogParts, aborted: AbortedTransac
   } catch (error) {
     throw segments.transactionIndexError(segments.active, error);
   }
+}
+
+/**
+ * Checks the base offset, size, magic, CRC and compression codec of an incoming batch. Throws
+ * `KafkaError`.
+ */
+function requireValidBatch(
+  batch: BatchView,
+  origin: AppendOrigin,
+  log: string,
+  config: LogConfig,
+): void {
+  if (origin === "client" && batch.baseOffset !== 0) {
+    throw new KafkaError(
+      "INVALID_RECORD",
+      `The baseOffset of the record batch in the append to ${log} should be 0, but it is ` +
+        `${batch.baseOffset}`,
+    );
+  }
+  requireSize(batch, log, config);
+  if (batch.magic !== MAGIC_V2 || !batch.isValid) {
+    throw new KafkaError(
+      "CORRUPT_MESSAGE",
+      `Record is corrupt (invalid CRC or magic) in topic partition ${log}`,
+    );
+  }
+  if (batch.compression > MAX_COMPRESSION_ID) {
+    throw new KafkaError(
+      "UNKNOWN_SERVER_ERROR",
+      `Unknown compression type id: ${batch.compression}`,
+    );
+  }
+}
+
+/** Enforces `max.message.bytes`. */
+function requireSize(batch: BatchView, log: string, config: LogConfig): void {
+  if (batch.size <= config.maxMessageBytes) return;
+  throw new KafkaError(
+    "MESSAGE_TOO_LARGE",
+    `The record batch size in the append to ${log} is ${batch.size} bytes which exceeds the ` +
+      `maximum configured value of ${config.maxMessageBytes} (max.message.bytes)`,
+  );
+}
+
+/** Enforces `segment.bytes`, because a batch cannot span segments. */
+function requireFitsSegment(batch: BatchView, log: string, config: LogConfig): void {
+  if (batch.size <= config.segmentBytes) return;
+  throw new KafkaError(
+    "RECORD_LIST_TOO_LARGE",
+    `Message batch size is ${batch.size} bytes in append to partition ${log}, which exceeds ` +
+      `the maximum configured segment size of ${config.segmentBytes} (segment.bytes)`,
+  );
 }

@@ -17,7 +17,7 @@ import { DamagedReadError } from "../segment/segment_integrity.ts";
 import { syncFile } from "../segment/sync_file.ts";
 import { epochAt } from "./leader_epoch_cache.ts";
 import type { LogState } from "./log_environment.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 
 /** The inventory of a log with more segments is saved after a delay that grows with their number. */
 const PROMPT_SEGMENTS_MAX = 100;
@@ -42,7 +42,7 @@ export class LogIntegrity implements SegmentOwner {
 
   /** @param requestCheck Asks the broker to verify and repair the log. */
   constructor(
-    readonly parts: LogParts,
+    readonly parts: OpenLogState,
     private readonly topicId: string,
     state: LogState,
     readonly requestCheck: () => void,

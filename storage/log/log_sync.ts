@@ -12,7 +12,7 @@ import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfSpace, joinPath, parentPath } from "../../lib/fs/files.ts";
 import { PARTITION_METADATA, writePartitionMetadata } from "../text_formats.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 import type { Segment } from "../segment/segment.ts";
 import { syncFile } from "../segment/sync_file.ts";
 
@@ -28,7 +28,7 @@ export class LogSync {
 
   /** @param onFailure Called if an operation fails and no caller is awaiting it. */
   constructor(
-    private readonly parts: LogParts,
+    private readonly parts: OpenLogState,
     private isTopicIdDurable: boolean,
     private readonly onFailure: (error: unknown) => void,
   ) {

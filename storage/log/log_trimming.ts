@@ -4,7 +4,7 @@
  */
 import { expiryTime } from "../../lib/async/clock.ts";
 import type { LogHealth } from "./log_health.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 import { attempt, type NonblockingRead } from "../segment/nonblocking_read.ts";
 import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { type ExpiredSegments, expiredSegments } from "./retention.ts";
@@ -13,7 +13,7 @@ import { type ExpiredSegments, expiredSegments } from "./retention.ts";
 const SEGMENTS_PER_ITERATION = 4;
 
 /** Advances the log start offset, which makes earlier records unreadable. */
-export function advanceLogStart(parts: LogParts, offset: number): void {
+export function advanceLogStart(parts: OpenLogState, offset: number): void {
   parts.offsets.raiseStart(offset);
   if (offset >= parts.segments.first.baseOffset) onRemoteRecordsDeleted(parts);
   parts.leaderEpochs.truncateFromStart(offset);
@@ -22,7 +22,7 @@ export function advanceLogStart(parts: LogParts, offset: number): void {
 
 /** Deletes the segments entirely below the log start offset, over several event loop iterations. */
 export function trim(
-  parts: LogParts,
+  parts: OpenLogState,
   health: Pick<LogHealth<never>, "guard" | "isOffline" | "fail">,
 ): void {
   parts.isTrimming = false; // If this throws, retention deletes the rest.
@@ -39,13 +39,13 @@ export function trim(
 }
 
 /** Deletes the oldest segments entirely below the log start offset. Returns whether more remain. */
-function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION): boolean {
+function deleteBeforeStart(parts: OpenLogState, segmentsMax = SEGMENTS_PER_ITERATION): boolean {
   return deleteBefore(parts, parts.offsets.logStartOffset, segmentsMax);
 }
 
 /** Deletes the oldest segments entirely below `offset`. Returns whether more remain. */
 export function deleteBefore(
-  parts: LogParts,
+  parts: OpenLogState,
   offset: number,
   segmentsMax = SEGMENTS_PER_ITERATION,
 ): boolean {
@@ -57,7 +57,7 @@ export function deleteBefore(
 
 /** Deletes the oldest expired segments and returns the count for each reason. */
 export function deleteExpired(
-  parts: LogParts,
+  parts: OpenLogState,
   read: NonblockingRead | null,
   isFollower = false,
 ): ExpiredSegments[] {
@@ -87,7 +87,7 @@ export function deleteExpired(
   return expired;
 }
 
-function deleteOldest(parts: LogParts, count: number): void {
+function deleteOldest(parts: OpenLogState, count: number): void {
   if (count === 0) return;
   const baseOffset = parts.segments.baseOffsets[count];
   if (baseOffset > parts.offsets.logStartOffset) advanceLogStart(parts, baseOffset);

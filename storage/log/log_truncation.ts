@@ -15,7 +15,7 @@ import { isOutOfResources } from "../../lib/fs/files.ts";
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LogHealth } from "./log_health.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
@@ -33,7 +33,7 @@ export class LogTruncation {
   private inProgress: TruncationTask | null = null;
 
   constructor(
-    private readonly parts: LogParts,
+    private readonly parts: OpenLogState,
     private readonly health: Pick<LogHealth<never>, "guard" | "guardAsync" | "fail">,
   ) {}
 
@@ -132,7 +132,7 @@ export class LogTruncation {
 }
 
 function* truncateInSteps(
-  parts: LogParts,
+  parts: OpenLogState,
   offset: number,
   read: NonblockingRead | null,
 ): Steps<void> {
@@ -152,7 +152,7 @@ function* truncateInSteps(
 }
 
 /** Deletes the segments that start after `offset`. */
-function* dropSegments(parts: LogParts, offset: number): Steps<void> {
+function* dropSegments(parts: OpenLogState, offset: number): Steps<void> {
   const { segments } = parts;
   while (segments.count > 1 && segments.active.baseOffset > offset) {
     const { baseOffset } = segments.active;
@@ -162,14 +162,14 @@ function* dropSegments(parts: LogParts, offset: number): Steps<void> {
   }
 }
 
-function setLogEnd(parts: LogParts, offset: number): void {
+function setLogEnd(parts: OpenLogState, offset: number): void {
   parts.offsets.setEnd(offset);
   parts.progress.recordTruncation(parts.extent);
   parts.hasStaleProducers = true;
 }
 
 /** Restores the producer state as of the new log end offset, so that retries are deduplicated. */
-function* reloadProducers(parts: LogParts, read: NonblockingRead | null): Steps<void> {
+function* reloadProducers(parts: OpenLogState, read: NonblockingRead | null): Steps<void> {
   const { segments, producerState, environment } = parts;
   const { logStartOffset, logEndOffset } = parts.offsets;
   if (!producerState.rewindTo(logEndOffset)) {
@@ -195,14 +195,14 @@ function* reloadProducers(parts: LogParts, read: NonblockingRead | null): Steps<
   parts.hasStaleProducers = false;
 }
 
-function* truncateFullyInSteps(parts: LogParts, offset: number): Steps<void> {
+function* truncateFullyInSteps(parts: OpenLogState, offset: number): Steps<void> {
   yield* dropSegments(parts, parts.segments.first.baseOffset);
   onRemoteRecordsDeleted(parts);
   restartAt(parts, offset);
   parts.leaderEpochs.truncateFromEnd(0);
 }
 
-function restartAt(parts: LogParts, offset: number): void {
+function restartAt(parts: OpenLogState, offset: number): void {
   parts.segments.restartAt(offset);
   parts.producerState.restartAt(offset);
   parts.offsets.resetTo(offset);

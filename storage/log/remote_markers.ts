@@ -4,7 +4,7 @@
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { LogConfig } from "./log_config.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 
 /** Some records exist only in the store, so a store that lacks them must be the wrong one. */
 export const EVICTED_MARKER = "remote.evicted";
@@ -28,13 +28,13 @@ export function isTiered({ remote, compact }: LogConfig, markers: readonly strin
  * Call it before deleting the local segments below the log start offset. If a crash then restores
  * an earlier start, the records that are missing from the store are known to have been deleted.
  */
-export function onRemoteRecordsDeleted(parts: LogParts): void {
+export function onRemoteRecordsDeleted(parts: OpenLogState): void {
   // A compacted log with this marker is tiered, and must remain so until its config changes.
   if (parts.segments.config.compact || !parts.markers.includes(EVICTED_MARKER)) return;
   setMarker(parts, EVICTED_MARKER, false);
 }
 
-export function setMarker(parts: LogParts, marker: string, isSet: boolean): void {
+export function setMarker(parts: OpenLogState, marker: string, isSet: boolean): void {
   const others = parts.markers.filter((each) => each !== marker);
   parts.markers = isSet ? [...others, marker] : others;
   if (parts.isReleased) return;

@@ -5,10 +5,13 @@ import type { ProducerSnapshot } from "../producer/producer_snapshots.ts";
 import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 import { syncFile } from "../segment/sync_file.ts";
 import type { EpochEntry } from "../text_formats.ts";
-import type { LogParts } from "./log_parts.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 
 /** Fsyncs the producer snapshot at `offset`, if there is one. */
-export function syncSnapshot({ segments, environment }: LogParts, offset: number): Promise<void> {
+export function syncSnapshot(
+  { segments, environment }: OpenLogState,
+  offset: number,
+): Promise<void> {
   const name = offsetFileName(offset, PRODUCER_SNAPSHOT_SUFFIX);
   return syncFile(environment.files, joinPath(segments.directory, name));
 }
@@ -18,7 +21,7 @@ export function syncSnapshot({ segments, environment }: LogParts, offset: number
  * not be recovered from its batches. Until it has moved, a restart discards them.
  */
 export async function restartAfterRemote(
-  parts: LogParts,
+  parts: OpenLogState,
   snapshot: ProducerSnapshot,
   epochs: readonly EpochEntry[],
 ): Promise<void> {

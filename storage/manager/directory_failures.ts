@@ -9,12 +9,16 @@ import {
   isDiskFailure,
   isOutOfSpace,
   joinPath,
+  parentPath,
 } from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../log/log.ts";
+import { UNVERIFIED_MARKER } from "../log/remote_markers.ts";
+import { writeExpectedEnd } from "../recovery/expected_end.ts";
+import { writePartitionMetadata } from "../text_formats.ts";
 import type { LogDirectory } from "./log_directory.ts";
-import { recordVanishedLogs } from "./vanished_logs.ts";
+import { META_PROPERTIES } from "./meta_properties.ts";
 
 export interface DirectoryFailuresOptions {
   readonly files: FileSystem;
@@ -105,5 +109,21 @@ export class DirectoryFailures {
     for (const directory of this.options.directories) {
       if (directory.isOffline) this.reportDirectory(directory);
     }
+  }
+}
+
+/**
+ * Leaves evidence of partition directories that were deleted while their logs were open. The checkpoints
+ * lag behind, so the next start would not know of the last records otherwise.
+ */
+function recordVanishedLogs(files: FileSystem, logs: Iterable<PartitionLog>): void {
+  for (const { directory, topicId, logEndOffset, config } of logs) {
+    if (logEndOffset === 0 || files.exists(directory)) continue;
+    // An unmounted disk leaves an empty mount point, to which nothing must be written.
+    if (!files.exists(joinPath(parentPath(directory), META_PROPERTIES.name))) return;
+    files.createDirectory(directory);
+    writeExpectedEnd(files, directory, logEndOffset);
+    if (config.remote) files.writeFile(joinPath(directory, UNVERIFIED_MARKER), new Uint8Array(0));
+    writePartitionMetadata(files, directory, topicId);
   }
 }

@@ -26,7 +26,7 @@ import { PartitionDirectories } from "./partition_directories.ts";
 import { LogOpener, type LogToOpen } from "./log_opener.ts";
 import { DiskLoads } from "../segment/disk_loads.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { PeriodicWork, type WorkIntervals } from "./periodic_work.ts";
+import { LogMaintenance, type WorkIntervals } from "./periodic_work.ts";
 import type { RecoveryRunners } from "../recovery/recover_logs.ts";
 import type { Disks } from "../space/disks.ts";
 import { TailCache } from "../segment/tail_cache.ts";
@@ -65,7 +65,7 @@ export class LogManager {
   private readonly directoryOf = new Map<PartitionLog, LogDirectory>();
   private readonly environment: LogEnvironment;
   private readonly flusher: LogFlusher;
-  private readonly work: PeriodicWork;
+  private readonly work: LogMaintenance;
   private readonly cleaner: LogCleaner | null;
   private readonly opener: LogOpener;
   /** The directories of logs that failed to open, by partition name. */
@@ -137,7 +137,7 @@ export class LogManager {
       deleteFuture: (future) => this.scheduleDeletion(future),
       onDiskFailure: takeOffline,
     });
-    this.work = new PeriodicWork(options, {
+    this.work = new LogMaintenance(options, {
       clock,
       logger: options.logger,
       pacer,

@@ -42,7 +42,7 @@ export interface PeriodicWorkContext {
   readonly syncIfDue: (log: PartitionLog) => void;
 }
 
-export class PeriodicWork {
+export class LogMaintenance {
   private timers: Timer[] = [];
   private isStopped = false;
   private readonly retention: RetentionWork;

@@ -2,7 +2,7 @@
  * Fault injection on clusters of real processes under load: nodes are killed, paused and wiped, the
  * network is partitioned, and disks fill up.
  * - `CLUSTER_ROUNDS=20` injects every fault 20 times.
- * - `CLUSTER_SEED=7` changes the random choices.
+ * - `FAULT_SEED=7` changes the random choices.
  * - `CLUSTER_FAULT_NAMES="kill a leader"` selects faults (comma-separated).
  * - `CLUSTER_LOGS=DIR` saves the nodes' logs.
  *
@@ -17,7 +17,7 @@ import { whyNetworkUnavailable } from "./network.ts";
 import { runInOwnNetwork } from "./own_network.ts";
 
 const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
-const seed = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
+const seed = Number(Deno.env.get("FAULT_SEED") ?? 1);
 const chosen = Deno.env.get("CLUSTER_FAULT_NAMES")?.split(",").filter(Boolean);
 
 /** The default faults, which take about a minute. */

@@ -1,6 +1,6 @@
 /** Generates the tables of `docs/reference/configuration.md`: all keys that have an effect. */
 import { BROKER_CONFIGS, CLUSTER_DEFAULTS } from "../../config/broker/mod.ts";
-import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_configs.ts";
+import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_config.ts";
 import { type ConfigKey, type ConfigKeys, REQUIRED } from "../../config/define.ts";
 import { GROUP_CONFIGS } from "../../config/group_configs.ts";
 import {

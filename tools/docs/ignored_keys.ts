@@ -1,6 +1,6 @@
 /** Generates the list of ignored config keys in `docs/reference/kafka-compatibility.md`. */
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
-import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_configs.ts";
+import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_config.ts";
 import type { ConfigKey, ConfigKeys } from "../../config/define.ts";
 import { GROUP_CONFIGS } from "../../config/group_configs.ts";
 import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";

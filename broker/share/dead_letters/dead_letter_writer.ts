@@ -25,11 +25,21 @@ import {
   type Destination,
   findDestination,
 } from "./destination.ts";
-import { DeadLetterFailures } from "./failures.ts";
 import { type Content, deadLetter, type Omission, type Origin, sizeOf } from "./letters.ts";
 import { authorizeCopy } from "./owner.ts";
-import { type ReaderServices, SourceReader, type SourceRecord } from "./source_reader.ts";
+import { OriginalRecordReader, type ReaderServices, type SourceRecord } from "./source_reader.ts";
 import { createIfMissing, type SetupServices, updateExisting } from "./topic_setup.ts";
+
+/** The maximum number of tracked share-partitions. */
+const FAILURES_MAX = 1000;
+
+/** A failure that has not recurred for this long is no longer retried on this broker. */
+const STALE_MS = 60_000;
+
+interface DeadLetterFailure {
+  readonly groupId: string;
+  readonly error: string;
+}
 
 /** How many share-partitions write at a time. Each holds one source batch and a few MiB of copies. */
 const JOBS_MAX = 8;
@@ -195,7 +205,7 @@ export class DeadLetterWriter implements DeadLetterSink {
     const origin = { groupId, topic: partition.topic, topicId, partition: index };
     const copying = copiesRecords(groupId, services) ? to : null;
     const ranges = requests.map(({ range }) => range);
-    const reader = new SourceReader({ services, partition, ranges, copying, signal });
+    const reader = new OriginalRecordReader({ services, partition, ranges, copying, signal });
     let batch = new BatchBuilder();
     let omitted: Omission[] = [];
     let visited = 0;
@@ -251,5 +261,37 @@ export class DeadLetterWriter implements DeadLetterSink {
     if (omitted.length === 0) return;
     this.stats.omittedCopies += omitted.length;
     this.omissions.log({ group: groupId, topic, reason: omitted[0] });
+  }
+}
+
+/** The share-partitions whose dead letters cannot be written, for health checks and metrics. */
+class DeadLetterFailures {
+  private readonly failures = new Map<string, DeadLetterFailure & { readonly atMs: number }>();
+
+  /** `isEnabled` returns whether a group still has a dead-letter topic. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly isEnabled: (groupId: string) => boolean,
+  ) {}
+
+  record(id: string, failure: DeadLetterFailure): void {
+    this.failures.delete(id);
+    if (this.failures.size === FAILURES_MAX) {
+      this.failures.delete(this.failures.keys().next().value!);
+    }
+    this.failures.set(id, { ...failure, atMs: this.clock.monotonic() });
+  }
+
+  clear(id: string): void {
+    this.failures.delete(id);
+  }
+
+  /** Returns the current failures, oldest first. */
+  list(): DeadLetterFailure[] {
+    const staleBefore = this.clock.monotonic() - STALE_MS;
+    for (const [id, { groupId, atMs }] of this.failures) {
+      if (atMs < staleBefore || !this.isEnabled(groupId)) this.failures.delete(id);
+    }
+    return [...this.failures.values()];
   }
 }

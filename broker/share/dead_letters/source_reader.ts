@@ -57,7 +57,7 @@ interface Collected {
   readonly endOffset: number;
 }
 
-export class SourceReader {
+export class OriginalRecordReader {
   /** The batches of the last read that have not been passed, in reverse order. */
   private batches: BatchView[] = [];
   private collected: Collected = { copies: new Map(), endOffset: -1 };

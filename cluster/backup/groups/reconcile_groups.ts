@@ -6,7 +6,7 @@ import { GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC } from "../../../config/i
 import { hashOf } from "../../../lib/crypto/java_hash.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
-import { groupRecords } from "../../../protocol/group_records/mod.ts";
+import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import { shareRecords } from "../../../protocol/share_records/mod.ts";
 import {
   HIGH_WATERMARK_CHECKPOINT,
@@ -15,9 +15,9 @@ import {
   writeOffsetCheckpoint,
 } from "../../../storage/text_formats.ts";
 import { RestoredShareGroups } from "../share_corrections.ts";
+import type { EncodedRecord } from "../../../protocol/coordinator_record.ts";
 import { decodeCommit, encodeCommit, type OffsetReset, unlessUnknown } from "./commits.ts";
 import { ConsumerOffsets, type Correction } from "./consumer_offsets.ts";
-import { memberRemovals } from "./group_members.ts";
 import {
   type LogOptions,
   RestoredLog,
@@ -27,6 +27,16 @@ import {
 import { StreamsHistory } from "./streams_history.ts";
 import { StreamsRollback } from "./streams_rollback.ts";
 import { applicationIds, invalidateLocalState, streamsTopicsOf } from "./streams_topics.ts";
+
+/** The version that Kafka writes. */
+const GROUP_VALUE_VERSION = 3;
+
+/** In the order in which a coordinator writes their tombstones. */
+const MEMBER_RECORDS: readonly GroupRecord["type"][] = [
+  "ShareGroupCurrentMemberAssignment",
+  "ShareGroupTargetAssignmentMember",
+  "ShareGroupMemberMetadata",
+];
 
 export interface ReconciledGroups {
   readonly offsetResets: readonly OffsetReset[];
@@ -157,4 +167,39 @@ function updateCheckpoints(
     }
     writeOffsetCheckpoint(files, path, offsets.values());
   }
+}
+
+/**
+ * Removes the members of restored groups. They belong to the old cluster, and until their sessions timed
+ * out they would block rebalances, and the offset resets that follow a restore. Returns the records that
+ * empty the classic groups and the share groups in a partition of `__consumer_offsets`.
+ */
+function memberRemovals(log: RestoredLog, nowMs: number): EncodedRecord[] {
+  const removals = new Map<string, EncodedRecord & { readonly order: number }>();
+  for (const { key, value } of log.committedRecords()) {
+    const record = key && unlessUnknown(() => groupRecords.decode(key, value));
+    if (key === null || record === null) continue;
+    const order = MEMBER_RECORDS.indexOf(record.type);
+    if (order < 0 && record.type !== "GroupMetadata") continue;
+    removals.delete(key.toHex());
+    if (record.value === null) continue;
+    if (record.type !== "GroupMetadata") {
+      removals.set(key.toHex(), { key: key.slice(), value: null, order });
+    } else if (record.value.members.length > 0) {
+      const { protocolType, generation } = record.value;
+      const empty = {
+        protocolType,
+        generation: generation + 1,
+        protocol: null,
+        leader: null,
+        currentStateTimestamp: nowMs,
+        members: [],
+      };
+      const encoded = groupRecords.encode(
+        groupRecords.record("GroupMetadata", record.key, empty, GROUP_VALUE_VERSION),
+      );
+      removals.set(key.toHex(), { ...encoded, order });
+    }
+  }
+  return [...removals.values()].sort((a, b) => a.order - b.order);
 }

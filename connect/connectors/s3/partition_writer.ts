@@ -22,7 +22,7 @@ import { formatPlan, objectId, parsePlan, type UploadPlan } from "./upload_plan.
 const CONCURRENT_UPLOADS_MAX = 4;
 
 /** What the partitions of a task share. */
-export interface SinkParts {
+export interface WriterContext {
   readonly config: S3Config;
   readonly format: Format;
   readonly partitioner: Partitioner;
@@ -49,7 +49,7 @@ export class PartitionWriter {
 
   constructor(
     private readonly committed: SinkPosition,
-    private readonly parts: SinkParts,
+    private readonly parts: WriterContext,
     private readonly context: SinkTaskContext,
   ) {
     const plan = parsePlan(committed.metadata);

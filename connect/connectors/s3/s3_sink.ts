@@ -6,7 +6,7 @@ import type { SinkConnector } from "../../plugins/plugin.ts";
 import { Bucket, type BucketContext } from "./bucket.ts";
 import { createFormat } from "./formats.ts";
 import { ObjectKeys } from "./object_keys.ts";
-import type { SinkParts } from "./partition_writer.ts";
+import type { WriterContext } from "./partition_writer.ts";
 import { createPartitioner } from "./partitioner.ts";
 import { Rotation } from "./rotation.ts";
 import { S3_KEYS } from "./s3_config.ts";
@@ -18,7 +18,7 @@ const VALIDATION_TIMEOUT_MS = 5_000;
 export function createParts(
   raw: RawConfig,
   context: BucketContext,
-): SinkParts & { readonly bucket: Bucket } {
+): WriterContext & { readonly bucket: Bucket } {
   const config = parseConfig(S3_KEYS, raw);
   const format = createFormat(config, raw);
   const partitioner = createPartitioner(config);

@@ -7,7 +7,7 @@ import type {
   SinkTask,
   SinkTaskContext,
 } from "../../plugins/plugin.ts";
-import { PartitionWriter, type SinkParts } from "./partition_writer.ts";
+import { PartitionWriter, type WriterContext } from "./partition_writer.ts";
 
 const nameOf = ({ topic, partition }: SinkPartition): string => `${topic}:${partition}`;
 
@@ -16,7 +16,7 @@ export class S3SinkTask implements SinkTask {
   private byteCount = 0;
   private readonly onAbort = () => this.parts.bucket.close();
 
-  constructor(private readonly parts: SinkParts, private readonly context: SinkTaskContext) {
+  constructor(private readonly parts: WriterContext, private readonly context: SinkTaskContext) {
     context.signal.addEventListener("abort", this.onAbort);
   }
 

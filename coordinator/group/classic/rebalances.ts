@@ -13,7 +13,6 @@ import type { ClassicGroup } from "./classic_group.ts";
 import type { ClassicMember } from "./classic_member.ts";
 import type { LiveRecords } from "./live_records.ts";
 import { joinedResponse, syncedResponse } from "./responses.ts";
-import { joinKey, sessionKey, syncKey } from "./timer_keys.ts";
 
 export type Result = CoordinatorResult<GroupRecord>;
 
@@ -242,4 +241,19 @@ export class Rebalances {
       ...fields,
     });
   }
+}
+
+/** The timer key of a member's session. Timer keys never collide, whichever characters the IDs contain. */
+function sessionKey(groupId: string, memberId: string): string {
+  return `classic-session ${groupId.length} ${groupId} ${memberId}`;
+}
+
+/** The key of the join phase timeout. */
+function joinKey(groupId: string): string {
+  return `classic-join ${groupId}`;
+}
+
+/** The key of the sync phase timeout. */
+function syncKey(groupId: string): string {
+  return `classic-sync ${groupId}`;
 }

@@ -10,17 +10,23 @@ import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/6
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { ConsumerGroup } from "./consumer_group.ts";
-import { type DescribedGroup, describeGroup } from "./describe.ts";
-import { Fencing } from "./fencing.ts";
-import { HeartbeatHandler, type HeartbeatResponse } from "./heartbeat.ts";
-import { MemberState } from "./member.ts";
 import { requestMetadataRefreshes } from "../modern/metadata_changes.ts";
 import { MetadataHasher } from "../modern/metadata_hash.ts";
+import type { ConsumerGroupDescribeResponse } from "../../../protocol/messages/69_consumer_group_describe.ts";
+import { listNamedPartitions, NO_TARGET, type Target } from "../modern/assignment.ts";
+import { ConsumerGroup } from "./consumer_group.ts";
+import { Fencing } from "./fencing.ts";
+import { HeartbeatHandler, type HeartbeatResponse } from "./heartbeat.ts";
+import { type ConsumerMember, MemberState } from "./member.ts";
 import { Patterns } from "./patterns.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
 import { Rebalancing } from "./rebalancing.ts";
 import { type ConsumerGroupRecord, ConsumerReplay } from "./replay.ts";
+
+type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
+type DescribedMember = NonNullable<DescribedGroup["members"]>[number];
+
+const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
 export class ConsumerGroups {
   /** If null, non-empty groups cannot change protocol. */
@@ -102,4 +108,54 @@ export class ConsumerGroups {
     }
     requestMetadataRefreshes(this.env.groups.ofType(ConsumerGroup), image, changes);
   }
+}
+
+/** Builds ConsumerGroupDescribe (69) responses. */
+function describeGroup(
+  group: ConsumerGroup,
+  defaultAssignor: string,
+  image: MetadataImage,
+): DescribedGroup {
+  return {
+    groupId: group.groupId,
+    groupState: group.state,
+    groupEpoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    assignorName: group.preferredAssignor() ?? defaultAssignor,
+    members: [...group.members.values()].map((member) =>
+      describeMember(member, group.targetOf(member.memberId) ?? NO_TARGET, image)
+    ),
+  };
+}
+
+function describeMember(
+  member: ConsumerMember,
+  target: Target,
+  image: MetadataImage,
+): DescribedMember {
+  return {
+    memberId: member.memberId,
+    instanceId: member.instanceId,
+    rackId: member.rackId,
+    memberEpoch: member.memberEpoch,
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    subscribedTopicNames: [...member.subscribedTopicNames].sort(),
+    subscribedTopicRegex: member.subscribedTopicRegex,
+    // Partitions pending revocation still belong to the member.
+    assignment: { topicPartitions: listNamedPartitions(ownedPartitions(member), image) },
+    targetAssignment: { topicPartitions: listNamedPartitions(target, image) },
+    memberType: member.classic === null ? MemberType.CONSUMER : MemberType.CLASSIC,
+  };
+}
+
+function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Target {
+  const partitions = new Map<string, Set<number>>();
+  for (const assignment of [assigned, pendingRevocation]) {
+    for (const [topicId, epochs] of assignment) {
+      const before = partitions.get(topicId) ?? [];
+      partitions.set(topicId, new Set([...before, ...epochs.keys()]));
+    }
+  }
+  return partitions;
 }

@@ -2,8 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
-import { NameInterner } from "./name_interner.ts";
-import { type OffsetEntry, OffsetTable } from "./offset_table.ts";
+import { NameInterner, type OffsetEntry, OffsetTable } from "./offset_table.ts";
 import { RowIndex } from "./row_index.ts";
 
 const offsetOf = (offset: number, topicId = ZERO_UUID): CommittedOffset => ({

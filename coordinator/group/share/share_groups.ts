@@ -4,17 +4,24 @@ import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ShareGroupDescribeResponse } from "../../../protocol/messages/77_share_group_describe.ts";
-import type { GroupEnvironment } from "../group_store.ts";
-import { listNamedPartitions } from "../modern/assignment.ts";
+import type { GroupEnvironment, GroupStore } from "../group_store.ts";
+import { listNamedPartitions, targetFromRecord } from "../modern/assignment.ts";
 import { requestMetadataRefreshes } from "../modern/metadata_changes.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
+import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import { GroupLookup } from "./group_lookup.ts";
 import { ShareHeartbeats } from "./heartbeat.ts";
-import { replayShareRecord, type ShareGroupRecord } from "./replay.ts";
 import { ShareGroup } from "./share_group.ts";
 import { SIMPLE_ASSIGNOR } from "./simple_assignor.ts";
 import { StateChanges } from "./state_changes.ts";
-import type { TopicEntries } from "./state_partitions.ts";
+import {
+  NO_STATE_PARTITIONS,
+  statePartitionsFromRecord,
+  type TopicEntries,
+} from "./state_partitions.ts";
+import { newMember, withAssignment, withMetadata } from "./member.ts";
+
+type ShareGroupRecord = Extract<GroupRecord, { type: `ShareGroup${string}` }>;
 
 const DELETED_TOPICS_TIMER = "remove deleted topics from share groups";
 
@@ -102,4 +109,40 @@ function* describeGroup(group: ShareGroup, image: MetadataImage): Steps<Describe
       assignment: { topicPartitions: listNamedPartitions(member.assigned, image) },
     })),
   };
+}
+
+/** Replays share group records. */
+function replayShareRecord(
+  groups: GroupStore,
+  lookup: GroupLookup,
+  record: ShareGroupRecord,
+): void {
+  const group = groups.forReplay(ShareGroup, record);
+  if (group === undefined) return;
+  const { type, key, value } = record;
+  switch (type) {
+    case "ShareGroupMetadata":
+      if (value === null) return lookup.remove(group);
+      group.groupEpoch = value.epoch;
+      group.metadataHash = value.metadataHash;
+      return;
+    case "ShareGroupMemberMetadata": {
+      if (value === null) return group.removeMember(key.memberId);
+      const before = group.members.get(key.memberId) ?? newMember(key.memberId);
+      return group.setMember(withMetadata(before, value));
+    }
+    case "ShareGroupTargetAssignmentMetadata":
+      return group.setTargetMetadata(value);
+    case "ShareGroupTargetAssignmentMember":
+      return group.setTarget(key.memberId, value && targetFromRecord(value.topicPartitions));
+    case "ShareGroupCurrentMemberAssignment": {
+      const before = group.members.get(key.memberId);
+      if (before === undefined && value === null) return;
+      return group.setMember(withAssignment(before ?? newMember(key.memberId), value));
+    }
+    case "ShareGroupStatePartitionMetadata":
+      group.statePartitions = value ? statePartitionsFromRecord(value) : NO_STATE_PARTITIONS;
+      if (group.statePartitions.initializing.size > 0) group.lastStateEpoch = group.groupEpoch;
+      return;
+  }
 }

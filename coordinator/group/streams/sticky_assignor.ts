@@ -98,7 +98,7 @@ export function* assignTasks(
   }
   if (members.size > 0) {
     const all = [...tasks.values()].flat();
-    yield* new Placement(all, [...processes.values()], members.size, standbyReplicas).run();
+    yield* new TaskPlacement(all, [...processes.values()], members.size, standbyReplicas).run();
   }
   return new Map(Array.from(members, ([id, { active, standby }]) => [id, { active, standby }]));
 }
@@ -142,7 +142,7 @@ function forEachTask(
  * Previous holders are served in partition order, so that a member keeps the same partitions of all
  * subtopologies. The remaining tasks are placed in subtopology order, which spreads each of them.
  */
-class Placement {
+class TaskPlacement {
   private readonly byPartition: readonly Task[];
   private readonly activeQuota: Quota;
   private readonly totalQuota: Quota;

@@ -4,7 +4,7 @@
  */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { codeOf, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { StreamsGroupHeartbeatRequest } from "../../../protocol/messages/88_streams_group_heartbeat.ts";
@@ -13,12 +13,16 @@ import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { requestMetadataRefreshes } from "../modern/metadata_changes.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
-import { type DescribedGroup, describeGroup } from "./describe.ts";
+import type { StreamsGroupDescribeResponse } from "../../../protocol/messages/89_streams_group_describe.ts";
 import { Fencing } from "./fencing.ts";
 import { HeartbeatHandler, type HeartbeatResult, requireStreamsGroup } from "./heartbeat.ts";
 import { Rebalancing } from "./rebalancing.ts";
 import { replayStreamsRecord, type StreamsGroupRecord } from "./replay.ts";
 import { StreamsGroup } from "./streams_group.ts";
+import { listTasks, NO_TARGET_TASKS } from "./tasks.ts";
+import type { TopicInfo } from "./topology/topology.ts";
+
+type DescribedGroup = NonNullable<StreamsGroupDescribeResponse["groups"]>[number];
 
 /** Leaves half of the 32-bit range for increments. */
 const FIRST_ENDPOINT_EPOCH_MAX = 2 ** 30;
@@ -83,4 +87,38 @@ export class StreamsGroups {
   onImage(image: MetadataImage, changes: ImageChanges): void {
     requestMetadataRefreshes(this.all, image, changes);
   }
+}
+
+/** Builds the StreamsGroupDescribe (89) response for one group. */
+function* describeGroup(group: StreamsGroup): Steps<DescribedGroup> {
+  const { groupId, groupEpoch, assignmentEpoch, stateName: groupState } = group;
+  // Read before the first yield: the topology is used to authorize the response.
+  const topology = describeTopology(group);
+  const members = yield* mapInSteps([...group.members.values()], (member) => ({
+    ...member.metadata,
+    memberId: member.memberId,
+    memberEpoch: member.memberEpoch,
+    assignment: listTasks(member.assigned),
+    targetAssignment: listTasks(group.targetOf(member.memberId) ?? NO_TARGET_TASKS),
+  }));
+  return { groupId, groupState, groupEpoch, assignmentEpoch, topology, members };
+}
+
+/** Internal topics have their derived partition counts once the topology is ready. */
+function describeTopology({ topology, configured }: StreamsGroup): DescribedGroup["topology"] {
+  if (topology === null) return null;
+  const describeTopics = (topics: readonly TopicInfo[]) =>
+    topics.map((topic) => configured?.internalTopics.get(topic.name) ?? topic)
+      .sort((a, b) => a.name < b.name ? -1 : 1);
+  const subtopologies = [...topology.subtopologies.keys()].sort().map((subtopologyId) => {
+    const each = topology.subtopologies.get(subtopologyId)!;
+    return {
+      subtopologyId,
+      sourceTopics: [...new Set(each.sourceTopics)].sort(),
+      repartitionSinkTopics: [...new Set(each.repartitionSinkTopics)].sort(),
+      stateChangelogTopics: describeTopics(each.stateChangelogTopics),
+      repartitionSourceTopics: describeTopics(each.repartitionSourceTopics),
+    };
+  });
+  return { epoch: topology.epoch, subtopologies };
 }

@@ -1,7 +1,7 @@
 /** Metrics of damaged replicas, repairs and scrubbing. */
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
-import { REPAIR_STATES, repairFacts } from "../repair_health.ts";
+import { REPAIR_STATES, repairHealthInput } from "../repair_health.ts";
 
 export const REPAIR_METRICS = {
   damaged: gauge(
@@ -25,7 +25,7 @@ export const REPAIR_METRICS = {
 
 export function repairFamilies(view: NodeView): Family[] {
   if (!view.services.config.list("process.roles").includes("broker")) return [];
-  const { counts, lastScrubMs, ...facts } = repairFacts(view);
+  const { counts, lastScrubMs, ...facts } = repairHealthInput(view);
   return [
     rows(
       REPAIR_METRICS.damaged,

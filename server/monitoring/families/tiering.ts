@@ -14,7 +14,7 @@ import {
 } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Selection } from "../selection.ts";
-import { tieringFacts } from "../tiering_health.ts";
+import { tieringHealthInput } from "../tiering_health.ts";
 import { storeRequests } from "../tiering_report.ts";
 
 const PREFIX = "kafka_server_brokertopicmetrics_";
@@ -137,7 +137,7 @@ export const TIERING_METRICS: readonly Descriptor[] = [
 
 function* storeFamilies(tiering: TieringView): Steps<Family[]> {
   const { stats, cache } = tiering.context;
-  const { late, blocked, held } = yield* tieringFacts(tiering);
+  const { late, blocked, held } = yield* tieringHealthInput(tiering);
   return [
     rows(
       STORE.requests,

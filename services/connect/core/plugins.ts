@@ -4,11 +4,13 @@ import type { KeyInfo, ValidationReport } from "../../../connect/validation/key_
 import type { PluginInfo } from "../../../connect/validation/plugin_jobs.ts";
 import type { ValidationResult } from "../../../connect/validation/validate.ts";
 import { truncate } from "../../../lib/logging/log_limits.ts";
+import { appliesToTopic, masksForRole } from "../../../config/mask_fields.ts";
+import { withCopies } from "../../../config/topic/mask_sources.ts";
+import { isMaskExempt } from "../../../connect/config/mask_exemption.ts";
 import { requirePermission } from "./authorization.ts";
 import { AUDIT_REQUEST, type ConnectContext, runJob } from "./context.ts";
 import { badRequest, notFound } from "./errors.ts";
 import { requireConfigSize } from "./limits.ts";
-import { maskedTopics } from "./masked_topics.ts";
 
 /** A config as a request has it. Validation rejects null values. */
 export type RequestedConfig = ReadonlyMap<string, string | null>;
@@ -84,4 +86,17 @@ export async function validateConnector(
     throw badRequest(`Included connector type ${className} does not match request type ${plugin}`);
   }
   return (await runValidation(context, config)).report;
+}
+
+/**
+ * Lists the topics that a sink must not read because of field masking. Returns the existing topics,
+ * which `topics.regex` may match, and the names and prefixes of the rules.
+ */
+function maskedTopics({ host, caller }: ConnectContext, connector: string): string[] {
+  const masks = withCopies(masksForRole(host.config, caller.role), () => host.maskSources);
+  if (masks.length === 0 || isMaskExempt(host.config, connector)) return [];
+  const existing = host.topics.keys()
+    .filter((topic) => masks.some((mask) => appliesToTopic(mask, topic)))
+    .filter(host.describeFilter(caller, "TOPIC"));
+  return [...existing, ...masks.map(({ topic }) => topic ?? "*")];
 }

@@ -6,7 +6,7 @@ import type { LiveMessage, LiveRecords } from "../api/live.ts";
 import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
 import { Encoding } from "../api/records.ts";
 import { validate } from "../http/run_operation.ts";
-import type { Receiver } from "../live/outlet.ts";
+import type { Receiver } from "../live/socket_sender.ts";
 import { RecordsChannel } from "../live/records_channel.ts";
 import { openScan } from "../search/open_scan.ts";
 import { getSearches } from "../search/searches.ts";
@@ -128,7 +128,7 @@ export async function* tail(
     channel: "",
     serviceHost,
     caller: getCaller(context),
-    outlet: queue,
+    receiver: queue,
   };
   const channel = new RecordsChannel(channelContext, topic, subscribe);
   let failure: unknown = null;

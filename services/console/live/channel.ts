@@ -1,6 +1,6 @@
 /** A subscription on a live WebSocket. */
 import type { Caller, ServiceHost } from "../../host.ts";
-import type { Receiver } from "./outlet.ts";
+import type { Receiver } from "./socket_sender.ts";
 
 export interface Channel {
   /** Sends updates until the channel is closed. Throws if the channel fails. */
@@ -13,7 +13,7 @@ export interface ChannelContext {
   readonly channel: string;
   readonly serviceHost: ServiceHost;
   readonly caller: Caller;
-  readonly outlet: Receiver;
+  readonly receiver: Receiver;
 }
 
 /** Fails a channel as soon as its caller may no longer read `topic`, even if it is idle or has records buffered. */

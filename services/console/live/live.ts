@@ -6,7 +6,7 @@ import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
 import { type Channel, type ChannelContext, withReadAccessCheck } from "./channel.ts";
 import { PollingChannel, type ResponseBody } from "./polling_channel.ts";
-import { Outlet } from "./outlet.ts";
+import { SocketSender } from "./socket_sender.ts";
 import { RecordsChannel } from "./records_channel.ts";
 
 const CONNECTIONS_MAX = 64;
@@ -52,7 +52,7 @@ const POLLED_RESOURCES: {
 };
 
 export class Live {
-  private readonly connections = new Set<Connection>();
+  private readonly connections = new Set<LiveConnection>();
   private heartbeats: Timer | null = null;
 
   constructor(readonly options: LiveOptions) {}
@@ -64,7 +64,7 @@ export class Live {
   /** Upgrades a request to a WebSocket. The caller must check `isFull` first. */
   connect({ caller, upgradeWebSocket }: ExchangeContext): Response {
     const { socket, response } = upgradeWebSocket();
-    const connection = new Connection(this.options, caller, socket);
+    const connection = new LiveConnection(this.options, caller, socket);
     this.connections.add(connection);
     this.heartbeats ??= every(this.options.serviceHost.clock, HEARTBEAT_MS, () => {
       for (const each of this.connections) each.sendHeartbeatIfIdle();
@@ -85,8 +85,8 @@ export class Live {
   }
 }
 
-class Connection {
-  private readonly outlet: Outlet;
+class LiveConnection {
+  private readonly sender: SocketSender;
   private readonly channels = new Map<string, Channel>();
   private readonly unwatch: () => void;
 
@@ -95,23 +95,23 @@ class Connection {
     private readonly caller: Caller,
     socket: ServiceSocket,
   ) {
-    this.outlet = new Outlet(socket, options.serviceHost.clock);
+    this.sender = new SocketSender(socket, options.serviceHost.clock);
     this.unwatch = options.serviceHost.watchAccess(caller, null, (error) => this.onRevoked(error));
   }
 
   private onRevoked({ errorName, detail }: KafkaError): void {
     this.close();
     this.sendError(null, { name: errorName, message: `${detail}.` });
-    this.outlet.close(POLICY_VIOLATION, "the credential is no longer valid");
+    this.sender.close(POLICY_VIOLATION, "the credential is no longer valid");
   }
 
   sendHeartbeatIfIdle(): void {
-    if (this.outlet.idleMs >= HEARTBEAT_MS) this.outlet.send({ type: "heartbeat" });
+    if (this.sender.idleMs >= HEARTBEAT_MS) this.sender.send({ type: "heartbeat" });
   }
 
   onMessage(data: unknown): void {
     // A client can keep sending instead of completing the closing handshake.
-    if (!this.outlet.isOpen) return;
+    if (!this.sender.isOpen) return;
     try {
       const request = parseRequest(data);
       if ("unsubscribe" in request) this.unsubscribe(request.unsubscribe);
@@ -123,7 +123,7 @@ class Connection {
   }
 
   private sendError(channel: string | null, error: LiveError): void {
-    this.outlet.send({ type: "error", channel, error });
+    this.sender.send({ type: "error", channel, error });
   }
 
   private unsubscribe(channel: string): void {
@@ -140,7 +140,7 @@ class Connection {
       );
     }
     const { serviceHost } = this.options;
-    const context = { channel, serviceHost, caller: this.caller, outlet: this.outlet };
+    const context = { channel, serviceHost, caller: this.caller, receiver: this.sender };
     this.run(channel, () => this.open(context, request));
   }
 
@@ -174,7 +174,7 @@ class Connection {
   /** Closes the connection because the node is shutting down. */
   shutDown(): void {
     this.close();
-    this.outlet.close(GOING_AWAY, "the node is shutting down");
+    this.sender.close(GOING_AWAY, "the node is shutting down");
   }
 
   close(): void {

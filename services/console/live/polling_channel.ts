@@ -101,12 +101,12 @@ export class PollingChannel implements Channel {
   ) {}
 
   async run(): Promise<void> {
-    const { serviceHost: { clock }, outlet } = this.context;
+    const { serviceHost: { clock }, receiver } = this.context;
     let unknown = 0;
     // The cost is the lower of the last two durations, because the first poll is slowed by cold
     // caches.
     for (let lastMs = 0; !this.closed;) {
-      await outlet.ready();
+      await receiver.ready();
       const startMs = clock.monotonic();
       try {
         const body = await this.options.poll();
@@ -130,20 +130,20 @@ export class PollingChannel implements Channel {
     if (this.isStale) return;
     this.isStale = true;
     this.changes.invalidate();
-    const { channel, outlet } = this.context;
-    outlet.send({ type: "unavailable", channel, error: errorBody(toProblem(error)!).error });
+    const { channel, receiver } = this.context;
+    receiver.send({ type: "unavailable", channel, error: errorBody(toProblem(error)!).error });
   }
 
   private sendChanges(body: ResponseBody): void {
-    const { channel, outlet } = this.context;
+    const { channel, receiver } = this.context;
     const { nameField } = this.options;
     if (nameField === null) {
       const changes = this.changes.diffFields(body);
-      if (changes !== null) outlet.send({ type: "changes", channel, changes });
+      if (changes !== null) receiver.send({ type: "changes", channel, changes });
       return;
     }
     const changed = this.changes.diffList(body as ListBody, nameField);
-    if (changed !== null) outlet.send({ type: "list", channel, ...changed });
+    if (changed !== null) receiver.send({ type: "list", channel, ...changed });
   }
 
   private sleep(ms: number): Promise<void> {

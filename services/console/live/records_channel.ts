@@ -109,9 +109,9 @@ export class RecordsChannel implements Channel {
   }
 
   private send(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
-    const { channel, outlet } = this.context;
+    const { channel, receiver } = this.context;
     const nextOffsets = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
-    outlet.send({
+    receiver.send({
       type: "records",
       channel,
       items,
@@ -122,7 +122,7 @@ export class RecordsChannel implements Channel {
   }
 
   private async take({ partition, fetched, offset, skipped: gap }: TailChunk): Promise<number> {
-    const { outlet } = this.context;
+    const { receiver } = this.context;
     const hidesAborted = this.request.filter?.isolation === "committed";
     this.yielder.resetSlice();
     let next = offset;
@@ -133,8 +133,8 @@ export class RecordsChannel implements Channel {
       this.send(items, new Map([[partition, next]]), skipped);
       skipped = characters = 0;
       items = [];
-      if (outlet.hasCapacity) return;
-      await outlet.ready();
+      if (receiver.hasCapacity) return;
+      await receiver.ready();
       this.yielder.resetSlice();
     };
     for (const batch of storedBatches(fetched, offset)) {

@@ -1,7 +1,7 @@
 /** Damage that the scrubber finds appears wherever an operator looks. */
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
-import { withoutNames } from "../../../server/monitoring/health_facts.ts";
+import { withoutNames } from "../../../server/monitoring/health_input.ts";
 import { findHealthProblems } from "../../../server/monitoring/health_problems.ts";
 import { runProgram } from "../../support/processes/takhin.ts";
 import { ScrapedMetrics } from "../../support/scraped_metrics.ts";

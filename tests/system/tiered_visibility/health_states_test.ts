@@ -1,12 +1,14 @@
 /** The health problems of held leaders and open transactions, on virtual time. */
 import type { Tiering } from "../../../cluster/tiering/tiering.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { tieringFacts, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
+import { tieringHealthInput, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
 import { internalsOf } from "../../sim/core/internals.ts";
 import { TieredCluster } from "../tiering/tiered_cluster.ts";
 
 function problemCodes(cluster: TieredCluster): string[] {
-  const steps = tieringFacts(internalsOf(cluster.node(1).broker!).replicas.tiering as Tiering);
+  const steps = tieringHealthInput(
+    internalsOf(cluster.node(1).broker!).replicas.tiering as Tiering,
+  );
   for (;;) {
     const step = steps.next();
     if (step.done) return Array.from(tieringProblems(step.value), ({ code }) => code);

@@ -2,7 +2,7 @@
 import { TAKEOVER_KEY } from "../../../cluster/image/incarnation.ts";
 import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { tieringFacts, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
+import { tieringHealthInput, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
 import { MANIFEST_NAME, STORE_KEY, TOPICS_PREFIX } from "../../../storage/remote/layout.ts";
 import { readOwner, writeOwner } from "../../../storage/remote/store_owner.ts";
 import { NODE_IDS } from "../../sim/core/machine.ts";
@@ -13,7 +13,7 @@ import type { TieredTopic } from "./tiered_topic.ts";
 const AHEAD = /store is ahead of this cluster.*takhin remote restore/;
 
 function healthOf(cluster: TieredCluster): string[] {
-  const facts = tieringFacts({ context: cluster.tiering(), partitions: [].values() });
+  const facts = tieringHealthInput({ context: cluster.tiering(), partitions: [].values() });
   return Array.from(tieringProblems(runToCompletion(facts)), ({ code }) => code);
 }
 
@@ -117,7 +117,7 @@ for (const nodes of [1, 3] as const) {
     },
   );
 
-  TieredCluster.test(`${nodes} nodes take the store back from a clone that started first`, {
+  TieredCluster.test(`${nodes} nodes reclaim the store from a clone that started first`, {
     nodes,
   }, async (cluster) => {
     const topics = [
@@ -150,7 +150,7 @@ for (const nodes of [1, 3] as const) {
 }
 
 TieredCluster.test(
-  "a takeover that was refused does not happen when the owner stops",
+  "a rejected takeover does not happen when the owner stops",
   {},
   async (cluster) => {
     const topic = await cluster.topic("t");
@@ -240,3 +240,27 @@ for (const policy of ["delete", "compact"]) {
     },
   );
 }
+
+TieredCluster.test(
+  "a clone that is behind the store serves reads although an outage interrupts its claim",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t", { "takhin.remote.lag.ms": "0" });
+    await topic.write(3);
+    await topic.untilUploaded(3);
+    const clone = cluster.clone(cluster.copyDisks());
+    const [stale, owner] = [topic.in(clone), cluster.store.objects.get(STORE_KEY)!];
+    await topic.write(12);
+    await topic.untilUploaded(15);
+    await cluster.stop(1);
+    cluster.store.objects.set(STORE_KEY, owner);
+    await clone.start(1);
+    await clone.until("the partition is held", () => clone.replicaOn(1, "t")!.isHeld);
+    cluster.store.isDown = true;
+    await clone.until("the claim fails", () => !clone.tiering().claim.isWaiting);
+    cluster.store.isDown = false;
+    await cluster.start(1);
+    await clone.untilProblem(AHEAD);
+    await stale.assertReadable();
+  },
+);

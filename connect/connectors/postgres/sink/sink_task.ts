@@ -1,6 +1,6 @@
 /** The task of the PostgreSQL sink. It writes each batch in one transaction, and buffers nothing. */
 import { sleep } from "../../../../lib/async/clock.ts";
-import { DataError } from "../../../data/errors.ts";
+import { DataError, FatalError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type {
   PluginContext,
@@ -11,13 +11,13 @@ import type {
 } from "../../../plugins/plugin.ts";
 import { type ConnectionContext, PostgresConnection, quoteIdentifier } from "../connection.ts";
 import { readTls } from "../tls_files.ts";
+import { restartCommand, restoredEnd } from "../../../data/restore.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { toChange } from "./changes.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { Destinations } from "./destinations.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
-import { checkRestoredPosition } from "./restore_check.ts";
 import { type RowChange, toRowChange } from "./rows.ts";
 import { isDataError, isTransient, toDataError } from "./sql_errors.ts";
 import { StepWriter } from "./step_writer.ts";
@@ -163,5 +163,36 @@ export class PostgresSinkTask implements SinkTask {
       }
     }
     return rows;
+  }
+}
+
+/**
+ * Stops a restored sink whose writes are not safe to repeat, until an operator has checked its tables.
+ * Throws `FatalError`.
+ */
+function checkRestoredPosition(
+  position: SinkPosition,
+  { keyMode, insertMode, keyNames }: SinkSettings,
+  { restore, connectorName }: SinkTaskContext,
+): void {
+  if (restore === undefined || restore.isConfirmed) return;
+  const name = `${position.topic}-${position.partition}`;
+  const start = Math.max(0, position.offset);
+  const end = restoredEnd(restore, position);
+  const restart = restartCommand(connectorName);
+  if (keyMode === "kafka") {
+    throw new FatalError(
+      `After the restore, new records of ${name} reuse the offsets from ${end}, and with ` +
+        `${keyNames.keyMode}=kafka they would collide with the rows of lost records. Change ` +
+        `${keyNames.tableFormat}, or move each partition's rows from the connector's offset on to ` +
+        `another table and run ${restart}.`,
+    );
+  }
+  if (insertMode === "insert" && start < end) {
+    throw new FatalError(
+      `The offsets ${start} to ${end - 1} of ${name} may have been inserted before the restore. ` +
+        `Set insert.mode=upsert, or move the connector's offsets past the rows that exist. To ` +
+        `insert them anyway, run ${restart}.`,
+    );
   }
 }

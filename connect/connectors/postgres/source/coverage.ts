@@ -2,7 +2,7 @@
 import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
 import { isCaptured, qualifiedName, type SourceConfig } from "./config/source_config.ts";
 import { type CatalogTable, describeTables, type ListedTable } from "./database/catalog.ts";
-import type { ServerFacts } from "./database/database.ts";
+import type { ServerInfo } from "./database/database.ts";
 import {
   configuredIdentity,
   GENERATED_COLUMNS_SINCE_VERSION,
@@ -133,7 +133,7 @@ function withIdentity(table: CatalogTable, clause: string | null): CatalogTable 
 export async function publicationWarnings(
   connection: PostgresConnection,
   config: SourceConfig,
-  server: ServerFacts,
+  server: ServerInfo,
   publication: Publication | null,
   tables: readonly ListedTable[],
 ): Promise<FormatWarning[]> {

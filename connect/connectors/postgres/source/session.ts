@@ -4,7 +4,7 @@ import { DataError } from "../../../data/errors.ts";
 import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../connection.ts";
 import type { SourceConfig } from "./config/source_config.ts";
-import type { Database, ServerFacts } from "./database/database.ts";
+import type { Database, ServerInfo } from "./database/database.ts";
 import { EventWriter } from "./events/event_writer.ts";
 import { type FormatSettings, type TableDefinition, TableFormat } from "./events/table_format.ts";
 import { type Position, sourcePartition, toOffset } from "./offset.ts";
@@ -33,7 +33,7 @@ export class Session implements FormatSettings {
     readonly database: Database,
     /** For short queries, since the other connections are busy with rows. */
     readonly catalog: PostgresConnection,
-    readonly server: ServerFacts,
+    readonly server: ServerInfo,
   ) {
     this.writer = new EventWriter(config, context.clock);
     this.moneyScale = server.moneyScale;

@@ -3,9 +3,10 @@ import type { RawConfig } from "../../../config/config_def.ts";
 import { FatalError, RetriableError } from "../../../data/errors.ts";
 import { resetCommands } from "../../../data/restore.ts";
 import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
+import { every } from "../../../../lib/async/clock.ts";
 import { parseSourceConfig } from "./config/source_config.ts";
 import { listTables } from "./database/catalog.ts";
-import { Database, readServerFacts } from "./database/database.ts";
+import { Database, readServerInfo } from "./database/database.ts";
 import { formatLsn, parseLsn } from "./database/lsn.ts";
 import {
   findPublication,
@@ -18,13 +19,15 @@ import {
   createTemporarySlot,
   dropSlot,
   findIdleSlot,
+  findSlot,
   type Slot,
 } from "./database/slot.ts";
 import { parseOffset, type Position, positionAt, sourcePartition } from "./offset.ts";
 import { Session } from "./session.ts";
-import { SlotMonitor } from "./slot_monitor.ts";
 import { Snapshot } from "./snapshot.ts";
 import { streamChanges } from "./stream/stream.ts";
+
+const bytesBetween = (from: bigint, to: bigint) => Math.max(0, Number(to - from));
 
 const START_OVER = "To start again with a new snapshot, stop the connector and reset its offsets";
 
@@ -168,10 +171,64 @@ export async function* readChanges(
   try {
     const database = await Database.of(config, context);
     await using catalog = await database.connect();
-    const session = new Session(config, context, database, catalog, await readServerFacts(catalog));
+    const session = new Session(
+      config,
+      context,
+      database,
+      catalog,
+      await readServerInfo(catalog),
+    );
     yield* capture(session, offset && parseOffset(offset));
   } catch (error) {
     // Stopping closes the connections, which fails whatever was waiting for them.
     if (!context.signal.aborted || !(error instanceof RetriableError)) throw error;
+  }
+}
+
+/** Reports the task's lag and the WAL that its slot retains, even while the task is paused. */
+class SlotMonitor implements Disposable {
+  private readonly timer;
+  private slot: Slot | null = null;
+  private isQuerying = false;
+  private isStopped = false;
+
+  constructor(private readonly session: Session) {
+    const periodMs = session.config["status.update.interval.ms"];
+    this.timer = every(session.context.clock, periodMs, () => void this.refresh());
+  }
+
+  setPhase(phase: Session["phase"]): void {
+    this.session.phase = phase;
+    this.report();
+    void this.refresh();
+  }
+
+  [Symbol.dispose](): void {
+    this.isStopped = true;
+    this.timer.cancel();
+  }
+
+  private async refresh(): Promise<void> {
+    if (this.isQuerying) return;
+    this.isQuerying = true;
+    const { catalog, config, context } = this.session;
+    this.slot = await findSlot(catalog, config).catch((error) => {
+      context.logger.debug("failed to inspect the replication slot", { error: error.message });
+      return null;
+    });
+    this.isQuerying = false;
+    if (!this.isStopped) this.report();
+  }
+
+  private report(): void {
+    const { slot, session: { phase, lagMs, context } } = this;
+    const isStreaming = phase === "streaming";
+    context.report({
+      phase,
+      ...isStreaming && lagMs !== null && { lagMs },
+      ...isStreaming && slot && { lagBytes: bytesBetween(slot.confirmedLsn, slot.serverLsn) },
+      ...slot?.restartLsn != null &&
+        { retainedBytes: bytesBetween(slot.restartLsn, slot.serverLsn) },
+    });
   }
 }

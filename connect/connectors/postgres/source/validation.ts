@@ -20,7 +20,7 @@ import {
   loadTypes,
   type TypeResolver,
 } from "./database/catalog.ts";
-import { Database, readServerFacts, type ServerFacts } from "./database/database.ts";
+import { Database, readServerInfo, type ServerInfo } from "./database/database.ts";
 import {
   findPublication,
   findPublishedParts,
@@ -67,7 +67,7 @@ interface Target {
   readonly config: SourceConfig;
   readonly database: Database;
   readonly connection: PostgresConnection;
-  readonly server: ServerFacts;
+  readonly server: ServerInfo;
   readonly tables: readonly ListedTable[];
 }
 
@@ -219,7 +219,7 @@ export function validate(raw: RawConfig, context: PluginContext): Promise<Config
     const timeouts = { connectTimeoutMs: TIMEOUT_MS, queryTimeoutMs: TIMEOUT_MS };
     const database = await Database.of(config, context, timeouts);
     await using connection = await database.connect();
-    const server = await readServerFacts(connection);
+    const server = await readServerInfo(connection);
     if (server.version < VERSION_MIN) {
       return [error("database.hostname", "The connector needs PostgreSQL 13 or later.")];
     }

@@ -3,7 +3,7 @@
  * non-default value, describes it with its synonyms, and deletes it.
  */
 import { ConfigSource } from "../../../../config/broker_config.ts";
-import { CLIENT_METRICS_CONFIGS } from "../../../../config/client_metrics_configs.ts";
+import { CLIENT_METRICS_CONFIGS } from "../../../../config/client_metrics_config.ts";
 import type { ConfigKey, ConfigKeys } from "../../../../config/define.ts";
 import { KAFKA_GROUP_CONFIGS } from "../../../../config/group_config.ts";
 import { canonicalValue } from "../../../../config/parse.ts";

@@ -95,7 +95,7 @@ export class Database {
   }
 }
 
-export interface ServerFacts {
+export interface ServerInfo {
   readonly version: number;
   readonly walLevel: string;
   readonly isStandby: boolean;
@@ -104,7 +104,7 @@ export interface ServerFacts {
   readonly isSuperuser: boolean;
 }
 
-export async function readServerFacts(connection: PostgresConnection): Promise<ServerFacts> {
+export async function readServerInfo(connection: PostgresConnection): Promise<ServerInfo> {
   const { rows } = await connection.query(`
     SELECT json_build_object('version', current_setting('server_version_num')::int,
       'walLevel', current_setting('wal_level'), 'isStandby', pg_is_in_recovery(),

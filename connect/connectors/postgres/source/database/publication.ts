@@ -9,7 +9,7 @@ import {
   type TableName,
 } from "../config/source_config.ts";
 import { type CatalogTable, describeTables, type ListedTable, queryJson } from "./catalog.ts";
-import type { ServerFacts } from "./database.ts";
+import type { ServerInfo } from "./database.ts";
 
 const MODE = "publication.autocreate.mode";
 /** The version that added column lists and row filters. */
@@ -88,7 +88,7 @@ const FIND_PARTS = `
 export async function findPublishedParts(
   connection: PostgresConnection,
   config: SourceConfig,
-  server: ServerFacts,
+  server: ServerInfo,
 ): Promise<ReadonlyMap<number, PublishedPart>> {
   if (server.version < PARTS_SINCE_VERSION || config["snapshot.mode"] === "initial_only") {
     return new Map();

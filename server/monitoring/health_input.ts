@@ -3,13 +3,13 @@ import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
-import { clockFacts } from "./clock_health.ts";
-import { connectFacts, connectWithoutNames } from "./connect_health.ts";
-import { diskFacts } from "./disk_health.ts";
+import { clockHealthInput } from "./clock_health.ts";
+import { connectHealthInput, connectWithoutNames } from "./connect_health.ts";
+import { diskHealthInput } from "./disk_health.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
-import { repairFacts } from "./repair_health.ts";
-import { tieringFacts, tieringWithoutNames } from "./tiering_health.ts";
+import { repairHealthInput } from "./repair_health.ts";
+import { tieringHealthInput, tieringWithoutNames } from "./tiering_health.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
@@ -63,7 +63,7 @@ function activeController({ services: { raft, clock, config } }: NodeView) {
 }
 
 /** Returns null unless dead letters cannot be written. */
-function deadLetterFacts({ services }: NodeView) {
+function deadLetterHealthInput({ services }: NodeView) {
   const failures = services.deadLetters.failures.list();
   if (failures.length === 0) return null;
   const { groupId, error } = failures.at(-1)!;
@@ -71,12 +71,12 @@ function deadLetterFacts({ services }: NodeView) {
 }
 
 /** Collects the facts incrementally, yielding to the event loop. */
-export function* healthFacts(view: NodeView) {
+export function* healthInput(view: NodeView) {
   const { state, services, eventLoop } = view;
   const { image, nodeId, clusterId, logs } = services;
   const partitions = yield* partitionCounts(view);
   const tiering = view.tiering();
-  const tieredStorage = tiering && (yield* tieringFacts(tiering));
+  const tieredStorage = tiering && (yield* tieringHealthInput(tiering));
   const directories = logs.directories.map((each) => directoryReport(each, view));
   return {
     state: state.name,
@@ -92,15 +92,15 @@ export function* healthFacts(view: NodeView) {
     },
     partitions,
     directories,
-    disks: diskFacts(view),
-    repairs: repairFacts(view),
+    disks: diskHealthInput(view),
+    repairs: repairHealthInput(view),
     metadata: services.raft.integrity,
-    clock: clockFacts(view),
+    clock: clockHealthInput(view),
     tieredStorage,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
     internalTopics: view.internalTopics.problems(),
-    deadLetters: deadLetterFacts(view),
-    connect: connectFacts(view.connect.localTasks()),
+    deadLetters: deadLetterHealthInput(view),
+    connect: connectHealthInput(view.connect.localTasks()),
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
@@ -111,10 +111,10 @@ export function* healthFacts(view: NodeView) {
 }
 
 type StepsResult<S> = S extends Generator<void, infer R> ? R : never;
-export type HealthFacts = StepsResult<ReturnType<typeof healthFacts>>;
+export type NodeHealthInput = StepsResult<ReturnType<typeof healthInput>>;
 
 /** Removes the messages of errors, because they contain the names of topics and groups. */
-export function withoutNames(facts: HealthFacts): HealthFacts {
+export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const directories = facts.directories.map((directory) =>
     directory.cause === null ? directory : { ...directory, cause: "I/O error; see the node's log" }
   );

@@ -18,7 +18,7 @@ export interface Receiver {
 
 export type Socket = Pick<ServiceSocket, "bufferedAmount" | "readyState" | "send" | "close">;
 
-export class Outlet implements Receiver {
+export class SocketSender implements Receiver {
   private sentMs: number;
 
   constructor(private readonly socket: Socket, private readonly clock: Clock) {

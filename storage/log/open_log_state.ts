@@ -12,7 +12,7 @@ import { LogSync } from "./log_sync.ts";
 import { isTiered, NO_MARKERS } from "./remote_markers.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 
-export class LogParts {
+export class OpenLogState {
   readonly segments: LogSegments;
   readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
