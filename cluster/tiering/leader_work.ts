@@ -23,6 +23,8 @@ export class LeaderWork {
   private isScreened = false;
   private readonly reconciliation: Reconciliation;
   private isReconciled = false;
+  /** A retry of `screen` must still end that hold if another cluster turns out to own the store. */
+  private isHeldForClaim = false;
   private readonly epochStartOffset: number;
 
   constructor(
@@ -81,12 +83,14 @@ export class LeaderWork {
   /** While the claim waits for a heartbeat, a log that lacks stored records must not get new ones. */
   private async screen(): Promise<void> {
     const { context: { claim }, partition, reconciliation } = this;
+    if (this.isHeldForClaim && partition.isHeld) await reconciliation.holdUntilClaimed();
     // Starts the first check. The caller reports its failure.
     await Promise.race([claim.compared, claim.require()]);
     if (claim.isWaiting && !partition.isHeld && partition.log.config.remote !== null) {
       const history = await reconciliation.preview();
       this.isDiverged = history === "diverged";
-      if (history === "behind") await reconciliation.holdUntilClaimed();
+      this.isHeldForClaim = history === "behind";
+      if (this.isHeldForClaim) await reconciliation.holdUntilClaimed();
     }
     this.isScreened = true;
   }
