@@ -18,7 +18,6 @@ export const CLIENT_METRICS_CONFIGS = {
   }),
 } as const satisfies ConfigKeys;
 
-
 export const CLIENT_METRICS_CONFIG_NAMES = Object.keys(CLIENT_METRICS_CONFIGS);
 
 const INTERVAL_MS_MIN = 100;
