@@ -35,7 +35,7 @@ import type { PeerConnections } from "../peers/peer_connections.ts";
 import { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
 import { deadLetterProducer } from "./dead_letter_producer.ts";
 import type { Environment } from "./environment.ts";
-import { shareGroupTopics } from "./share_group_topics.ts";
+import { shareGroupTopics } from "../client/admin/share_groups.ts";
 
 export interface NodeComponents {
   readonly nodeId: number;

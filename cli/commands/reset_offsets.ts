@@ -2,7 +2,14 @@
  * `group reset-offsets|delete-offsets`: plans and prints a change to a group's offsets and, with
  * `--execute`, applies it.
  */
-import { type MonitoredCluster, readGroup, requireOffsets } from "../../client/availability.ts";
+import {
+  type OffsetReset,
+  planOffsetResets,
+  type ResetRequest,
+  type ResetTarget,
+  ShiftWithoutOffsetError,
+} from "../../client/admin/offset_reset.ts";
+import { type MonitoredCluster, readGroup } from "../../client/availability.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import {
   deleteGroupOffsets,
@@ -19,7 +26,6 @@ import {
   type PartitionOffset,
 } from "../../client/admin/group_offsets.ts";
 import { type GroupDescription, listAvailableGroups } from "../../client/admin/groups.ts";
-import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { decodeText } from "../../lib/text/text_encoding.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
@@ -40,29 +46,10 @@ import { printError, printLine } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
-/** The position to reset to. */
-type Target =
-  | { readonly kind: "earliest" | "latest" | "file" }
-  | { readonly kind: "time"; readonly timestamp: number }
-  | { readonly kind: "shift"; readonly by: number }
-  | { readonly kind: "offset"; readonly offset: number };
-
-/** A selected partition. `offset` is set if it comes from a file. */
-interface SelectedPartition {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset?: number;
-}
-
-/** A partition's current and new committed offset. */
-interface OffsetReset extends PartitionOffset {
-  readonly before: number | null;
-}
-
 const TARGETS = ["to-earliest", "to-latest", "to-time", "shift", "to-offset", "from-file"];
 
-/** Throws `ArgumentError` unless exactly one target option is set. */
-function targetFrom(args: Arguments): Target {
+/** Returns null for a file, whose rows are the targets. Throws `ArgumentError` unless exactly one target option is set. */
+function targetFrom(args: Arguments): ResetTarget | null {
   const specified = TARGETS.filter((name) => args.has(name) || args.text(name) !== undefined);
   if (specified.length !== 1) {
     const names = TARGETS.map((name) => `--${name}`).join(", ");
@@ -72,17 +59,17 @@ function targetFrom(args: Arguments): Target {
   }
   switch (specified[0]) {
     case "to-earliest":
-      return { kind: "earliest" };
+      return { to: "earliest" };
     case "to-latest":
-      return { kind: "latest" };
+      return { to: "latest" };
     case "to-time":
-      return { kind: "time", timestamp: timestamp(args.text("to-time")!, "to-time") };
+      return { to: "time", timestamp: timestamp(args.text("to-time")!, "to-time") };
     case "shift":
-      return { kind: "shift", by: args.integer("shift")! };
+      return { to: "shift", by: args.integer("shift")! };
     case "to-offset":
-      return { kind: "offset", offset: args.integer("to-offset")! };
+      return { to: "offset", offset: args.integer("to-offset")! };
     default:
-      return { kind: "file" };
+      return null;
   }
 }
 
@@ -176,83 +163,40 @@ type Committed = ReadonlyMap<string, GroupOffset>;
 async function selectPartitions(
   cluster: ClusterClient,
   scope: Scope,
+  target: ResetTarget | null,
   groupId: string,
   committed: Committed,
-): Promise<SelectedPartition[]> {
+): Promise<ResetRequest[]> {
   if (scope === "committed") {
     if (committed.size > 0) {
-      return [...committed.values()].map(({ topic, partition }) => ({ topic, partition }));
+      return [...committed.values()].map((each) => ({ ...each, target: target! }));
     }
     throw new InputError(`group ${groupId} has no committed offsets; select topics with --topic`);
   }
-  if ("rows" in scope) return [...scope.rows];
-  const selected = new Map<string, SelectedPartition>();
+  if ("rows" in scope) {
+    return scope.rows.map(({ offset, ...row }) => ({ ...row, target: { to: "offset", offset } }));
+  }
+  const selected = new Map<string, ResetRequest>();
   for (const { topic, partitions } of scope.topics) {
     const existing = (await cluster.topic(topic)).partitions.map((p) => p.partitionIndex);
     for (const partition of partitions ?? existing) {
       if (!existing.includes(partition)) {
         throw new ArgumentError(`--topic: ${topic} has no partition ${partition}`);
       }
-      selected.set(partitionName(topic, partition), { topic, partition });
+      selected.set(partitionName(topic, partition), { topic, partition, target: target! });
     }
   }
   return [...selected.values()];
 }
 
-/** Computes the new offsets of one topic. Clamps them to the log's range, with a warning. */
-async function planTopic(
-  monitored: MonitoredCluster,
-  topic: string,
-  selected: readonly SelectedPartition[],
-  committed: Committed,
-  target: Target,
-): Promise<OffsetReset[]> {
-  const partitions = selected.map(({ partition }) => partition);
-  await monitored.cluster.topic(topic); // Throws if the topic does not exist.
-  const list = (timestamp: number) => requireOffsets(monitored, topic, partitions, timestamp);
-  const starts = await list(EARLIEST);
-  const ends = await list(LATEST);
-  const found = target.kind === "time" ? await list(target.timestamp) : null;
-  return selected.map(({ partition, offset: fromFile }) => {
-    const name = partitionName(topic, partition);
-    const before = committed.get(name)?.offset ?? null;
-    const start = starts.get(partition)!;
-    const end = ends.get(partition)!;
-    const requested = () => {
-      switch (target.kind) {
-        case "earliest":
-          return start;
-        case "latest":
-          return end;
-        case "offset":
-          return target.offset;
-        case "file":
-          return fromFile!;
-        case "shift":
-          if (before !== null) return before + target.by;
-          throw new InputError(`cannot shift ${name}: it has no committed offset`);
-        case "time": {
-          const offset = found!.get(partition)!;
-          if (offset >= 0) return offset;
-          printError(`${name}: no record at or after that time; using the latest offset ${end}.`);
-          return end;
-        }
-      }
-    };
-    return { topic, partition, before, offset: clampToLog(requested(), start, end, name) };
-  });
-}
-
-function clampToLog(offset: number, start: number, end: number, name: string): number {
-  if (offset > end) {
-    printError(`${name}: offset ${offset} is higher than the latest offset; using ${end}.`);
-    return end;
+function warnIfAdjusted({ topic, partition, requested, offset }: OffsetReset): void {
+  const name = partitionName(topic, partition);
+  if (requested === null) {
+    printError(`${name}: no record at or after that time; using the latest offset ${offset}.`);
+  } else if (requested !== offset) {
+    const bound = requested > offset ? "higher than the latest" : "lower than the earliest";
+    printError(`${name}: offset ${requested} is ${bound} offset; using ${offset}.`);
   }
-  if (offset < start) {
-    printError(`${name}: offset ${offset} is lower than the earliest offset; using ${start}.`);
-    return start;
-  }
-  return offset;
 }
 
 /** Commits the offsets. Returns the successful resets and reports the failed ones. */
@@ -344,12 +288,12 @@ export const groupResetOffsets: Command = {
       const { cluster } = monitored;
       const group = await groupToReset(monitored, groupId, args.has("share"));
       const committed = await groupOffsets(cluster, group);
-      const selected = await selectPartitions(cluster, scope, groupId, committed);
-      selected.sort(comparePartitions);
-      const resets: OffsetReset[] = [];
-      for (const [topic, topicPartitions] of Map.groupBy(selected, ({ topic }) => topic)) {
-        resets.push(...await planTopic(monitored, topic, topicPartitions, committed, target));
-      }
+      const selected = await selectPartitions(cluster, scope, target, groupId, committed);
+      const resets = await planOffsetResets(monitored, selected, committed).catch((error) => {
+        if (!(error instanceof ShiftWithoutOffsetError)) throw error;
+        throw new InputError(`cannot shift ${error.partitionName}: it has no committed offset`);
+      });
+      resets.forEach(warnIfAdjusted);
       if (!args.has("execute")) {
         printResets(args, groupId, resets);
         printError("Dry run: nothing was changed. Add --execute to commit these offsets.");

@@ -1,7 +1,8 @@
 /** Looks up the names that completion offers, in the cluster that the command would use. */
+import { listGroupsOn } from "../../client/admin/groups.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { Arguments } from "../../lib/text/args.ts";
-import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { clusterOpener } from "../connection/connect.ts";
 
 export type NameKind = "topic" | "group" | "broker" | "connector";
@@ -17,7 +18,7 @@ async function collect(cluster: ClusterClient, kind: NameKind, names: Set<string
   }
   await Promise.allSettled((await cluster.nodes()).map(async (node) => {
     if (kind === "broker") return void names.add(String(node.id));
-    const { groups } = await cluster.sendToNode(node, ListGroups, {});
+    const { groups } = await listGroupsOn(cluster, node);
     for (const { groupId } of groups) names.add(groupId);
   }));
 }
@@ -35,10 +36,6 @@ export async function listNames(kind: NameKind, args: Arguments): Promise<string
   if (kind === "connector") return await connectorNames(args);
   using cluster = (await clusterOpener(args)).open();
   const names = new Set<string>();
-  const timeout = Promise.withResolvers<void>();
-  const timer = cluster.clock.schedule(LOOKUP_MS_MAX, timeout.resolve);
-  await Promise.race([collect(cluster, kind, names), timeout.promise]).finally(() =>
-    timer.cancel()
-  );
+  await awaitWithTimeout(cluster.clock, LOOKUP_MS_MAX, collect(cluster, kind, names));
   return [...names].sort();
 }

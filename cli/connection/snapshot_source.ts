@@ -1,15 +1,15 @@
 /** A snapshot source that queries a running broker through the Kafka protocol. */
 import { brokerConfigs } from "../../client/admin/broker_configs.ts";
+import { configValues, describeConfigs, topicResource } from "../../client/admin/configs.ts";
 import { allGroupOverrides } from "../../client/admin/group_configs.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
-import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
+import type { Isolation } from "../../client/consumer/fetch.ts";
+import { EARLIEST, LATEST, listOffsetsOn } from "../../client/consumer/reader.ts";
+import { ProducerIdentity } from "../../client/producer/producer_identity.ts";
 import { OFFSETS_RETENTION } from "../../cluster/backup/restored_settings.ts";
 import { PROTECTIVE_TOPIC_KEYS } from "../../cluster/backup/topic_defaults.ts";
 import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
 import { ErrorCode, errorMessage, isRetriable, KafkaError } from "../../protocol/errors.ts";
-import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
-import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import {
   importedTopicError,
   type PartitionOffsets,
@@ -19,12 +19,7 @@ import {
 } from "../../storage/backup/create.ts";
 import type { SnapshotGroup } from "../../storage/backup/manifest.ts";
 import { ConcurrentChangeError } from "../../storage/backup/pinned_partition.ts";
-import { configOverridesOf, TOPIC_RESOURCE } from "../commands/topic.ts";
 import { printError } from "../format/output.ts";
-
-const CONSUMER_REPLICA_ID = -1;
-const READ_UNCOMMITTED = 0;
-const READ_COMMITTED = 1;
 
 type TopicConfigs = Pick<SourceTopic, "configs" | "inheritedConfigs">;
 
@@ -69,30 +64,18 @@ export class BrokerSource implements SnapshotSource {
   }
 
   private async configs(names: readonly string[]): Promise<Map<string, TopicConfigs>> {
-    if (names.length === 0) return new Map();
-    const { results } = await this.cluster.request(DescribeConfigs, {
-      resources: names.map((resourceName) => ({
-        resourceType: TOPIC_RESOURCE,
-        resourceName,
-        configurationKeys: null,
-      })),
-    });
+    const results = await describeConfigs(this.cluster, names.map(topicResource));
     return new Map(
-      results.map(({ resourceName, errorCode, errorMessage, configs }): [string, TopicConfigs] => {
-        if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-          return [resourceName, { configs: {} }];
-        }
-        requireNoError(errorCode, errorMessage);
-        const overrides = configOverridesOf(configs);
+      results.map(({ name: topic, error, configs }): [string, TopicConfigs] => {
+        if (error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION") return [topic, { configs: {} }];
+        if (error !== null) throw error;
+        const overrides = configValues(configs, "topic");
         const inherited = configs
           .filter(({ name }) =>
             !(name in overrides) && PROTECTIVE_TOPIC_KEYS.some((key) => key === name)
           )
           .map(({ name, value }) => [name, value ?? ""]);
-        return [resourceName, {
-          configs: overrides,
-          inheritedConfigs: Object.fromEntries(inherited),
-        }];
+        return [topic, { configs: overrides, inheritedConfigs: Object.fromEntries(inherited) }];
       }),
     );
   }
@@ -106,19 +89,11 @@ export class BrokerSource implements SnapshotSource {
   }
 
   highWatermarks(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
-    return this.offsets(topics, LATEST, READ_UNCOMMITTED);
+    return this.offsets(topics, LATEST, "uncommitted");
   }
 
-  nextProducerId(): Promise<number> {
-    // Kafka responds with COORDINATOR_LOAD_IN_PROGRESS until it has its first block of IDs.
-    return this.cluster.withRetries(async () => {
-      const response = await this.cluster.request(InitProducerId, {
-        transactionalId: null,
-        transactionTimeoutMs: 0,
-      });
-      requireNoError(response.errorCode);
-      return response.producerId + 1;
-    });
+  async nextProducerId(): Promise<number> {
+    return (await ProducerIdentity.create(this.cluster)).producerId + 1;
   }
 
   /** A backup of the records must not fail because its user lacks the ACLs for group configs. */
@@ -153,30 +128,22 @@ export class BrokerSource implements SnapshotSource {
   private async offsets(
     topics: readonly SourceTopic[],
     timestamp: number,
-    isolationLevel: number = READ_COMMITTED,
+    isolation: Isolation = "committed",
   ): Promise<PartitionOffsets> {
     const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
     if (node === undefined) {
       throw new ConcurrentChangeError(`broker ${this.nodeId} is not available`);
     }
-    const response = await this.cluster.sendToNode(node, ListOffsets, {
-      replicaId: CONSUMER_REPLICA_ID,
-      isolationLevel,
-      topics: topics.map(({ name, leaderEpochs }) => ({
-        name,
-        partitions: leaderEpochs.map((_, partitionIndex) => ({ partitionIndex, timestamp })),
-      })),
-    });
-    const offsets = new Map<string, number>();
-    for (const { name, partitions } of response.topics) {
-      for (const { partitionIndex, errorCode, offset } of partitions) {
-        const partition = `${name}-${partitionIndex}`;
-        const reason = `${partition}: ${errorMessage(errorCode)}`;
-        if (isRetriable(errorCode)) throw new ConcurrentChangeError(reason);
-        requireNoError(errorCode, reason);
-        offsets.set(partition, offset);
-      }
-    }
-    return offsets;
+    const partitions = topics.flatMap(({ name: topic, leaderEpochs }) =>
+      leaderEpochs.map((_, partition) => ({ topic, partition }))
+    );
+    const results = await listOffsetsOn(this.cluster, node, partitions, timestamp, isolation);
+    return new Map(results.map(({ topic, partition, errorCode, offset }) => {
+      const name = `${topic}-${partition}`;
+      const reason = `${name}: ${errorMessage(errorCode)}`;
+      if (isRetriable(errorCode)) throw new ConcurrentChangeError(reason);
+      requireNoError(errorCode, reason);
+      return [name, offset];
+    }));
   }
 }

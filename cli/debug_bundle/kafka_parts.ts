@@ -1,18 +1,14 @@
 /** Bundle parts collected through the Kafka protocol: topics, groups, producers and the quorum. */
+import { sendDescribeCluster } from "../../client/admin/brokers.ts";
+import { describeConfigs, topicResource } from "../../client/admin/configs.ts";
+import { sendDescribeLogDirs } from "../../client/admin/log_dirs.ts";
+import { sendDescribeQuorum } from "../../client/admin/quorum.ts";
+import { describeProducersOn, listTransactionsOn } from "../../client/admin/transactions.ts";
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { describeAnyGroup } from "../../client/admin/any_group.ts";
 import { committedOffsets } from "../../client/admin/group_offsets.ts";
 import { listAvailableGroups } from "../../client/admin/groups.ts";
 import { shareOffsets } from "../../client/admin/share_groups.ts";
-import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { ConfigSource } from "../../config/broker_config.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
-import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
-import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
-import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
-import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import type { Part } from "./bundle.ts";
 
@@ -32,16 +28,10 @@ function line(value: unknown): string {
 async function* topicConfigs(cluster: ClusterClient): AsyncGenerator<string> {
   const { topics } = await cluster.metadata(null);
   for (const chunk of chunks(topics, TOPICS_PER_REQUEST)) {
-    const resources = chunk.map(({ name }) => ({
-      resourceType: ConfigResourceType.TOPIC,
-      resourceName: name!,
-    }));
-    const { results } = await cluster.request(DescribeConfigs, { resources });
-    for (const { resourceName: topic, configs } of results) {
+    const resources = chunk.map(({ name }) => topicResource(name!));
+    for (const { name: topic, configs } of await describeConfigs(cluster, resources)) {
       // Topic configs contain no secrets, and the broker returns no value for an unknown key.
-      const overrides = configs.filter(({ configSource }) =>
-        configSource === ConfigSource.TOPIC_CONFIG
-      );
+      const overrides = configs.filter(({ source }) => source === "topic");
       if (overrides.length > 0) {
         yield line({ topic, configs: overrides.map(({ name, value }) => [name, value]) });
       }
@@ -53,9 +43,7 @@ async function* activeProducers(cluster: ClusterClient): AsyncGenerator<string> 
   for (const { name, partitions } of (await cluster.metadata(null)).topics) {
     const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
     for (const [, led] of await cluster.leaders(name!, indexes)) {
-      const topics = [{ name: name!, partitionIndexes: led }];
-      const response = await cluster.sendToLeader(name!, led[0], DescribeProducers, { topics });
-      for (const partition of response.topics.flatMap((topic) => topic.partitions)) {
+      for (const partition of await describeProducersOn(cluster, "leader", name!, led)) {
         if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
       }
     }
@@ -98,9 +86,8 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
   };
   return [
     part("cluster", async function* () {
-      yield line(await cluster.request(DescribeCluster, {}));
-      const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
-      yield line(await cluster.request(DescribeQuorum, { topics }));
+      yield line(await sendDescribeCluster(cluster));
+      yield line(await sendDescribeQuorum(cluster));
     }),
     part("topics", async function* () {
       for (const { name: topic, ...rest } of (await cluster.metadata(null)).topics) {
@@ -108,14 +95,8 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
       }
     }),
     part("topic_configs", () => topicConfigs(cluster)),
-    part(
-      "log_dirs",
-      () => queryAllNodes((node) => cluster.sendToNode(node, DescribeLogDirs, { topics: null })),
-    ),
-    part(
-      "transactions",
-      () => queryAllNodes((node) => cluster.sendToNode(node, ListTransactions, {})),
-    ),
+    part("log_dirs", () => queryAllNodes((node) => sendDescribeLogDirs(cluster, node))),
+    part("transactions", () => queryAllNodes((node) => listTransactionsOn(cluster, node))),
     part("producers", () => activeProducers(cluster)),
     part("groups", () => groupDescriptions(cluster)),
   ];

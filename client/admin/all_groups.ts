@@ -1,8 +1,6 @@
 /** Describes all consumer groups, using batched requests to each broker. */
+import { chunks } from "../../lib/collections/chunks.ts";
 import { isRetriable } from "../../protocol/errors.ts";
-import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
-import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
-import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import {
   coordinatorsUnavailableError,
   ifAvailable,
@@ -12,9 +10,12 @@ import {
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import {
   classicDescription,
+  classicGroupsOn,
   consumerDescription,
+  consumerGroupsOn,
   type GroupDescription,
   isGroupNotFound,
+  listGroupsOn,
 } from "./groups.ts";
 
 const GROUPS_PER_REQUEST = 200;
@@ -24,34 +25,26 @@ const GROUPS_PER_REQUEST = 200;
  */
 const PROTOCOL_TYPES: readonly string[] = ["consumer", ""];
 
-/** Splits group IDs into one batch per request. */
-function* inBatches(ids: readonly string[]): Generator<string[]> {
-  for (let from = 0; from < ids.length; from += GROUPS_PER_REQUEST) {
-    yield ids.slice(from, from + GROUPS_PER_REQUEST);
-  }
-}
-
 async function describeGroupsOnBroker(
   cluster: ClusterClient,
   node: Node,
 ): Promise<GroupDescription[]> {
-  const listed = await cluster.sendToNode(node, ListGroups, { statesFilter: [], typesFilter: [] });
+  const listed = await listGroupsOn(cluster, node);
   requireNoError(listed.errorCode);
   const ids = Map.groupBy(
     listed.groups.filter(({ protocolType }) => PROTOCOL_TYPES.includes(protocolType)),
-    ({ groupType }) => groupType.toLowerCase(),
+    ({ type }) => type,
   );
   const idBatches = (type: string) =>
-    inBatches((ids.get(type) ?? []).map(({ groupId }) => groupId));
+    chunks((ids.get(type) ?? []).map(({ groupId }) => groupId), GROUPS_PER_REQUEST);
   const groups: GroupDescription[] = [];
-  for (const groupIds of idBatches("consumer")) {
-    const response = await cluster.sendToNode(node, ConsumerGroupDescribe, { groupIds });
-    const found = response.groups.filter(isDescribed);
+  for (const groupIds of idBatches("Consumer")) {
+    const found = (await consumerGroupsOn(cluster, node, groupIds)).filter(isDescribed);
     groups.push(...found.map((group) => consumerDescription(group, node)));
   }
-  for (const classicIds of idBatches("classic")) {
-    const response = await cluster.sendToNode(node, DescribeGroups, { groups: classicIds });
-    const found = response.groups.filter((group) => isDescribed(group) && !isGroupNotFound(group));
+  for (const classicIds of idBatches("Classic")) {
+    const found = (await classicGroupsOn(cluster, node, classicIds))
+      .filter((group) => isDescribed(group) && !isGroupNotFound(group));
     groups.push(...found.map((group) => classicDescription(group, node)));
   }
   return groups;

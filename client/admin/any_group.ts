@@ -1,6 +1,6 @@
 /** Operations that work on a group of any type, although each type has different APIs. */
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import {
   commitOffsets,
   committedOffsets,
@@ -9,14 +9,21 @@ import {
   partitionName,
   type PartitionOffset,
 } from "./group_offsets.ts";
-import { describeGroup, type GroupDescription, type GroupType } from "./groups.ts";
+import {
+  classicGroupsOn,
+  consumerGroupsOn,
+  describeGroup,
+  type GroupDescription,
+  type GroupType,
+} from "./groups.ts";
 import {
   alterShareOffsets,
   deleteShareOffsets,
   describeShareGroup,
+  shareGroupsOn,
   shareOffsets,
 } from "./share_groups.ts";
-import { describeStreamsGroup } from "./streams_groups.ts";
+import { describeStreamsGroup, streamsGroupsOn } from "./streams_groups.ts";
 
 function isOtherType(error: unknown): error is KafkaError {
   return error instanceof KafkaError &&
@@ -44,6 +51,20 @@ export async function describeAnyGroup(
     }
   }
   throw firstError;
+}
+
+/** Counts the members of one coordinator's groups of one type. Omits the groups that cannot be described. */
+export async function memberCountsOn(
+  cluster: ClusterClient,
+  node: Node,
+  type: string,
+  groupIds: string[],
+): Promise<[groupId: string, count: number][]> {
+  const describe =
+    { Consumer: consumerGroupsOn, Share: shareGroupsOn, Streams: streamsGroupsOn }[type];
+  const groups = await (describe ?? classicGroupsOn)(cluster, node, groupIds);
+  return groups.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+    .map(({ groupId, members }) => [groupId, members.length]);
 }
 
 export interface GroupRef {

@@ -2,14 +2,13 @@
 import { sleep } from "../../lib/async/clock.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
-import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
-import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import type { MonitoredCluster } from "../availability.ts";
-import { ConnectionError, type Node, requireNoError } from "../cluster.ts";
+import { ConnectionError, type Node } from "../cluster.ts";
+import { listOffsetsOn } from "../consumer/reader.ts";
 import { partitionName } from "./group_offsets.ts";
+import { describeLogDirs } from "./log_dirs.ts";
 
 const PARTITIONS_PER_REQUEST = 2_000;
-const CONSUMER_REPLICA_ID = -1;
 
 /** The leader of a new partition needs a moment to open its log. */
 const ATTEMPTS_MAX = 4;
@@ -65,12 +64,6 @@ async function queryLeaders(
   return result;
 }
 
-const byTopic = (partitions: readonly LedPartition[]) =>
-  Array.from(
-    Map.groupBy(partitions, ({ topic }) => topic),
-    ([topic, ofTopic]) => ({ topic, partitions: ofTopic.map(({ partition }) => partition) }),
-  );
-
 /** Returns the offsets for a ListOffsets timestamp, such as `LATEST`. */
 export function leaderOffsets(
   monitored: MonitoredCluster,
@@ -80,20 +73,12 @@ export function leaderOffsets(
 ): Promise<PartitionValues> {
   const { cluster } = monitored;
   return queryLeaders(monitored, nodes, partitions, async (node, led, { values, problems }) => {
-    const topics = byTopic(led).map(({ topic: name, partitions }) => ({
-      name,
-      partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp })),
-    }));
     for (let attempt = 1;; attempt++) {
-      const request = { replicaId: CONSUMER_REPLICA_ID, topics };
       const errors = new Set<number>();
-      for (
-        const { name, partitions } of (await cluster.sendToNode(node, ListOffsets, request)).topics
-      ) {
-        for (const { partitionIndex, errorCode, offset } of partitions) {
-          if (errorCode !== ErrorCode.NONE) errors.add(errorCode);
-          else if (offset >= 0) values.set(partitionName(name, partitionIndex), offset);
-        }
+      const results = await listOffsetsOn(cluster, node, led, timestamp);
+      for (const { topic, partition, errorCode, offset } of results) {
+        if (errorCode !== ErrorCode.NONE) errors.add(errorCode);
+        else if (offset >= 0) values.set(partitionName(topic, partition), offset);
       }
       if (attempt === ATTEMPTS_MAX || !errors.values().some(isRetriable)) {
         return errors.forEach((code) => problems.add(errorName(code)));
@@ -110,15 +95,10 @@ export function leaderSizes(
   partitions: readonly LedPartition[],
 ): Promise<PartitionValues> {
   return queryLeaders(monitored, nodes, partitions, async (node, led, { values, problems }) => {
-    const request = { topics: byTopic(led) };
-    const response = await monitored.cluster.sendToNode(node, DescribeLogDirs, request);
-    requireNoError(response.errorCode);
-    for (const { errorCode, topics } of response.results) {
+    for (const { errorCode, logs } of await describeLogDirs(monitored.cluster, node, led)) {
       if (errorCode !== ErrorCode.NONE) problems.add(errorName(errorCode));
-      for (const { name, partitions } of topics) {
-        for (const { partitionIndex, partitionSize, isFutureKey } of partitions) {
-          if (!isFutureKey) values.set(partitionName(name, partitionIndex), partitionSize);
-        }
+      for (const { topic, partition, bytes, isFuture } of logs) {
+        if (!isFuture) values.set(partitionName(topic, partition), bytes);
       }
     }
   });

@@ -1,15 +1,13 @@
 /** Computes the total lag of many groups, with batched requests to coordinators and leaders. */
 import { chunks } from "../../lib/collections/chunks.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
-import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
-import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
 import type { MonitoredCluster } from "../availability.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
 import { LATEST } from "../consumer/reader.ts";
 import { leaderOffsets, tryBroker } from "./cluster_offsets.ts";
-import { partitionName, TOPIC_NAMES_VERSION_MAX } from "./group_offsets.ts";
+import { committedOffsetsOn, partitionName } from "./group_offsets.ts";
 import type { GroupListing } from "./groups.ts";
-import { toShareOffsets } from "./share_groups.ts";
+import { shareOffsetsOn } from "./share_groups.ts";
 
 const GROUPS_PER_REQUEST = 200;
 
@@ -38,31 +36,17 @@ class LagCollector implements GroupLags {
   }
 
   async fetchCommitted(node: Node, groupIds: readonly string[]): Promise<void> {
-    const request = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
-    const response = await this.cluster.sendToNode(
-      node,
-      OffsetFetch,
-      request,
-      TOPIC_NAMES_VERSION_MAX,
-    );
-    for (const group of response.groups) {
-      if (!this.isComplete([group, ...group.topics.flatMap(({ partitions }) => partitions)])) {
-        continue;
-      }
-      const offsets = group.topics.flatMap(({ name, partitions }) =>
-        partitions.filter(({ committedOffset }) => committedOffset >= 0)
-          .map((each) => [partitionName(name, each.partitionIndex), each.committedOffset] as const)
-      );
+    for (const group of await committedOffsetsOn(this.cluster, node, groupIds)) {
+      if (!this.isComplete([group])) continue;
+      const offsets = group.offsets.filter(({ offset }) => offset >= 0)
+        .map(({ topic, partition, offset }) => [partitionName(topic, partition), offset] as const);
       this.committed.set(group.groupId, new Map(offsets));
     }
   }
 
   /** The broker computes the lag of a share group, because it omits acknowledged records. */
   async fetchShareLags(node: Node, groupIds: readonly string[]): Promise<void> {
-    const request = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
-    const response = await this.cluster.sendToNode(node, DescribeShareGroupOffsets, request);
-    for (const group of response.groups) {
-      const offsets = toShareOffsets(group);
+    for (const { offsets, ...group } of await shareOffsetsOn(this.cluster, node, groupIds)) {
       if (!this.isComplete([group, ...offsets])) continue;
       const lags = offsets.filter(({ startOffset }) => startOffset !== null).map(({ lag }) => lag);
       if (lags.includes(null)) this.problems.add("the broker reported no lag for a share group");

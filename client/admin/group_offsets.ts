@@ -4,19 +4,15 @@ import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import type { TopicPartition } from "../consumer/fetch.ts";
 
 /**
  * The last version that identifies topics by name. With topic IDs, OffsetFetch omits the offsets of
  * deleted topics.
  */
-export const TOPIC_NAMES_VERSION_MAX = 9;
+const TOPIC_NAMES_VERSION_MAX = 9;
 
 const NO_OFFSET = -1;
-
-interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 export interface PartitionOffset extends TopicPartition {
   readonly offset: number;
@@ -48,39 +44,56 @@ export interface OffsetFetchOptions {
   readonly findCoordinator?: () => Promise<Node>;
 }
 
+/** One group's part of a coordinator's response. */
+export interface FetchedOffsets<Offset> {
+  readonly groupId: string;
+  readonly errorCode: number;
+  readonly offsets: Offset[];
+}
+
+/** Fetches the offsets of one coordinator's groups. `errorCode` is also set if only one partition failed. */
+export async function committedOffsetsOn(
+  cluster: ClusterClient,
+  node: Node,
+  groupIds: readonly string[],
+  { requireStable = false, partitions }: OffsetFetchOptions = {},
+): Promise<FetchedOffsets<CommittedOffset>[]> {
+  const topics = partitions === undefined ? null : Array.from(
+    Map.groupBy(partitions, ({ topic }) => topic),
+    ([name, same]) => ({ name, partitionIndexes: same.map(({ partition }) => partition) }),
+  );
+  const request = { groups: groupIds.map((groupId) => ({ groupId, topics })), requireStable };
+  const { groups } = await cluster.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX);
+  return groups.map(({ groupId, errorCode, topics }) => {
+    const offsets: CommittedOffset[] = [];
+    for (const { name: topic, partitions } of topics) {
+      for (const each of partitions) {
+        errorCode ||= each.errorCode;
+        if (each.committedOffset === NO_OFFSET) continue;
+        offsets.push({
+          topic,
+          partition: each.partitionIndex,
+          offset: each.committedOffset,
+          leaderEpoch: each.committedLeaderEpoch < 0 ? null : each.committedLeaderEpoch,
+          metadata: each.metadata ?? "",
+        });
+      }
+    }
+    return { groupId, errorCode, offsets };
+  });
+}
+
 /** Returns a group's committed offsets, keyed by `partitionName`. Throws `KafkaError`. */
 export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
-  { requireStable = false, partitions, findCoordinator }: OffsetFetchOptions = {},
+  options: OffsetFetchOptions = {},
 ): Promise<Map<string, CommittedOffset>> {
-  const requested = partitions === undefined ? null : Array.from(
-    Map.groupBy(partitions, ({ topic }) => topic),
-    ([name, same]) => ({ name, partitionIndexes: same.map(({ partition }) => partition) }),
-  );
-  const request = { groups: [{ groupId, topics: requested }], requireStable };
   return cluster.withRetries(async () => {
-    const node = await findCoordinator?.();
-    const response = node === undefined
-      ? await cluster.sendToCoordinator(groupId, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX)
-      : await cluster.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX);
-    const [{ errorCode, topics }] = response.groups;
+    const node = await (options.findCoordinator?.() ?? cluster.coordinator(groupId));
+    const [{ errorCode, offsets }] = await committedOffsetsOn(cluster, node, [groupId], options);
     requireNoError(errorCode);
-    const committed = new Map<string, CommittedOffset>();
-    for (const { name: topic, partitions } of topics) {
-      for (const { partitionIndex: partition, errorCode, metadata, ...p } of partitions) {
-        requireNoError(errorCode);
-        if (p.committedOffset === NO_OFFSET) continue;
-        committed.set(partitionName(topic, partition), {
-          topic,
-          partition,
-          offset: p.committedOffset,
-          leaderEpoch: p.committedLeaderEpoch < 0 ? null : p.committedLeaderEpoch,
-          metadata: metadata ?? "",
-        });
-      }
-    }
-    return committed;
+    return new Map(offsets.map((each) => [partitionName(each.topic, each.partition), each]));
   });
 }
 

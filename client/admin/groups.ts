@@ -131,10 +131,26 @@ export interface GroupListing {
   readonly isVerified: boolean;
 }
 
+/** Lists the groups of one coordinator. The list is incomplete if `errorCode` is set. */
+export async function listGroupsOn(
+  cluster: ClusterClient,
+  node: Node,
+  filter?: GroupFilter,
+): Promise<{ errorCode: number; groups: ListedGroup[] }> {
+  const request = { statesFilter: filter?.states ?? [], typesFilter: filter?.types ?? [] };
+  const response = await cluster.sendToNode(node, ListGroups, request);
+  const groups = response.groups.map(({ groupId, groupType, protocolType, groupState: state }) => {
+    // Brokers return the type in lowercase, but Kafka's tools capitalize it.
+    const type = GROUP_TYPES.find((each) => each.toLowerCase() === groupType.toLowerCase());
+    return { groupId, type: type ?? groupType, protocolType, state };
+  });
+  return { errorCode: response.errorCode, groups };
+}
+
 /** Returns the groups of all available coordinators, sorted by ID. Throws `KafkaError`. */
 export async function listAvailableGroups(
   cluster: ClusterClient,
-  { states, types }: GroupFilter,
+  filter: GroupFilter,
   monitor?: BrokerMonitor,
 ): Promise<GroupListing> {
   // Naming the offsets topic would log a denial for every caller that may not describe it.
@@ -145,10 +161,7 @@ export async function listAvailableGroups(
     const node = { id, host, port };
     const list = () =>
       cluster.withRetries(async () => {
-        const response = await cluster.sendToNode(node, ListGroups, {
-          statesFilter: states,
-          typesFilter: types,
-        });
+        const response = await listGroupsOn(cluster, node, filter);
         requireNoError(response.errorCode);
         return response.groups;
       });
@@ -164,8 +177,10 @@ export async function listAvailableGroups(
   const partitions = offsetsTopic?.partitions
     .map(({ leaderId: leader, replicaNodes: replicas }) => ({ leader, replicas })) ??
     brokers.map(({ nodeId }) => ({ leader: nodeId, replicas: [nodeId] }));
+  // While a group moves between coordinators, both may list it.
+  const byId = new Map(lists.flat().map((group) => [group.groupId, group]));
   return {
-    groups: mergeListings(lists),
+    groups: [...byId.values()].sort((a, b) => a.groupId < b.groupId ? -1 : 1),
     coordinators,
     unavailableCoordinators: unavailableCoordinators(partitions, responded),
     isVerified: offsetsTopic !== undefined,
@@ -185,22 +200,6 @@ export async function listGroups(
   throw coordinatorsUnavailableError(unavailableCoordinators);
 }
 
-function mergeListings(
-  lists: readonly Decoded<typeof ListGroups.response>["groups"][],
-): ListedGroup[] {
-  // While a group moves between coordinators, both may list it.
-  const groups = new Map(lists.flat().map((group) => [group.groupId, group]));
-  return [...groups.values()]
-    .map(({ groupId, groupType: type, protocolType, groupState: state }) => ({
-      groupId,
-      // Brokers return the type in lowercase, but Kafka's tools capitalize it.
-      type: GROUP_TYPES.find((each) => each.toLowerCase() === type.toLowerCase()) ?? type,
-      protocolType,
-      state,
-    }))
-    .sort((a, b) => a.groupId < b.groupId ? -1 : 1);
-}
-
 /**
  * Describes a classic or consumer group. Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does
  * not exist or has another type. `describeAnyGroup` accepts all types.
@@ -218,15 +217,20 @@ export function describeGroup(cluster: ClusterClient, groupId: string): Promise<
   });
 }
 
+export async function consumerGroupsOn(cluster: ClusterClient, node: Node, groupIds: string[]) {
+  return (await cluster.sendToNode(node, ConsumerGroupDescribe, { groupIds })).groups;
+}
+
+export async function classicGroupsOn(cluster: ClusterClient, node: Node, groupIds: string[]) {
+  return (await cluster.sendToNode(node, DescribeGroups, { groups: groupIds })).groups;
+}
+
 async function describeConsumerGroup(
   cluster: ClusterClient,
   groupId: string,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const response = await cluster.sendToCoordinator(groupId, ConsumerGroupDescribe, {
-    groupIds: [groupId],
-  });
-  const [group] = response.groups;
+  const [group] = await consumerGroupsOn(cluster, coordinator, [groupId]);
   requireNoError(group.errorCode, group.errorMessage);
   return consumerDescription(group, coordinator);
 }
@@ -275,8 +279,7 @@ async function describeClassicGroup(
   consumerError: KafkaError,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const response = await cluster.sendToCoordinator(groupId, DescribeGroups, { groups: [groupId] });
-  const [group] = response.groups;
+  const [group] = await classicGroupsOn(cluster, coordinator, [groupId]);
   const { errorCode, errorMessage } = group;
   if (isGroupNotFound(group)) {
     if (consumerError.errorName === "GROUP_ID_NOT_FOUND") throw consumerError;

@@ -1,9 +1,8 @@
 /** Checks through Kafka's protocol whether nodes are back in sync, as a rolling restart requires. */
-import { ListPartitionReassignments } from "../../protocol/messages/46_list_partition_reassignments.ts";
-import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
-import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import type { ClusterClient, Node } from "../cluster.ts";
+import { brokerMetadata, describeCluster } from "./brokers.ts";
+import { describeQuorum } from "./quorum.ts";
+import { listReassignments, partitionLabel } from "./reassignment/layout.ts";
 
 const CONTROLLER_TIMEOUT_MS = 30_000;
 
@@ -26,33 +25,24 @@ export class NodeSyncCheck {
   /** Why the nodes are not in sync yet, or null if they are. Call it repeatedly. Throws if a request fails. */
   async pendingReason(): Promise<string | null> {
     const { voterIds, caughtUpIds } = await this.readQuorum();
-    const { errorCode, errorMessage, brokers } = await this.cluster.request(DescribeCluster, {
-      includeFencedBrokers: true,
-    });
-    requireNoError(errorCode, errorMessage);
-    const allIds = new Set([...brokers.map(({ brokerId }) => brokerId), ...voterIds]);
+    const { brokers } = await describeCluster(this.cluster, { includeFenced: true });
+    const allIds = new Set([...brokers.map(({ id }) => id), ...voterIds]);
     for (const id of this.nodeIds.length > 0 ? this.nodeIds : allIds) {
-      const broker = brokers.find(({ brokerId }) => brokerId === id);
+      const broker = brokers.find((each) => each.id === id);
       if (!allIds.has(id)) return `node ${id} is neither a registered broker nor a voter`;
       if (broker?.isFenced) return `node ${id} is fenced or down`;
       if (!caughtUpIds.has(id)) return `node ${id} has not caught up with the metadata log`;
       if (broker === undefined) continue;
-      const reason = await this.partitionsReason({ id, host: broker.host, port: broker.port });
+      const reason = await this.partitionsReason(broker);
       if (reason !== null) return reason;
     }
     return null;
   }
 
   private async readQuorum(): Promise<{ voterIds: number[]; caughtUpIds: Set<number> }> {
-    const response = await this.cluster.request(DescribeQuorum, {
-      topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
-    });
-    requireNoError(response.errorCode, response.errorMessage);
-    const [quorum] = response.topics[0].partitions;
-    requireNoError(quorum.errorCode, quorum.errorMessage);
-    const { leaderId, leaderEpoch: epoch, currentVoters, observers } = quorum;
+    const quorum = await describeQuorum(this.cluster);
+    const { leader, leaderEpoch: epoch, currentVoters, observers } = quorum;
     if (this.baseline?.epoch !== epoch) {
-      const leader = [...currentVoters, ...observers].find((each) => each.replicaId === leaderId);
       this.baseline = { epoch, timestampMs: leader?.lastFetchTimestamp ?? 0 };
     }
     const { timestampMs } = this.baseline;
@@ -67,10 +57,7 @@ export class NodeSyncCheck {
   /** Queries the node itself: another broker may still list it in the ISRs that it had before its restart. */
   private async partitionsReason(node: Node): Promise<string | null> {
     // Reassignments come second, so that one that starts in between is not mistaken for a lagging replica.
-    const { brokers, topics } = await this.cluster.sendToNode(node, Metadata, {
-      topics: null,
-      allowAutoTopicCreation: false,
-    });
+    const { brokers, topics } = await brokerMetadata(this.cluster, node, null);
     if (!brokers.some(({ nodeId }) => nodeId === node.id)) return `node ${node.id} is fenced`;
     const lagging = topics.flatMap(({ name, partitions }) =>
       partitions
@@ -91,17 +78,7 @@ export class NodeSyncCheck {
 
   /** Partitions that a reassignment is still copying to the node. They do not depend on it yet. */
   private async findAddingReplicas(nodeId: number): Promise<Set<string>> {
-    const { errorCode, errorMessage, topics } = await this.cluster.request(
-      ListPartitionReassignments,
-      {
-        timeoutMs: CONTROLLER_TIMEOUT_MS,
-      },
-    );
-    requireNoError(errorCode, errorMessage);
-    return new Set(topics.flatMap(({ name, partitions }) =>
-      partitions
-        .filter(({ addingReplicas }) => addingReplicas.includes(nodeId))
-        .map(({ partitionIndex }) => `${name}-${partitionIndex}`)
-    ));
+    const ongoing = await listReassignments(this.cluster, CONTROLLER_TIMEOUT_MS);
+    return new Set(ongoing.filter(({ adding }) => adding.includes(nodeId)).map(partitionLabel));
   }
 }

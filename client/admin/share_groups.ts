@@ -5,14 +5,19 @@ import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_s
 import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_group_offsets.ts";
 import { DeleteShareGroupOffsets } from "../../protocol/messages/92_delete_share_group_offsets.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import {
   comparePartitions,
   type FailedCommit,
+  type FetchedOffsets,
   type PartitionOffset,
   retryOnCoordinatorError,
 } from "./group_offsets.ts";
 import { type GroupDescription, toAssignment } from "./groups.ts";
+
+export async function shareGroupsOn(cluster: ClusterClient, node: Node, groupIds: string[]) {
+  return (await cluster.sendToNode(node, ShareGroupDescribe, { groupIds })).groups;
+}
 
 /** Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does not exist or has another type. */
 export async function describeShareGroup(
@@ -20,9 +25,7 @@ export async function describeShareGroup(
   groupId: string,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const { groups: [group] } = await cluster.sendToCoordinator(groupId, ShareGroupDescribe, {
-    groupIds: [groupId],
-  });
+  const [group] = await shareGroupsOn(cluster, coordinator, [groupId]);
   requireNoError(group.errorCode, group.errorMessage);
   return {
     groupId,
@@ -66,7 +69,7 @@ export interface ShareOffset {
 }
 
 /** Converts a group from a DescribeShareGroupOffsets response. The result is sorted. */
-export function toShareOffsets(
+function toShareOffsets(
   { topics }: Decoded<typeof DescribeShareGroupOffsets.response>["groups"][number],
 ): ShareOffset[] {
   return topics.flatMap(({ topicName: topic, topicId, partitions }) =>
@@ -84,19 +87,26 @@ export function toShareOffsets(
   ).sort(comparePartitions);
 }
 
+/** Fetches the offsets of one coordinator's groups. The caller checks the error codes. */
+export async function shareOffsetsOn(
+  cluster: ClusterClient,
+  node: Node,
+  groupIds: readonly string[],
+): Promise<(FetchedOffsets<ShareOffset> & { errorMessage: string | null })[]> {
+  const request = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
+  const { groups } = await cluster.sendToNode(node, DescribeShareGroupOffsets, request);
+  return groups.map((group) => ({ ...group, offsets: toShareOffsets(group) }));
+}
+
 /**
  * Returns a group's offsets in all its partitions; none if the group does not exist. Throws
  * `KafkaError`.
  */
 export function shareOffsets(cluster: ClusterClient, groupId: string): Promise<ShareOffset[]> {
   return cluster.withRetries(async () => {
-    const { groups: [group] } = await cluster.sendToCoordinator(
-      groupId,
-      DescribeShareGroupOffsets,
-      { groups: [{ groupId, topics: null }] },
-    );
+    const [group] = await shareOffsetsOn(cluster, await cluster.coordinator(groupId), [groupId]);
     requireNoError(group.errorCode, group.errorMessage);
-    return toShareOffsets(group);
+    return group.offsets;
   });
 }
 
@@ -152,4 +162,16 @@ export async function deleteShareOffsets(
     return response.responses;
   });
   requireNoError(result.errorCode, result.errorMessage);
+}
+
+/** Returns the topics that a group subscribes to or has offsets in. It does not retry. Throws `KafkaError` or `ConnectionError`. */
+export async function shareGroupTopics(client: ClusterClient, groupId: string): Promise<string[]> {
+  const coordinator = await client.coordinator(groupId);
+  const [group] = await shareGroupsOn(client, coordinator, [groupId]);
+  if (group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return [];
+  requireNoError(group.errorCode, group.errorMessage);
+  const [stored] = await shareOffsetsOn(client, coordinator, [groupId]);
+  requireNoError(stored.errorCode, stored.errorMessage);
+  const subscribed = group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames);
+  return [...new Set([...subscribed, ...stored.offsets.map(({ topic }) => topic)])];
 }

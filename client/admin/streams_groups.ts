@@ -1,7 +1,7 @@
 /** Describes streams groups (KIP-1071). Their offsets are ordinary committed offsets. */
 import { StreamsGroupDescribe } from "../../protocol/messages/89_streams_group_describe.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import {
   type Assignment,
   type GroupDescription,
@@ -67,15 +67,17 @@ function consumedPartitions({ activeTasks }: DescribedTasks, inputs: Inputs): As
   );
 }
 
+export async function streamsGroupsOn(cluster: ClusterClient, node: Node, groupIds: string[]) {
+  return (await cluster.sendToNode(node, StreamsGroupDescribe, { groupIds })).groups;
+}
+
 /** Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does not exist or has another type. */
 export async function describeStreamsGroup(
   cluster: ClusterClient,
   groupId: string,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const { groups: [group] } = await cluster.sendToCoordinator(groupId, StreamsGroupDescribe, {
-    groupIds: [groupId],
-  });
+  const [group] = await streamsGroupsOn(cluster, coordinator, [groupId]);
   requireNoError(group.errorCode, group.errorMessage);
   const subtopologies = toSubtopologies(group);
   const inputs = group.members.length === 0 ? new Map() : await findInputs(cluster, subtopologies);

@@ -3,7 +3,7 @@ import { sleep } from "../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
 const FETCH_WAIT_MS = 500;
@@ -20,6 +20,8 @@ export interface FetchOptions {
   readonly bytesMax?: number;
   /** The size limit of each partition (default: `bytesMax`). */
   readonly partitionBytesMax?: number;
+  /** The leader, if the caller knows it (default: from the client's metadata). */
+  readonly leader?: Node;
 }
 
 export interface TopicPartition {
@@ -76,19 +78,12 @@ export async function sendFetch(
     }),
   );
   const [{ topic, partition }] = positions;
+  const isolationLevel = ISOLATION[isolation];
+  const request = { maxWaitMs, minBytes: 1, maxBytes: bytesMax, isolationLevel, topics };
   for (;;) {
-    const { errorCode, responses, throttleTimeMs } = await cluster.sendToLeader(
-      topic,
-      partition,
-      Fetch,
-      {
-        maxWaitMs,
-        minBytes: 1,
-        maxBytes: bytesMax,
-        isolationLevel: ISOLATION[isolation],
-        topics,
-      },
-    );
+    const { errorCode, responses, throttleTimeMs } = options.leader === undefined
+      ? await cluster.sendToLeader(topic, partition, Fetch, request)
+      : await cluster.sendToNode(options.leader, Fetch, request);
     requireNoError(errorCode);
     // A client that exceeds its quota gets a response without any partition (KIP-219).
     if (responses.length > 0 || throttleTimeMs <= 0) return responses;

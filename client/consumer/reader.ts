@@ -12,8 +12,14 @@ import {
   type Record,
   recordsOf,
 } from "../../protocol/records/read.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
-import { fetchBatches, type FetchedBatches, ISOLATION, type Isolation } from "./fetch.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import {
+  fetchBatches,
+  type FetchedBatches,
+  ISOLATION,
+  type Isolation,
+  type TopicPartition,
+} from "./fetch.ts";
 import { TransactionOutcomes } from "./transactions.ts";
 
 const CONSUMER_REPLICA_ID = -1;
@@ -73,24 +79,40 @@ export function listOffsets(
 ): Promise<Map<number, number>> {
   return cluster.withRetries(async () => {
     const leaders = await cluster.leaders(topic, partitions);
-    const responses = await Promise.all(
-      [...leaders.values()].map((led) =>
-        cluster.sendToLeader(topic, led[0], ListOffsets, {
-          replicaId: CONSUMER_REPLICA_ID,
-          isolationLevel: ISOLATION[isolation],
-          topics: [{
-            name: topic,
-            partitions: led.map((partitionIndex) => ({ partitionIndex, timestamp })),
-          }],
-        })
-      ),
-    );
-    const results = responses.flatMap(({ topics }) => topics[0].partitions);
-    return new Map(results.map(({ partitionIndex, errorCode, offset }) => {
-      requireNoError(errorCode);
-      return [partitionIndex, offset];
+    const results = await Promise.all(Array.from(leaders.values(), (led) => {
+      const selected = led.map((partition) => ({ topic, partition }));
+      return listOffsetsOn(cluster, "leader", selected, timestamp, isolation);
     }));
+    return new Map(
+      results.flat().map(({ partition, errorCode, offset }) => {
+        requireNoError(errorCode);
+        return [partition, offset];
+      }),
+    );
   });
+}
+
+/** Sends one request to a broker, or to the partitions' common leader. The caller checks the error codes. */
+export async function listOffsetsOn(
+  cluster: ClusterClient,
+  node: Node | "leader",
+  selected: readonly TopicPartition[],
+  timestamp: number,
+  isolation: Isolation = "uncommitted",
+): Promise<(TopicPartition & { offset: number; errorCode: number })[]> {
+  const topics = Array.from(Map.groupBy(selected, ({ topic }) => topic), ([name, ofTopic]) => ({
+    name,
+    partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition, timestamp })),
+  }));
+  const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel: ISOLATION[isolation], topics };
+  const response = node === "leader"
+    ? await cluster.sendToLeader(selected[0].topic, selected[0].partition, ListOffsets, request)
+    : await cluster.sendToNode(node, ListOffsets, request);
+  return response.topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, offset, errorCode }) => {
+      return { topic, partition, offset, errorCode };
+    })
+  );
 }
 
 export interface FetchedRecords {

@@ -2,21 +2,23 @@
  * `cluster add-voter|remove-voter|unregister`: changes the membership of the cluster and its
  * metadata quorum.
  */
+import { unregisterBroker } from "../../../client/admin/brokers.ts";
+import {
+  addVoter,
+  enableDynamicQuorum,
+  latestReplica,
+  type Quorum,
+  readQuorum,
+  removeVoter,
+} from "../../../client/admin/quorum.ts";
 import { readNodes } from "../../../client/admin/reassignment/layout.ts";
-import { type ClusterClient, parseAddress, requireNoError } from "../../../client/cluster.ts";
+import { type ClusterClient, parseAddress } from "../../../client/cluster.ts";
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
-import { UpdateFeatures } from "../../../protocol/messages/57_update_features.ts";
-import { UnregisterBroker } from "../../../protocol/messages/64_unregister_broker.ts";
-import { AddRaftVoter } from "../../../protocol/messages/80_add_raft_voter.ts";
-import { RemoveRaftVoter } from "../../../protocol/messages/81_remove_raft_voter.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { nodeId } from "./node_id.ts";
 import { printResult } from "./result.ts";
-import { latestReplica, type Quorum, readQuorum } from "./state.ts";
-
-const TIMEOUT_MS = 30_000;
 
 const OPTIONS = { ...CONNECT_OPTIONS, json: JSON_OPTION } as const;
 
@@ -41,11 +43,7 @@ async function requireObserver(cluster: ClusterClient, id: number) {
       );
     }
     if (isUpgraded || observer.replicaDirectoryId !== ZERO_UUID) return { observer, nodes };
-    const response = await cluster.request(UpdateFeatures, {
-      timeoutMs: TIMEOUT_MS,
-      featureUpdates: [{ feature: "kraft.version", maxVersionLevel: 1 }],
-    });
-    requireNoError(response.errorCode, response.errorMessage);
+    await enableDynamicQuorum(cluster);
   }
 }
 
@@ -68,14 +66,7 @@ export const clusterAddVoter: Command = {
       const { observer, nodes } = await requireObserver(cluster, voterId);
       // All controllers use the same listener name.
       const name = nodes.flatMap(({ listeners }) => listeners)[0]?.name ?? "CONTROLLER";
-      const response = await cluster.request(AddRaftVoter, {
-        clusterId: null,
-        timeoutMs: TIMEOUT_MS,
-        voterId,
-        voterDirectoryId: observer.replicaDirectoryId,
-        listeners: [{ name, host, port }],
-      });
-      requireNoError(response.errorCode, response.errorMessage);
+      await addVoter(cluster, observer, { name, host, port });
       printResult(args, { addedVoter: voterId, directoryId: observer.replicaDirectoryId }, [
         `Added node ${id} as a voter.`,
       ]);
@@ -96,12 +87,7 @@ export const clusterRemoveVoter: Command = {
       const { currentVoters } = await requireQuorum(cluster);
       const voter = currentVoters.find(({ replicaId }) => replicaId === voterId);
       if (voter === undefined) throw new InputError(`node ${voterId} is not a voter`);
-      const response = await cluster.request(RemoveRaftVoter, {
-        clusterId: null,
-        voterId,
-        voterDirectoryId: voter.replicaDirectoryId,
-      });
-      requireNoError(response.errorCode, response.errorMessage);
+      await removeVoter(cluster, voter);
       printResult(args, { removedVoter: voterId, directoryId: voter.replicaDirectoryId }, [
         `Removed node ${voterId} from the voters.`,
       ]);
@@ -124,8 +110,7 @@ export const clusterUnregister: Command = {
           `broker ${brokerId} is running and would register again; stop it first`,
         );
       }
-      const response = await cluster.request(UnregisterBroker, { brokerId });
-      requireNoError(response.errorCode, response.errorMessage);
+      await unregisterBroker(cluster, brokerId);
       printResult(args, { unregisteredBroker: brokerId }, [`Unregistered broker ${brokerId}.`]);
       return ExitCode.OK;
     });

@@ -13,7 +13,12 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
-import { latestReplica, type Quorum, readQuorum, stalledVoters } from "./state.ts";
+import {
+  latestReplica,
+  type Quorum,
+  readQuorum,
+  stalledVoters,
+} from "../../../client/admin/quorum.ts";
 import { printStorage, readStorage } from "./storage_status.ts";
 
 /** Further partitions are only counted; the JSON output has all of them. */

@@ -8,7 +8,7 @@ import {
   planUncleanElections,
   runUncleanElections,
   type UncleanElection,
-} from "../../../client/admin/unclean_election.ts";
+} from "../../../client/admin/elections.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Arguments } from "../../../lib/text/args.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";

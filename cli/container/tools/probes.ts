@@ -1,13 +1,7 @@
 /** The tools that health checks call to find out whether a broker is ready. */
-import {
-  type ClusterClient,
-  isRetriableError,
-  type Node,
-  requireNoError,
-} from "../../../client/cluster.ts";
+import { supportedApis } from "../../../client/admin/api_versions.ts";
+import { type ClusterClient, isRetriableError, type Node } from "../../../client/cluster.ts";
 import { ArgumentError, Arguments } from "../../../lib/text/args.ts";
-import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
-import { apiByKey } from "../../../protocol/messages/mod.ts";
 import { type Command, ExitCode, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printLine } from "../../format/output.ts";
@@ -37,13 +31,9 @@ export const brokerApiVersions: Command = {
  */
 async function describeVersions(cluster: ClusterClient, node: Node): Promise<string> {
   try {
-    const { errorCode, apiKeys } = await cluster.sendToNode(node, ApiVersions, {
-      clientSoftwareName: "takhin-cli",
-      clientSoftwareVersion: "1",
-    });
-    requireNoError(errorCode);
-    const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) =>
-      `\t${apiByKey(apiKey)?.name ?? "UNKNOWN"}(${apiKey}): ${minVersion} to ${maxVersion}`
+    const apis = await supportedApis(cluster, node);
+    const lines = apis.map(({ name, apiKey, minVersion, maxVersion }) =>
+      `\t${name}(${apiKey}): ${minVersion} to ${maxVersion}`
     );
     return `(\n${lines.join(",\n")}\n)`;
   } catch (error) {

@@ -1,9 +1,9 @@
 /** Reads replica sizes and free disk space from the brokers' log directories. */
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
-import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { ifAvailable } from "../../availability.ts";
-import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+import type { ClusterClient, Node } from "../../cluster.ts";
+import { describeLogDirs } from "../log_dirs.ts";
 import type { PartitionId } from "./layout.ts";
 
 /** A broker that does not respond within this time is skipped, and has unknown sizes. */
@@ -41,26 +41,17 @@ async function readBroker(
   node: Node,
   selected: readonly PartitionId[] | null,
 ): Promise<BrokerDisks> {
-  const topics = selected && Array.from(
-    Map.groupBy(selected, ({ topic }) => topic),
-    ([topic, ofTopic]) => ({ topic, partitions: ofTopic.map(({ partition }) => partition) }),
-  );
-  const { errorCode, results } = await cluster.sendToNode(node, DescribeLogDirs, { topics });
-  requireNoError(errorCode);
+  const results = await describeLogDirs(cluster, node, selected);
   const online = results.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
   const sizes = new Map<string, Map<number, number>>();
-  for (const { name, partitions } of online.flatMap(({ topics }) => topics)) {
-    const ofTopic = sizes.get(name) ?? new Map<number, number>();
-    sizes.set(name, ofTopic);
-    for (const { partitionIndex, partitionSize, isFutureKey } of partitions) {
-      if (!isFutureKey) ofTopic.set(partitionIndex, partitionSize);
-    }
+  for (const { topic, partition, bytes, isFuture } of online.flatMap(({ logs }) => logs)) {
+    if (!isFuture) sizes.set(topic, (sizes.get(topic) ?? new Map()).set(partition, bytes));
   }
   const open = online.filter(({ isCordoned }) => !isCordoned);
   return {
     sizes,
     isComplete: online.length === results.length,
-    freeBytes: sumIfKnown(open.map(({ usableBytes }) => usableBytes < 0 ? null : usableBytes)),
+    freeBytes: sumIfKnown(open.map(({ usableBytes }) => usableBytes)),
     isCordoned: online.length > 0 && open.length === 0,
   };
 }

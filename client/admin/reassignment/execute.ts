@@ -37,7 +37,7 @@ type Target = PartitionId & { readonly replicas: number[] | null };
 type Failure = PartitionFailure & { readonly code: number };
 
 /** Returns the partitions that failed. */
-async function alterReassignments(
+export async function alterReassignments(
   cluster: ClusterClient,
   targets: readonly Target[],
   allowReplicationFactorChange = true,

@@ -2,8 +2,8 @@
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
-import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import { type ClusterClient, requireNoError } from "../../cluster.ts";
+import { describeCluster } from "../brokers.ts";
 import type { PlacedPartition, PlacementNode } from "./placement.ts";
 
 /** How long to wait for the active controller. Without a quorum, no controller ever responds. */
@@ -34,18 +34,9 @@ export interface ClusterPartition extends PlacedPartition {
 export async function readNodes(
   cluster: ClusterClient,
 ): Promise<{ clusterId: string; nodes: ClusterNode[] }> {
-  const response = await cluster.request(DescribeCluster, { includeFencedBrokers: true });
-  requireNoError(response.errorCode, response.errorMessage);
-  const nodes = response.brokers
-    .map(({ brokerId: id, host, port, rack, isFenced }) => ({
-      id,
-      host,
-      port,
-      rack,
-      isUp: !isFenced,
-    }))
-    .sort((a, b) => a.id - b.id);
-  return { clusterId: response.clusterId, nodes };
+  const { clusterId, brokers } = await describeCluster(cluster, { includeFenced: true });
+  const nodes = brokers.map(({ isFenced, ...broker }) => ({ ...broker, isUp: !isFenced }));
+  return { clusterId, nodes };
 }
 
 /** Returns the partitions of the given topics, or of all topics, sorted by topic and index. */
@@ -76,9 +67,12 @@ export interface OngoingReassignment extends PartitionId {
 }
 
 /** Throws REQUEST_TIMED_OUT if there is no active controller. */
-export async function listReassignments(cluster: ClusterClient): Promise<OngoingReassignment[]> {
+export async function listReassignments(
+  cluster: ClusterClient,
+  timeoutMs = CONTROLLER_MS_MAX,
+): Promise<OngoingReassignment[]> {
   const request = cluster.request(ListPartitionReassignments, { topics: null });
-  const response = await awaitWithTimeout(cluster.clock, CONTROLLER_MS_MAX, request);
+  const response = await awaitWithTimeout(cluster.clock, timeoutMs, request);
   if (response === null) {
     throw new KafkaError("REQUEST_TIMED_OUT", "The controller did not respond");
   }

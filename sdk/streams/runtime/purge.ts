@@ -1,7 +1,7 @@
 /** Deletes the consumed records of repartition topics, whose retention is unlimited. */
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
-import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { deleteRecords } from "../../../client/admin/topics.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
 import { messageOf } from "../model/errors.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -34,23 +34,7 @@ export class RepartitionPurge {
   }
 
   private async purgeTopic(topic: string, offsets: readonly PartitionOffset[]): Promise<void> {
-    const leaders = await this.cluster.leaders(topic, offsets.map((each) => each.partition));
-    for (const led of leaders.values()) {
-      await this.purge(topic, offsets.filter(({ partition }) => led.includes(partition)));
-    }
-  }
-
-  /** The partitions must have the same leader. */
-  private async purge(topic: string, offsets: readonly PartitionOffset[]): Promise<void> {
-    const partitions = offsets.map(({ partition, offset }) => ({
-      partitionIndex: partition,
-      offset,
-    }));
-    const response = await this.cluster.sendToLeader(topic, offsets[0].partition, DeleteRecords, {
-      topics: [{ name: topic, partitions }],
-      timeoutMs: REQUEST_TIMEOUT_MS,
-    });
-    for (const { errorCode } of response.topics[0].partitions) requireNoError(errorCode);
+    await deleteRecords(this.cluster, topic, offsets, { timeoutMs: REQUEST_TIMEOUT_MS });
     for (const offset of offsets) {
       const name = partitionName(topic, offset.partition);
       if (this.pending.get(name) === offset) this.pending.delete(name);

@@ -9,7 +9,7 @@ import {
 } from "../../../protocol/data/streams_commit.ts";
 import { requireNoGap } from "../cluster/history.ts";
 import type { Layout, TaskLayout } from "../cluster/layout.ts";
-import { confirmedCoordinator } from "./coordinator.ts";
+import { confirmedCoordinator } from "../../../client/admin/coordinators.ts";
 import type { OutputEnds } from "./output_ends.ts";
 
 export interface CommittedPoint {

@@ -1,22 +1,16 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
 import type { Caller, IsolatedLeaders, Problem, ServiceHost, TopicImage } from "../../host.ts";
+import { brokerMetadata, describeCluster } from "../../../client/admin/brokers.ts";
 import { ascending } from "../../../client/availability.ts";
-import { requireNoError } from "../../../client/cluster.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { Metadata } from "../../../protocol/messages/03_metadata.ts";
-import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { Availability } from "../api/cluster.ts";
 import { getClusterState } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
 async function fencedBrokers(serviceHost: ServiceHost): Promise<number[]> {
-  const { errorCode, errorMessage, brokers } = await getClusterState(serviceHost).nodes.client
-    .request(
-      DescribeCluster,
-      { includeFencedBrokers: true },
-    );
-  requireNoError(errorCode, errorMessage);
-  return brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
+  const { client } = getClusterState(serviceHost).nodes;
+  const { brokers } = await describeCluster(client, { includeFenced: true });
+  return brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id);
 }
 
 /** Reports are only requested from unfenced brokers, so fenced ones are missing too. */
@@ -52,7 +46,7 @@ export async function getLiveness(
     report,
     serviceHost.isolatedLeaders(),
     nodes.queryAll(async (node) => {
-      await nodes.client.sendToNode(node, Metadata, { topics: [] });
+      await brokerMetadata(nodes.client, node, []);
       return [node.id];
     }),
   ]);

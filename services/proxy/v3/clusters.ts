@@ -1,25 +1,10 @@
 /** The v3 routes for the cluster and its brokers. */
-import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
-import { requireNoError } from "../../../client/cluster.ts";
+import { type BrokerDescription, describeCluster } from "../../../client/admin/brokers.ts";
 import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
 import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
 import { BROKER, BROKERS, CLUSTER_DATA, CLUSTERS } from "./schemas.ts";
-
-async function describeCluster(client: ClusterClient) {
-  const response = await client.request(DescribeCluster, {});
-  requireNoError(response.errorCode, response.errorMessage);
-  return response;
-}
-
-type Broker = Awaited<ReturnType<typeof describeCluster>>["brokers"][number];
-
-/** Returns the live brokers, sorted by ID. */
-export async function brokersOf(client: ClusterClient): Promise<Broker[]> {
-  return (await describeCluster(client)).brokers.toSorted((a, b) => a.brokerId - b.brokerId);
-}
 
 async function clusterData(call: Call) {
   const { controllerId } = await describeCluster(call.client);
@@ -34,7 +19,7 @@ async function clusterData(call: Call) {
   });
 }
 
-function brokerData(call: Call, { brokerId, host, port, rack }: Broker) {
+function brokerData(call: Call, { id: brokerId, host, port, rack }: BrokerDescription) {
   const path = ["brokers", brokerId];
   return resource(call, "KafkaBroker", path, [["broker", brokerId]], {
     broker_id: brokerId,
@@ -78,7 +63,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     response: BROKERS,
     async run(call) {
       requireCluster(call);
-      const brokers = await brokersOf(call.client);
+      const { brokers } = await describeCluster(call.client);
       const data = brokers.map((broker) => brokerData(call, broker));
       return collection(call, "KafkaBrokerList", ["brokers"], data);
     },
@@ -92,7 +77,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     async run(call) {
       const id = call.intParam("broker");
       requireCluster(call);
-      const broker = (await brokersOf(call.client)).find(({ brokerId }) => brokerId === id);
+      const broker = (await describeCluster(call.client)).brokers.find((each) => each.id === id);
       if (broker === undefined) throw notFound();
       return brokerData(call, broker);
     },

@@ -1,5 +1,6 @@
 /** The v3 routes for topic, broker and cluster-wide configs, which share the same operations. */
 import { z } from "zod";
+import { describeCluster } from "../../../client/admin/brokers.ts";
 import {
   alterConfigs,
   brokerResource,
@@ -21,7 +22,6 @@ import { httpErrorOf, notFound } from "../http/errors.ts";
 import { INTEGER } from "../http/response_types.ts";
 import { BOOLEAN, optional, validate } from "../http/validation.ts";
 import { listTopics } from "../topics.ts";
-import { brokersOf } from "./clusters.ts";
 import { type CHANGE, CHANGES, NEW_VALUE, TOPICS_CHANGES } from "./requests.ts";
 import {
   CLUSTER,
@@ -302,7 +302,7 @@ export const CONFIG_OPERATIONS: readonly ProxyOperation[] = [
     response: collectionOf(BROKER_CONFIG),
     async run(call) {
       requireCluster(call);
-      const scopes = (await brokersOf(call.client)).map(({ brokerId }) => brokerScope(brokerId));
+      const scopes = (await describeCluster(call.client)).brokers.map(({ id }) => brokerScope(id));
       return listAll(call, "KafkaBrokerConfigList", scopes, ["brokers", "-", "configs"]);
     },
   },

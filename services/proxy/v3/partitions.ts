@@ -1,10 +1,14 @@
 /** The v3 routes for partitions and their replicas, offsets and reassignments. */
 import { z } from "zod";
+import { describeLogDirs } from "../../../client/admin/log_dirs.ts";
+import {
+  listReassignments,
+  type OngoingReassignment,
+  partitionLabel,
+} from "../../../client/admin/reassignment/layout.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { comparePartitions } from "../../../client/admin/group_offsets.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
-import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
-import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
 import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, notFound, partitionNotFound } from "../http/errors.ts";
@@ -120,18 +124,9 @@ async function brokerReplicas(call: Call) {
   requireCluster(call);
   const node = (await call.client.nodes()).find((each) => each.id === id);
   if (node === undefined) throw notFound(`Broker ${id} cannot be found.`);
-  const { errorCode, results } = await call.client.sendToNode(node, DescribeLogDirs, {
-    topics: null,
-  });
-  requireNoError(errorCode);
-  for (const { errorCode } of results) requireNoError(errorCode, errorMessage(errorCode));
-  const hosted = new Set(
-    results.flatMap(({ topics }) =>
-      topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex }) => `${name}-${partitionIndex}`)
-      )
-    ),
-  );
+  const directories = await describeLogDirs(call.client, node);
+  for (const { errorCode } of directories) requireNoError(errorCode, errorMessage(errorCode));
+  const hosted = new Set(directories.flatMap(({ logs }) => logs.map(partitionLabel)));
   const { topics } = await call.client.metadata(null);
   const sorted = topics.sort((a, b) => a.name! < b.name! ? -1 : 1);
   function* data() {
@@ -146,29 +141,14 @@ async function brokerReplicas(call: Call) {
   return collection(call, "KafkaReplicaList", ["brokers", id, "partition-replicas"], data());
 }
 
-interface Reassignment {
-  readonly topic: string;
-  readonly partition: number;
-  readonly adding: readonly number[];
-  readonly removing: readonly number[];
-}
+const CONTROLLER_TIMEOUT_MS = 60_000;
 
-/** Returns the ongoing reassignments, sorted by topic and partition. */
-async function reassignments(call: Call): Promise<Reassignment[]> {
-  const response = await call.client.request(ListPartitionReassignments, { topics: null });
-  requireNoError(response.errorCode, response.errorMessage);
-  return response.topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ partitionIndex, addingReplicas, removingReplicas }) => ({
-      topic,
-      partition: partitionIndex,
-      adding: addingReplicas,
-      removing: removingReplicas,
-    }))
-  ).sort(comparePartitions);
+async function reassignments({ client }: Call): Promise<OngoingReassignment[]> {
+  return (await listReassignments(client, CONTROLLER_TIMEOUT_MS)).sort(comparePartitions);
 }
 
 /** `suffix` is the last URL segment, which is plural in a list and singular otherwise. */
-function reassignmentData(call: Call, ongoing: Reassignment, suffix: string) {
+function reassignmentData(call: Call, ongoing: OngoingReassignment, suffix: string) {
   const { path, names, fields } = partitionIdentity(ongoing.topic, ongoing.partition);
   return resource(call, "KafkaReassignment", [...path, suffix], [...names, [suffix]], {
     ...fields,
@@ -178,7 +158,7 @@ function reassignmentData(call: Call, ongoing: Reassignment, suffix: string) {
   });
 }
 
-async function listReassignments(call: Call, topic: string | null) {
+async function reassignmentList(call: Call, topic: string | null) {
   requireCluster(call);
   const ongoing = (await reassignments(call)).filter((each) =>
     topic === null || each.topic === topic
@@ -195,7 +175,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     ...JSON_ONLY,
     summary: "List the ongoing reassignments of all topics",
     response: REASSIGNMENTS,
-    run: (call) => listReassignments(call, null),
+    run: (call) => reassignmentList(call, null),
   },
   {
     method: "get",
@@ -203,7 +183,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     ...JSON_ONLY,
     summary: "List the ongoing reassignments of a topic",
     response: REASSIGNMENTS,
-    run: (call) => listReassignments(call, call.param("topic")),
+    run: (call) => reassignmentList(call, call.param("topic")),
   },
   {
     method: "get",

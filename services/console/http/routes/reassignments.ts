@@ -1,5 +1,8 @@
 /** Routes for partition reassignments. */
-import { cancelReassignments } from "../../../../client/admin/reassignment/execute.ts";
+import {
+  alterReassignments,
+  cancelReassignments,
+} from "../../../../client/admin/reassignment/execute.ts";
 import {
   listReassignments,
   type PartitionId,
@@ -9,7 +12,6 @@ import { NOTICES, partitionList } from "../../../../client/admin/reassignment/no
 import { ProgressMeter } from "../../../../client/admin/reassignment/progress.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";
 import type { ServiceHost } from "../../../host.ts";
 import {
   ActivityChangeQuery,
@@ -113,19 +115,8 @@ const change = operation({
   async run({ query: { dryRun = false }, body: { partitions: requested } }, context) {
     const partitions = await planReassignments(requested, context);
     if (!dryRun) {
-      const response = await context.cluster.request(AlterPartitionReassignments, {
-        topics: Array.from(Map.groupBy(requested, ({ topic }) => topic), ([name, ofTopic]) => ({
-          name,
-          partitions: ofTopic.map(({ partition: partitionIndex, replicas }) => ({
-            partitionIndex,
-            replicas,
-          })),
-        })),
-      });
-      requireNoError(response.errorCode, response.errorMessage);
-      for (const each of response.responses.flatMap(({ partitions }) => partitions)) {
-        requireNoError(each.errorCode, each.errorMessage);
-      }
+      const [failed] = await alterReassignments(context.cluster, requested);
+      if (failed !== undefined) requireNoError(failed.code, failed.error);
     }
     return { dryRun, warnings: [], partitions };
   },

@@ -1,8 +1,7 @@
 /** Routes for listing and aborting transactions across all coordinators. */
 import { z } from "zod";
-import { requireNoError } from "../../../../client/cluster.ts";
+import { fenceProducer } from "../../../../client/admin/transactions.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import {
   ActivityChangeQuery,
   TransactionAborted,
@@ -74,15 +73,7 @@ const abort = operation({
       throw new KafkaError("INVALID_TXN_STATE", message);
     }
     if (!dryRun) {
-      // Like Kafka's `Admin.fenceProducers`: InitProducerId bumps the epoch, which aborts the open
-      // transaction.
-      await cluster.withRetries(async () => {
-        const { errorCode } = await cluster.sendToNode(node, InitProducerId, {
-          transactionalId,
-          transactionTimeoutMs: transaction.timeoutMs!,
-        });
-        requireNoError(errorCode);
-      });
+      await fenceProducer(cluster, node, transactionalId, transaction.timeoutMs!);
       serviceHost.auditOf(caller).changed("AbortTransaction", { transactionalId });
     }
     return { dryRun, warnings: [], transaction };

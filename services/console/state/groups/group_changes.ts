@@ -1,5 +1,9 @@
 /** Resets and deletes group offsets, and deletes groups. */
-import { requireOffsets } from "../../../../client/availability.ts";
+import {
+  type OffsetReset,
+  planOffsetResets,
+  type ResetTarget,
+} from "../../../../client/admin/offset_reset.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import {
   deleteGroupOffsets,
@@ -16,6 +20,7 @@ import {
   partitionName,
 } from "../../../../client/admin/group_offsets.ts";
 import { deleteGroup, type GroupDescription } from "../../../../client/admin/groups.ts";
+import type { TopicPartition } from "../../../../client/consumer/fetch.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDeleted, OffsetsSet, OffsetTarget, SetOffsets } from "../../api/groups.ts";
@@ -23,7 +28,6 @@ import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
-import { NO_RECORD, requireAvailable, topicOffsets } from "../topics/topic_offsets.ts";
 
 function describe(context: CallerContext, groupId: string): Promise<GroupDescription> {
   return fromCoordinator(context, groupId, () => describeAnyGroup(context.cluster, groupId));
@@ -59,39 +63,23 @@ async function groupToReset(
 
 type Committed = ReadonlyMap<string, GroupOffset>;
 
-interface OffsetReset {
-  readonly topic: string;
-  readonly partition: number;
-  readonly before: number | null;
-  readonly after: number;
-  readonly end: number;
-}
-
-/** Returns the partitions that a target selects, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+/** Returns the partitions that a target selects. Throws UNKNOWN_TOPIC_OR_PARTITION. */
 function selectPartitions(
   context: CallerContext,
-  target: OffsetTarget,
+  { topic, partitions }: OffsetTarget,
   committed: Committed,
-): Map<string, number[]> {
-  if (target.topic !== undefined) {
-    const partitions = requireTopic(context, target.topic).partitions;
-    const selected = target.partitions ?? [...partitions.keys()];
-    for (const partition of selected) {
-      if (partitions[partition] !== undefined) continue;
-      const message = `Topic ${target.topic} has no partition ${partition}`;
-      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
-    }
-    return new Map([[target.topic, [...selected]]]);
+): TopicPartition[] {
+  if (topic === undefined) {
+    return [...committed.values()].filter((each) =>
+      partitions?.includes(each.partition) !== false && context.serviceHost.topics.has(each.topic)
+    );
   }
-  const matching = [...committed.values()].filter(({ topic, partition }) =>
-    target.partitions?.includes(partition) !== false && context.serviceHost.topics.has(topic)
-  );
-  return new Map(
-    Array.from(Map.groupBy(matching, ({ topic }) => topic), ([topic, offsets]) => [
-      topic,
-      offsets.map(({ partition }) => partition),
-    ]),
-  );
+  const existing = requireTopic(context, topic).partitions;
+  return Array.from(partitions ?? existing.keys(), (partition) => {
+    if (existing[partition] !== undefined) return { topic, partition };
+    const message = `Topic ${topic} has no partition ${partition}`;
+    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
+  });
 }
 
 function requireUnchanged(name: string, expected: string | null, before: number | null): void {
@@ -103,76 +91,9 @@ function requireUnchanged(name: string, expected: string | null, before: number 
   );
 }
 
-async function planResets(
-  context: CallerContext,
-  target: OffsetTarget,
-  committed: Committed,
-  warnings: Notice[],
-): Promise<OffsetReset[]> {
-  const { nodes } = getClusterState(context.serviceHost);
-  const selected = selectPartitions(context, target, committed);
-  const topics = [...selected.keys()].map((name) => requireTopic(context, name));
-  // This throws if a leader is unavailable, which must not be mistaken for a partition with no
-  // record that recent.
-  const atTime = new Map<string, ReadonlyMap<number, number>>();
-  if (target.to === "time") {
-    for (const [topic, partitions] of selected) {
-      const monitored = { cluster: context.cluster, monitor: nodes.monitor };
-      atTime.set(topic, await requireOffsets(monitored, topic, partitions, target.timestamp));
-    }
-  }
-  const offsets = await topicOffsets(nodes, topics);
-  const resets: OffsetReset[] = [];
-  for (const [topic, partitions] of selected) {
-    requireAvailable(topic, offsets.get(topic)!, partitions);
-    const { beginnings, ends } = offsets.get(topic)!;
-    for (const partition of partitions) {
-      const name = partitionName(topic, partition);
-      const [start, end] = [beginnings[partition]!, ends[partition]!];
-      const before = committed.get(name)?.offset ?? null;
-      if (target.to === "offset" && target.ifCommitted !== undefined) {
-        requireUnchanged(name, target.ifCommitted, before);
-      }
-      const requested = targetOffset(
-        target,
-        { before, start, end, name },
-        atTime.get(topic)?.get(partition),
-      );
-      const after = Math.min(end, Math.max(start, requested));
-      if (after !== requested) warnings.push(clampedOffsetWarning(name, requested, after));
-      resets.push({ topic, partition, before, after, end });
-    }
-  }
-  return resets;
-}
-
-function targetOffset(
-  target: OffsetTarget,
-  { before, start, end, name }: {
-    readonly before: number | null;
-    readonly start: number;
-    readonly end: number;
-    readonly name: string;
-  },
-  atTime: number | undefined,
-): number {
-  switch (target.to) {
-    case "earliest":
-      return start;
-    case "latest":
-      return end;
-    case "offset":
-      return Number(target.offset);
-    case "time":
-      return atTime === NO_RECORD ? end : atTime!;
-    case "shift":
-      if (before !== null) return before + Number(target.by);
-      throw new KafkaError(
-        "INVALID_REQUEST",
-        `Cannot shift ${name}: the group has no committed offset for it. Select only ` +
-          "partitions with committed offsets",
-      );
-  }
+function toResetTarget(target: OffsetTarget): ResetTarget {
+  if (target.to === "offset") return { to: "offset", offset: Number(target.offset) };
+  return target.to === "shift" ? { to: "shift", by: Number(target.by) } : target;
 }
 
 function clampedOffsetWarning(partition: string, requested: number, clamped: number): Notice {
@@ -219,23 +140,29 @@ export async function setOffsets(
   const committed = await groupOffsets(cluster, group);
   const warnings: Notice[] = [];
   const resets = new Map<string, OffsetReset>();
+  const { monitor } = getClusterState(context.serviceHost).nodes;
   for (const target of targets) {
-    for (const reset of await planResets(context, target, committed, warnings)) {
-      resets.set(partitionName(reset.topic, reset.partition), reset);
+    const requests = selectPartitions(context, target, committed)
+      .map((each) => ({ ...each, target: toResetTarget(target) }));
+    for (const reset of await planOffsetResets({ cluster, monitor }, requests, committed)) {
+      const { topic, partition, before, requested, offset } = reset;
+      const name = partitionName(topic, partition);
+      if (target.to === "offset" && target.ifCommitted !== undefined) {
+        requireUnchanged(name, target.ifCommitted, before);
+      }
+      if (requested !== null && requested !== offset) {
+        warnings.push(clampedOffsetWarning(name, requested, offset));
+      }
+      resets.set(name, reset);
     }
   }
   const planned = [...resets.values()].sort(comparePartitions);
   if (!dryRun && planned.length > 0) {
-    const offsets = planned.map(({ topic, partition, after }) => ({
-      topic,
-      partition,
-      offset: after,
-    }));
-    const failed = await resetGroupOffsets(cluster, group, offsets);
+    const failed = await resetGroupOffsets(cluster, group, planned);
     const unchanged = new Set(
       failed.map(({ topic, partition }) => partitionName(topic, partition)),
     );
-    const changed = offsets
+    const changed = planned
       .filter(({ topic, partition }) => !unchanged.has(partitionName(topic, partition)));
     // The broker audits AlterShareGroupOffsets itself.
     if (group.type !== "Share") auditReset(context, groupId, changed);
@@ -244,7 +171,7 @@ export async function setOffsets(
   return {
     dryRun,
     warnings,
-    partitions: planned.map(({ topic, partition, before, after, end }) => ({
+    partitions: planned.map(({ topic, partition, before, offset: after, end }) => ({
       topic,
       partition,
       before: before === null ? null : String(before),

@@ -28,8 +28,6 @@ import {
   topicOffsets,
 } from "../topics/topic_offsets.ts";
 
-const READ_COMMITTED = 1;
-
 function toTopicPartitions(assignment: Assignment | null) {
   return assignment === null
     ? null
@@ -194,7 +192,7 @@ async function committedDetails(
     .flatMap((name) => serviceHost.topics.get(name) ?? []);
   const [offsets, stable] = await Promise.all([
     topicOffsets(state.nodes, topics),
-    offsetsAt(state.nodes, topics, LATEST, READ_COMMITTED),
+    offsetsAt(state.nodes, topics, LATEST, "committed"),
   ]);
   const { type, protocolType, coordinator: { id: coordinator } } = group;
   const listed = { groupId, type, protocolType, state: group.state, coordinator };

@@ -1,12 +1,10 @@
 /** Lists all groups and their committed offsets, with batched requests to each coordinator. */
 import type { TopicImage } from "../../../host.ts";
+import { committedOffsetsOn } from "../../../../client/admin/group_offsets.ts";
+import { listGroupsOn } from "../../../../client/admin/groups.ts";
 import { ascending, unavailableCoordinators } from "../../../../client/availability.ts";
-import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/admin/group_offsets.ts";
-import { GROUP_TYPES } from "../../../../client/admin/groups.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
-import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import type { Nodes } from "../nodes.ts";
 import { fetchShareTopics, type ShareProgress } from "./share_offsets.ts";
 
@@ -50,17 +48,11 @@ export async function listedGroups(
   const responded = new Set<number>();
   const groups = await nodes.queryAll(async (node) => {
     const response = await nodes.withRetries(
-      () => nodes.client.sendToNode(node, ListGroups, {}),
+      () => listGroupsOn(nodes.client, node),
       ({ errorCode }) => [errorCode],
     );
     if (response.errorCode === ErrorCode.NONE) responded.add(node.id);
-    return response.groups.map(({ groupId, groupType, protocolType, groupState }): ListedGroup => ({
-      groupId,
-      type: GROUP_TYPES.find((each) => each.toLowerCase() === groupType.toLowerCase()) ?? groupType,
-      protocolType,
-      state: groupState,
-      coordinator: node.id,
-    }));
+    return response.groups.map((group): ListedGroup => ({ ...group, coordinator: node.id }));
   });
   return {
     byId: new Map(groups.map((group) => [group.groupId, group])),
@@ -85,26 +77,24 @@ export async function fetchCommittedOffsets(
   );
   await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
     if (remaining <= 0) return [];
-    const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
-    const response = await nodes.withRetries(
-      () => nodes.client.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX),
-      ({ groups }) => groups.map(({ errorCode }) => errorCode),
+    const results = await nodes.withRetries(
+      () => committedOffsetsOn(nodes.client, node, chunk.map(({ groupId }) => groupId)),
+      (groups) => groups.map(({ errorCode }) => errorCode),
     );
-    for (const { groupId, errorCode, topics } of response.groups) {
+    for (const { groupId, errorCode, offsets } of results) {
       if (errorCode !== ErrorCode.NONE) continue;
-      committed.set(
-        groupId,
-        topics.map(({ name: topic, partitions }) => {
-          const withOffset = partitions.filter(({ committedOffset }) => committedOffset >= 0);
-          remaining -= withOffset.length;
-          return {
-            groupId,
-            topic,
-            partitions: withOffset.map(({ partitionIndex }) => partitionIndex),
-            offsets: withOffset.map(({ committedOffset }) => committedOffset),
-          };
-        }),
+      remaining -= offsets.length;
+      const byTopic = Map.groupBy(
+        offsets.filter(({ offset }) => offset >= 0),
+        (each) => each.topic,
       );
+      const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
+        groupId,
+        topic,
+        partitions: ofTopic.map(({ partition }) => partition),
+        offsets: ofTopic.map(({ offset }) => offset),
+      }));
+      committed.set(groupId, topics);
     }
     return [];
   });

@@ -1,13 +1,9 @@
 /** Builds the rows of the group list. */
 import type { Caller, ServiceHost } from "../../../host.ts";
+import { memberCountsOn } from "../../../../client/admin/any_group.ts";
 import { ascending } from "../../../../client/availability.ts";
-import type { ClusterClient, Node } from "../../../../client/cluster.ts";
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
-import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
-import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
-import { ShareGroupDescribe } from "../../../../protocol/messages/77_share_group_describe.ts";
-import { StreamsGroupDescribe } from "../../../../protocol/messages/89_streams_group_describe.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
@@ -22,20 +18,6 @@ import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
 /** The number of groups per describe request. */
 const GROUPS_PER_REQUEST = 50;
 
-/** Each type of group has its own API. */
-function describeGroups(client: ClusterClient, node: Node, type: string, groupIds: string[]) {
-  switch (type) {
-    case "Consumer":
-      return client.sendToNode(node, ConsumerGroupDescribe, { groupIds });
-    case "Share":
-      return client.sendToNode(node, ShareGroupDescribe, { groupIds });
-    case "Streams":
-      return client.sendToNode(node, StreamsGroupDescribe, { groupIds });
-    default:
-      return client.sendToNode(node, DescribeGroups, { groups: groupIds });
-  }
-}
-
 /** Returns the number of members of each group. */
 async function memberCounts(
   { nodes }: ClusterState,
@@ -46,18 +28,13 @@ async function memberCounts(
     if (state === "Empty" || state === "Dead") counts.set(groupId, 0);
     return !counts.has(groupId);
   });
-  const describe = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
-    await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
-      const ids = chunk.map(({ groupId }) => groupId);
-      const { groups } = await describeGroups(nodes.client, node, type, ids);
-      for (const { groupId, errorCode, members } of groups) {
-        if (errorCode === 0) counts.set(groupId, members.length);
-      }
-      return [];
-    });
-  };
   for (const [type, ofType] of Map.groupBy(active, ({ type }) => type)) {
-    await describe(type, Map.groupBy(ofType, ({ coordinator }) => coordinator));
+    const found = await nodes.query(
+      Map.groupBy(ofType, ({ coordinator }) => coordinator),
+      GROUPS_PER_REQUEST,
+      (node, chunk) => memberCountsOn(nodes.client, node, type, chunk.map((each) => each.groupId)),
+    );
+    for (const [groupId, count] of found) counts.set(groupId, count);
   }
   return counts;
 }

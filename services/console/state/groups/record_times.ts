@@ -3,8 +3,8 @@
  * computed without monitoring groups continuously.
  */
 import type { TopicImage } from "../../../host.ts";
+import { sendFetch } from "../../../../client/consumer/fetch.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { batchesOf } from "../../../../protocol/records/read.ts";
 import type { Nodes } from "../nodes.ts";
 
@@ -126,23 +126,14 @@ export class RecordTimes {
     let pendingLookups = 0;
     return await this.nodes.query(byNode, size, async (node, chunk) => {
       if (pendingLookups >= PENDING_LOOKUPS_MAX) return chunk;
-      const byTopic = Map.groupBy(chunk, ({ topic }) => topic);
-      const response = await this.nodes.client.sendToNode(node, Fetch, {
-        maxWaitMs: 0,
-        minBytes: 0,
-        maxBytes: size * bytesMax,
-        topics: Array.from(byTopic, ([{ name: topic, id: topicId }, ofTopic]) => ({
-          topic,
-          topicId,
-          partitions: ofTopic.map(({ partition, offset: fetchOffset }) => ({
-            partition,
-            fetchOffset,
-            partitionMaxBytes: bytesMax,
-          })),
-        })),
-      });
+      const responses = await sendFetch(
+        this.nodes.client,
+        chunk.map((each) => ({ ...each, topic: each.topic.name })),
+        new Map(chunk.map(({ topic }) => [topic.name, { topicId: topic.id }])),
+        { leader: node, maxWaitMs: 0, bytesMax: size * bytesMax, partitionBytesMax: bytesMax },
+      );
       const records = new Map<string, { bytes: Uint8Array; highWatermark: number }>();
-      for (const { topic, topicId, partitions } of response.responses) {
+      for (const { topic, topicId, partitions } of responses) {
         for (const { partitionIndex, errorCode, records: bytes, highWatermark } of partitions) {
           if (errorCode !== ErrorCode.NONE || bytes === null) continue;
           records.set(`${topicId}${topic}/${partitionIndex}`, { bytes, highWatermark });

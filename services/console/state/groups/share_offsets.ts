@@ -2,12 +2,16 @@
  * The positions of share groups. A stored start offset trails the acknowledgements, so the oldest
  * unfinished record, from which time lag is computed, is found in the stored delivery states.
  */
-import { type ShareOffset, toShareOffsets } from "../../../../client/admin/share_groups.ts";
+import {
+  findShareCoordinators,
+  readShareStates,
+  type SharePartition,
+  sharePartitionKey,
+  type StoredShareState,
+} from "../../../../client/admin/coordinators.ts";
+import { type ShareOffset, shareOffsetsOn } from "../../../../client/admin/share_groups.ts";
 import { ifAvailable } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
-import { ReadShareGroupState } from "../../../../protocol/messages/84_read_share_group_state.ts";
-import { DescribeShareGroupOffsets } from "../../../../protocol/messages/90_describe_share_group_offsets.ts";
 import type { Nodes } from "../nodes.ts";
 
 /** The coordinator queries other brokers for each partition, so requests are kept small. */
@@ -19,10 +23,6 @@ const RESPONSE_MS_MAX = 4_000;
 /** The maximum number of states read per call. Time lag is unknown for the other partitions. */
 const STATE_READS_MAX = 2_000;
 
-/** FindCoordinator's key type for share-partitions. */
-const SHARE_KEY = 2;
-/** With this leader epoch, a read fences no leader. */
-const NO_LEADER_EPOCH = -1;
 /** The stored states Acknowledged and Archived. */
 const FINISHED_STATES: readonly number[] = [2, 4];
 
@@ -44,17 +44,8 @@ export interface ShareTopic {
   readonly share: readonly ShareProgress[];
 }
 
-interface StoredState {
-  readonly startOffset: number;
-  readonly stateBatches: readonly {
-    readonly firstOffset: number;
-    readonly lastOffset: number;
-    readonly deliveryState: number;
-  }[];
-}
-
 /** Offsets between the batches have never been delivered. */
-export function firstUnfinished({ startOffset, stateBatches }: StoredState): number {
+export function firstUnfinished({ startOffset, stateBatches }: StoredShareState): number {
   let offset = startOffset;
   for (const batch of stateBatches.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
     if (batch.lastOffset < offset) continue;
@@ -64,55 +55,19 @@ export function firstUnfinished({ startOffset, stateBatches }: StoredState): num
   return offset;
 }
 
-interface SharePartition {
-  readonly groupId: string;
-  readonly topicId: string;
-  readonly partition: number;
-}
-
-/** The share coordinator's key, which has the topic ID in Kafka's text form. */
-function keyOf({ groupId, topicId, partition }: SharePartition): string {
-  return `${groupId}:${topicId}:${partition}`;
-}
-
-/** Returns the first unfinished offsets by `keyOf`, omitting those that cannot be read. */
+/** Returns the first unfinished offsets by `sharePartitionKey`, omitting those that cannot be read. */
 async function readFirstUnfinished(
   nodes: Nodes,
   offsets: readonly SharePartition[],
 ): Promise<Map<string, number>> {
-  const found = new Map<string, number>();
-  if (offsets.length === 0) return found;
-  const response = await ifAvailable(
-    nodes.client.request(FindCoordinator, {
-      keyType: SHARE_KEY,
-      coordinatorKeys: offsets.map(keyOf),
-    }),
+  if (offsets.length === 0) return new Map();
+  const byNode = await ifAvailable(findShareCoordinators(nodes.client, offsets));
+  const states = await nodes.query(
+    byNode ?? new Map<number, SharePartition[]>(),
+    STATE_READS_MAX,
+    (node, chunk) => readShareStates(nodes.client, node, chunk),
   );
-  const nodeIds = new Map(response?.coordinators.map(({ key, nodeId }) => [key, nodeId]));
-  const byNode = Map.groupBy(offsets, (each) => nodeIds.get(keyOf(each)) ?? -1);
-  await nodes.query(byNode, STATE_READS_MAX, async (node, chunk) => {
-    for (const [groupId, ofGroup] of Map.groupBy(chunk, ({ groupId }) => groupId)) {
-      const topics = Array.from(
-        Map.groupBy(ofGroup, ({ topicId }) => topicId),
-        ([topicId, ofTopic]) => ({
-          topicId,
-          partitions: ofTopic.map(({ partition }) => ({ partition, leaderEpoch: NO_LEADER_EPOCH })),
-        }),
-      );
-      const { results } = await nodes.client.sendToNode(node, ReadShareGroupState, {
-        groupId,
-        topics,
-      });
-      for (const { topicId, partitions } of results) {
-        for (const { partition, errorCode, ...state } of partitions) {
-          if (errorCode !== ErrorCode.NONE) continue;
-          found.set(keyOf({ groupId, topicId, partition }), firstUnfinished(state));
-        }
-      }
-    }
-    return [];
-  });
-  return found;
+  return new Map(states.map((state) => [sharePartitionKey(state), firstUnfinished(state)]));
 }
 
 /**
@@ -132,7 +87,7 @@ export async function toShareTopics(
   started.sort((a, b) => Number(b.lag! > 0) - Number(a.lag! > 0));
   const exact = await readFirstUnfinished(nodes, started.slice(0, STATE_READS_MAX));
   const toTopic = (groupId: string, topic: string, offsets: readonly ShareOffset[]): ShareTopic => {
-    const firstOffsets = offsets.map((each) => exact.get(keyOf({ groupId, ...each })));
+    const firstOffsets = offsets.map((each) => exact.get(sharePartitionKey({ groupId, ...each })));
     return {
       groupId,
       topic,
@@ -166,18 +121,16 @@ export async function fetchShareTopics(
   const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
   await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
     if (remaining <= 0 || slowNodes.has(node.id)) return [];
-    const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
     const response = await nodes.readWithin(RESPONSE_MS_MAX, (client) =>
       nodes.withRetries(
-        () => client.sendToNode(node, DescribeShareGroupOffsets, request),
-        ({ groups }) => groups.map(({ errorCode }) => errorCode),
+        () => shareOffsetsOn(client, node, chunk.map(({ groupId }) => groupId)),
+        (groups) => groups.map(({ errorCode }) => errorCode),
       ));
     if (response === null) slowNodes.add(node.id);
-    for (const group of response?.groups ?? []) {
-      if (group.errorCode !== ErrorCode.NONE) continue;
-      const offsets = toShareOffsets(group);
+    for (const { groupId, errorCode, offsets } of response ?? []) {
+      if (errorCode !== ErrorCode.NONE) continue;
       remaining -= offsets.length;
-      byGroup.set(group.groupId, offsets);
+      byGroup.set(groupId, offsets);
     }
     return [];
   });

@@ -1,9 +1,8 @@
 /** The state of all nodes and their issues, for the overview and the list of brokers. */
 import type { ServiceHost } from "../../../host.ts";
+import { type BrokerDescription, describeCluster } from "../../../../client/admin/brokers.ts";
 import { ascending } from "../../../../client/availability.ts";
-import { requireNoError } from "../../../../client/cluster.ts";
 import { ErrorCode, errorMessage } from "../../../../protocol/errors.ts";
-import { DescribeCluster } from "../../../../protocol/messages/60_describe_cluster.ts";
 import type { Brokers, Quorum } from "../../api/brokers.ts";
 import type { Cluster, Disk, Node } from "../../api/cluster.ts";
 import { getLiveness, type Liveness } from "../availability.ts";
@@ -24,15 +23,8 @@ export function sumBytes(directories: readonly LogDirectory[]): number {
   return directories.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-interface Registration {
-  readonly host: string;
-  readonly port: number;
-  readonly rack: string | null;
-  readonly isFenced: boolean;
-}
-
 interface Observations {
-  readonly brokers: ReadonlyMap<number, Registration>;
+  readonly brokers: ReadonlyMap<number, BrokerDescription>;
   readonly liveness: Liveness;
   readonly quorum: Quorum | null;
   readonly sizes: LogSizes;
@@ -107,7 +99,7 @@ export async function surveyBrokers(context: CallerContext): Promise<BrokerSurve
   const describing = readQuorum(state.nodes);
   const [reports, described, liveness, quorum, sizes] = await Promise.all([
     reporting,
-    cluster.request(DescribeCluster, { includeFencedBrokers: true }),
+    describeCluster(cluster, { includeFenced: true }),
     probing,
     // Without a controller, the request would only time out.
     Promise.race([
@@ -116,12 +108,11 @@ export async function surveyBrokers(context: CallerContext): Promise<BrokerSurve
     ]),
     state.sizes.get(),
   ]);
-  requireNoError(described.errorCode, described.errorMessage);
   const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
   const totals = await serviceHost.pacer.run(
     countPartitions(serviceHost.topics.values(), liveness, canDescribe),
   );
-  const brokers = new Map(described.brokers.map((broker) => [broker.brokerId, broker]));
+  const brokers = new Map(described.brokers.map((broker) => [broker.id, broker]));
   const voters = quorum?.members.filter(({ role }) => role !== "observer") ?? [];
   const nodes = ascending([...brokers.keys(), ...voters.map(({ id }) => id)])
     .map((id) => nodeOf(id, { brokers, liveness, quorum, sizes, totals }));

@@ -66,7 +66,8 @@ async function resolve(
   isCommitted: boolean,
 ): Promise<Pick<PageRequest, "positions" | "beginnings" | "ends">> {
   // A cursor that passed an open transaction would never return its records.
-  const logOffsets = (await topicOffsets(nodes, [topic], Number(isCommitted))).get(topic.name)!;
+  const isolation = isCommitted ? "committed" : "uncommitted";
+  const logOffsets = (await topicOffsets(nodes, [topic], isolation)).get(topic.name)!;
   const available = [...positions].filter(([partition]) => logOffsets.ends[partition] !== null);
   const resolved = new Map<number, number>();
   const beginnings = new Map<number, number>();

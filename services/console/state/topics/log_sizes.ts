@@ -1,18 +1,14 @@
 /** Collects the disk usage of partitions from all brokers. */
 import type { TopicImage } from "../../../host.ts";
+import { describeLogDirs, type LogDir } from "../../../../client/admin/log_dirs.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { DescribeLogDirs } from "../../../../protocol/messages/35_describe_log_dirs.ts";
 import type { Nodes } from "../nodes.ts";
 
-export interface LogDirectory {
+export interface LogDirectory extends Omit<LogDir, "logs"> {
   readonly nodeId: number;
-  readonly path: string;
-  readonly errorCode: number;
   /** The total size of its logs. */
   readonly bytes: number;
-  readonly totalBytes: number | null;
-  readonly usableBytes: number | null;
 }
 
 export interface LogSizes {
@@ -23,35 +19,21 @@ export interface LogSizes {
   readonly missingNodes: readonly number[];
 }
 
-const orNull = (bytes: number) => bytes < 0 ? null : bytes;
-
 export async function logSizes(
   nodes: Nodes,
   topics: ReadonlyMap<string, TopicImage>,
 ): Promise<LogSizes> {
   const replicas = new Map<string, Map<number, number>>();
   const directories = await nodes.queryAll(async (node) => {
-    const { results } = await nodes.client.sendToNode(node, DescribeLogDirs, { topics: null });
-    return results.map(({ errorCode, logDir, topics, totalBytes, usableBytes }): LogDirectory => {
-      let bytes = 0;
-      for (const { name, partitions } of topics) {
-        const key = `${node.id}/${name}`;
-        const sizes = replicas.get(key) ?? new Map<number, number>();
-        replicas.set(key, sizes);
-        for (const { partitionIndex, partitionSize, isFutureKey } of partitions) {
-          bytes += partitionSize;
-          // A future log, which is still being copied, is not a replica yet.
-          if (!isFutureKey) sizes.set(partitionIndex, partitionSize);
-        }
+    const found = await describeLogDirs(nodes.client, node);
+    return found.map(({ logs, ...directory }): LogDirectory => {
+      let total = 0;
+      for (const { topic, partition, bytes, isFuture } of logs) {
+        const key = `${node.id}/${topic}`;
+        total += bytes;
+        if (!isFuture) replicas.set(key, (replicas.get(key) ?? new Map()).set(partition, bytes));
       }
-      return {
-        nodeId: node.id,
-        path: logDir,
-        errorCode,
-        bytes,
-        totalBytes: errorCode === ErrorCode.NONE ? orNull(totalBytes) : null,
-        usableBytes: errorCode === ErrorCode.NONE ? orNull(usableBytes) : null,
-      };
+      return { ...directory, nodeId: node.id, bytes: total };
     });
   });
   const complete = new Set(directories.map(({ nodeId }) => nodeId));

@@ -1,9 +1,8 @@
 /** Lists a topic's idempotent and transactional producers from its leaders' producer state. */
 import type { TopicImage } from "../../../host.ts";
+import { describeProducersOn, listTransactionsOn } from "../../../../client/admin/transactions.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { isRetriable } from "../../../../protocol/errors.ts";
-import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
-import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
 import type { TopicProducer } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
@@ -16,7 +15,7 @@ async function transactionalIds(
   { serviceHost, cluster }: CallerContext,
 ): Promise<Map<number, string>> {
   const states = await getClusterState(serviceHost).nodes.queryAll(async (node) =>
-    (await cluster.sendToNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
+    (await listTransactionsOn(cluster, node)).transactionStates
   );
   return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
 }
@@ -33,21 +32,11 @@ export async function describeProducers(
 ): Promise<Producers> {
   const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
   const { nodes } = getClusterState(context.serviceHost);
-  const responses = await nodes.query(
-    byLeader,
-    partitions.length,
-    async (node, partitionIndexes) => {
-      const { topics } = await nodes.withRetries(
-        () =>
-          context.cluster.sendToNode(node, DescribeProducers, {
-            topics: [{ name, partitionIndexes }],
-          }),
-        ({ topics }) =>
-          topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
-      );
-      return topics.flatMap(({ partitions }) => partitions);
-    },
-  );
+  const responses = await nodes.query(byLeader, partitions.length, (node, led) =>
+    nodes.withRetries(
+      () => describeProducersOn(context.cluster, node, name, led),
+      (results) => results.map(({ errorCode }) => errorCode),
+    ));
   const unavailable = new Set(partitions.keys());
   const found = responses.flatMap(
     ({ errorCode, errorMessage, partitionIndex, activeProducers }) => {

@@ -10,8 +10,6 @@ import { requireTopic } from "./topic_changes.ts";
 import { offsetsAt, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
-const READ_COMMITTED = 1;
-
 const text = (offset: number | null | undefined) => offset == null ? null : String(offset);
 
 export async function topicDetails(
@@ -25,7 +23,7 @@ export async function topicDetails(
   const [[row], offsets, stable, size, tiers, configs, metadata] = await Promise.all([
     topicRows(serviceHost, caller, [topic], { found }),
     found,
-    offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
+    offsetsAt(nodes, [topic], LATEST, "committed"),
     sizes.get(),
     tiered.get(),
     entityConfigs(cluster, { kind: "topic", name }, serviceHost.config),

@@ -1,9 +1,9 @@
 /** Looks up the start and end offsets of many topics with batched requests. */
 import type { TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
-import { EARLIEST, LATEST } from "../../../../client/consumer/reader.ts";
+import type { Isolation, TopicPartition } from "../../../../client/consumer/fetch.ts";
+import { EARLIEST, LATEST, listOffsetsOn } from "../../../../client/consumer/reader.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
 import type { Nodes } from "../nodes.ts";
 import { lowerBound } from "../partial.ts";
 
@@ -37,11 +37,6 @@ function toTopicOffsets(beginnings: Offsets, ends: Offsets): TopicOffsets {
   return { beginnings: known(beginnings), ends: known(ends), unavailable };
 }
 
-interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
-
 /** Groups partitions by leader. */
 function byLeader(topics: Iterable<TopicImage>): Map<number, TopicPartition[]> {
   const led = new Map<number, TopicPartition[]>();
@@ -63,7 +58,7 @@ export async function offsetsAt(
   nodes: Nodes,
   topics: readonly TopicImage[],
   timestamp: number,
-  isolationLevel = 0,
+  isolation?: Isolation,
 ): Promise<Map<string, Offsets>> {
   const found = new Map(
     topics.map(({ name, partitions }) => [name, new Array<number | null>(partitions.length)]),
@@ -72,30 +67,16 @@ export async function offsetsAt(
   const responses = await nodes.query(
     byLeader(topics),
     PARTITIONS_PER_REQUEST,
-    async (node, chunk) => {
-      const request = {
-        replicaId: -1,
-        isolationLevel,
-        topics: Array.from(Map.groupBy(chunk, ({ topic }) => topic), ([name, group]) => ({
-          name,
-          partitions: group.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
-        })),
-      };
-      const { topics } = await nodes.withRetries(
-        () => nodes.client.sendToNode(node, ListOffsets, request),
-        ({ topics }) =>
-          topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
-      );
-      return topics;
-    },
+    (node, chunk) =>
+      nodes.withRetries(
+        () => listOffsetsOn(nodes.client, node, chunk, timestamp, isolation),
+        (results) => results.map(({ errorCode }) => errorCode),
+      ),
   );
-  for (const { name, partitions } of responses) {
-    const offsets = found.get(name)!;
-    for (const { partitionIndex, errorCode, offset } of partitions) {
-      if (errorCode !== ErrorCode.NONE) continue;
-      if (offset >= 0) offsets[partitionIndex] = offset;
-      else if (timestamp >= 0) offsets[partitionIndex] = NO_RECORD;
-    }
+  for (const { topic, partition, errorCode, offset } of responses) {
+    if (errorCode !== ErrorCode.NONE) continue;
+    if (offset >= 0) found.get(topic)![partition] = offset;
+    else if (timestamp >= 0) found.get(topic)![partition] = NO_RECORD;
   }
   return found;
 }
@@ -103,10 +84,10 @@ export async function offsetsAt(
 export async function topicOffsets(
   nodes: Nodes,
   topics: readonly TopicImage[],
-  isolationLevel = 0,
+  isolation?: Isolation,
 ): Promise<Map<string, TopicOffsets>> {
   const [beginnings, ends] = await Promise.all(
-    [EARLIEST, LATEST].map((timestamp) => offsetsAt(nodes, topics, timestamp, isolationLevel)),
+    [EARLIEST, LATEST].map((timestamp) => offsetsAt(nodes, topics, timestamp, isolation)),
   );
   return new Map(
     topics.map(({ name }) => [

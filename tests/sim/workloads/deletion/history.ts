@@ -1,9 +1,6 @@
 /** Histories in which one node's clock or files are wrong, and no replica may lose a record because of it. */
 import { readPartitions } from "../../../../client/admin/reassignment/layout.ts";
-import {
-  planUncleanElections,
-  runUncleanElections,
-} from "../../../../client/admin/unclean_election.ts";
+import { planUncleanElections, runUncleanElections } from "../../../../client/admin/elections.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import type { MemoryFiles } from "../../../../lib/testing/memory_files.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
