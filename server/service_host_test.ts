@@ -1,5 +1,6 @@
+import { listGroups } from "../client/admin/all_groups.ts";
 import { requireNoError } from "../client/cluster.ts";
-import { describeGroup, listGroups } from "../client/admin/groups.ts";
+import { describeGroup } from "../client/admin/groups.ts";
 import { Producer } from "../client/producer/producer.ts";
 import { fetchRecords, resolvePosition } from "../client/consumer/reader.ts";
 import { assertEquals, assertMatch, assertRejects } from "../lib/testing/assert.ts";

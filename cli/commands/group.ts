@@ -1,4 +1,5 @@
 /** `group list|describe|members|delete`. See `reset_offsets.ts` for `group reset-offsets`. */
+import { listAvailableGroups } from "../../client/admin/all_groups.ts";
 import {
   availableOffsets,
   coordinatorsUnavailableError,
@@ -19,7 +20,6 @@ import {
   GROUP_TYPES,
   type GroupDescription,
   type GroupMember,
-  listAvailableGroups,
 } from "../../client/admin/groups.ts";
 import { groupLags } from "../../client/admin/group_lags.ts";
 import { LATEST } from "../../client/consumer/reader.ts";

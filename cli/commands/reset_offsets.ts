@@ -2,6 +2,7 @@
  * `group reset-offsets|delete-offsets`: plans and prints a change to a group's offsets and, with
  * `--execute`, applies it.
  */
+import { listAvailableGroups } from "../../client/admin/all_groups.ts";
 import {
   type OffsetReset,
   planOffsetResets,
@@ -25,7 +26,7 @@ import {
   partitionName,
   type PartitionOffset,
 } from "../../client/admin/group_offsets.ts";
-import { type GroupDescription, listAvailableGroups } from "../../client/admin/groups.ts";
+import type { GroupDescription } from "../../client/admin/groups.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { decodeText } from "../../lib/text/text_encoding.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** A snapshot source that queries a running broker through the Kafka protocol. */
-import { brokerConfigs } from "../../client/admin/broker_configs.ts";
+import { brokerConfigs } from "../../client/admin/brokers.ts";
 import { configValues, describeConfigs, topicResource } from "../../client/admin/configs.ts";
 import { allGroupOverrides } from "../../client/admin/group_configs.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";

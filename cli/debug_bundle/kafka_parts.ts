@@ -1,4 +1,5 @@
 /** Bundle parts collected through the Kafka protocol: topics, groups, producers and the quorum. */
+import { listAvailableGroups } from "../../client/admin/all_groups.ts";
 import { sendDescribeCluster } from "../../client/admin/brokers.ts";
 import { describeConfigs, topicResource } from "../../client/admin/configs.ts";
 import { sendDescribeLogDirs } from "../../client/admin/log_dirs.ts";
@@ -7,7 +8,6 @@ import { describeProducersOn, listTransactionsOn } from "../../client/admin/tran
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { describeAnyGroup } from "../../client/admin/any_group.ts";
 import { committedOffsets } from "../../client/admin/group_offsets.ts";
-import { listAvailableGroups } from "../../client/admin/groups.ts";
 import { shareOffsets } from "../../client/admin/share_groups.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import type { Part } from "./bundle.ts";

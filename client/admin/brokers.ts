@@ -3,8 +3,10 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import { brokerResource, type ConfigEntry, readConfigs } from "./configs.ts";
+import { nullOn, viaBroker } from "./requests.ts";
 
-export interface BrokerDescription extends Node {
+export interface RegisteredBroker extends Node {
   readonly rack: string | null;
   readonly isFenced: boolean;
 }
@@ -18,13 +20,33 @@ export function sendDescribeCluster(cluster: ClusterClient, includeFencedBrokers
 export async function describeCluster(
   cluster: ClusterClient,
   { includeFenced = false } = {},
-): Promise<{ clusterId: string; controllerId: number; brokers: BrokerDescription[] }> {
+): Promise<{ clusterId: string; controllerId: number; brokers: RegisteredBroker[] }> {
   const response = await sendDescribeCluster(cluster, includeFenced);
   requireNoError(response.errorCode, response.errorMessage);
   const brokers = response.brokers
     .map(({ brokerId: id, host, port, rack, isFenced }) => ({ id, host, port, rack, isFenced }))
     .sort((a, b) => a.id - b.id);
   return { clusterId: response.clusterId, controllerId: response.controllerId, brokers };
+}
+
+/** Returns the brokers by ID. Apache Kafka before 4.0 omits the fenced ones. */
+export async function registeredBrokers(cluster: ClusterClient): Promise<RegisteredBroker[]> {
+  const all = await describeCluster(cluster, { includeFenced: true }).catch(
+    nullOn("UNSUPPORTED_VERSION"),
+  );
+  return (all ?? await describeCluster(cluster)).brokers;
+}
+
+/** Returns a broker's effective configs or, for null, the cluster-wide defaults that are set. */
+export async function brokerConfigs(
+  cluster: ClusterClient,
+  broker: Node | null,
+): Promise<ConfigEntry[]> {
+  const configs = await readConfigs(viaBroker(cluster, broker), brokerResource(broker?.id), {
+    includeDocumentation: true,
+  });
+  return configs.map((each) => each.isSensitive ? { ...each, value: null } : each)
+    .sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
 /** Returns one broker's view of the given topics, or of all topics if `names` is null. */

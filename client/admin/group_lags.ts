@@ -4,9 +4,9 @@ import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import type { MonitoredCluster } from "../availability.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
 import { LATEST } from "../consumer/reader.ts";
+import type { GroupListing } from "./all_groups.ts";
 import { leaderOffsets, tryBroker } from "./cluster_offsets.ts";
 import { committedOffsetsOn, partitionName } from "./group_offsets.ts";
-import type { GroupListing } from "./groups.ts";
 import { shareOffsetsOn } from "./share_groups.ts";
 
 const GROUPS_PER_REQUEST = 200;

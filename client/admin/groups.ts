@@ -1,5 +1,4 @@
-/** Lists, describes and deletes groups. */
-import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
+/** Describes and deletes groups, and lists those of one coordinator. */
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
@@ -10,12 +9,6 @@ import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import {
-  coordinatorsUnavailableError,
-  ifAvailable,
-  unavailableCoordinators,
-} from "../availability.ts";
-import type { BrokerMonitor } from "../broker_monitor.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 export const GROUP_TYPES = ["Classic", "Consumer", "Share", "Streams"] as const;
@@ -121,16 +114,6 @@ export interface GroupFilter {
   readonly types: readonly string[];
 }
 
-export interface GroupListing {
-  readonly groups: readonly ListedGroup[];
-  /** The broker that listed each group, by group ID. */
-  readonly coordinators: ReadonlyMap<string, Node>;
-  /** Brokers whose groups are missing. */
-  readonly unavailableCoordinators: readonly number[];
-  /** False if the offsets topic is missing or hidden from the caller, so that an offline coordinator would go unnoticed. */
-  readonly isVerified: boolean;
-}
-
 /** Lists the groups of one coordinator. The list is incomplete if `errorCode` is set. */
 export async function listGroupsOn(
   cluster: ClusterClient,
@@ -145,59 +128,6 @@ export async function listGroupsOn(
     return { groupId, type: type ?? groupType, protocolType, state };
   });
   return { errorCode: response.errorCode, groups };
-}
-
-/** Returns the groups of all available coordinators, sorted by ID. Throws `KafkaError`. */
-export async function listAvailableGroups(
-  cluster: ClusterClient,
-  filter: GroupFilter,
-  monitor?: BrokerMonitor,
-): Promise<GroupListing> {
-  // Naming the offsets topic would log a denial for every caller that may not describe it.
-  const { brokers, topics } = await cluster.withRetries(() => cluster.metadata(null));
-  const responded = new Set<number>();
-  const coordinators = new Map<string, Node>();
-  const lists = await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
-    const node = { id, host, port };
-    const list = () =>
-      cluster.withRetries(async () => {
-        const response = await listGroupsOn(cluster, node, filter);
-        requireNoError(response.errorCode);
-        return response.groups;
-      });
-    const groups = await ifAvailable(monitor?.read(node, list) ?? list());
-    if (groups !== null) responded.add(id);
-    for (const { groupId } of groups ?? []) coordinators.set(groupId, node);
-    return groups ?? [];
-  }));
-  const offsetsTopic = topics.find(({ name, errorCode }) =>
-    name === GROUP_METADATA_TOPIC && errorCode === ErrorCode.NONE
-  );
-  // If the placement of the coordinators is unknown, any broker may be one.
-  const partitions = offsetsTopic?.partitions
-    .map(({ leaderId: leader, replicaNodes: replicas }) => ({ leader, replicas })) ??
-    brokers.map(({ nodeId }) => ({ leader: nodeId, replicas: [nodeId] }));
-  // While a group moves between coordinators, both may list it.
-  const byId = new Map(lists.flat().map((group) => [group.groupId, group]));
-  return {
-    groups: [...byId.values()].sort((a, b) => a.groupId < b.groupId ? -1 : 1),
-    coordinators,
-    unavailableCoordinators: unavailableCoordinators(partitions, responded),
-    isVerified: offsetsTopic !== undefined,
-  };
-}
-
-/**
- * Returns the groups of all coordinators, sorted by ID. Throws `KafkaError`:
- * COORDINATOR_NOT_AVAILABLE if some are missing.
- */
-export async function listGroups(
-  cluster: ClusterClient,
-  filter: GroupFilter,
-): Promise<readonly ListedGroup[]> {
-  const { groups, unavailableCoordinators } = await listAvailableGroups(cluster, filter);
-  if (unavailableCoordinators.length === 0) return groups;
-  throw coordinatorsUnavailableError(unavailableCoordinators);
 }
 
 /**

@@ -5,7 +5,8 @@ import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
-import { deleteGroup, describeGroup, listGroups } from "./groups.ts";
+import { listGroups } from "./all_groups.ts";
+import { deleteGroup, describeGroup } from "./groups.ts";
 import { assignmentBytes, startFakeCluster } from "../testing/fake_groups.ts";
 
 const ALL = { states: [], types: [] };

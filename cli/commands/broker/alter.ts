@@ -5,7 +5,7 @@ import {
   brokerConfigs,
   type RegisteredBroker,
   registeredBrokers,
-} from "../../../client/admin/broker_configs.ts";
+} from "../../../client/admin/brokers.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { BROKER_CONFIGS } from "../../../config/broker/mod.ts";
 import { brokerConfigKey } from "../../../config/broker_config.ts";

@@ -1,6 +1,6 @@
 /** `broker list|configs`. */
 import type { ConfigEntry } from "../../../client/admin/configs.ts";
-import { brokerConfigs, registeredBrokers } from "../../../client/admin/broker_configs.ts";
+import { brokerConfigs, registeredBrokers } from "../../../client/admin/brokers.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { BROKER_CONFIGS } from "../../../config/broker/mod.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";

@@ -1,6 +1,6 @@
 /** What a cluster's brokers report about a config key, completed by Takhin's own declarations. */
 import type { ConfigEntry } from "../../../client/admin/configs.ts";
-import type { RegisteredBroker } from "../../../client/admin/broker_configs.ts";
+import type { RegisteredBroker } from "../../../client/admin/brokers.ts";
 import { brokerConfigKey } from "../../../config/broker_config.ts";
 import { needsRestart } from "../../../config/startup_keys.ts";
 import { InputError } from "../../command.ts";

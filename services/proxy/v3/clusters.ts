@@ -1,5 +1,5 @@
 /** The v3 routes for the cluster and its brokers. */
-import { type BrokerDescription, describeCluster } from "../../../client/admin/brokers.ts";
+import { describeCluster, type RegisteredBroker } from "../../../client/admin/brokers.ts";
 import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
@@ -19,7 +19,7 @@ async function clusterData(call: Call) {
   });
 }
 
-function brokerData(call: Call, { id: brokerId, host, port, rack }: BrokerDescription) {
+function brokerData(call: Call, { id: brokerId, host, port, rack }: RegisteredBroker) {
   const path = ["brokers", brokerId];
   return resource(call, "KafkaBroker", path, [["broker", brokerId]], {
     broker_id: brokerId,

@@ -1,7 +1,8 @@
 /** Describes all client-visible state of a broker's log directories, one item per line. */
+import { listGroups } from "../../../client/admin/all_groups.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
-import { describeGroup, listGroups } from "../../../client/admin/groups.ts";
+import { describeGroup } from "../../../client/admin/groups.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";

@@ -1,5 +1,5 @@
+import { listAvailableGroups } from "../../../client/admin/all_groups.ts";
 import { SecuredBroker } from "../../support/secured_broker.ts";
-import { listAvailableGroups } from "../../../client/admin/groups.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 
 Deno.test("groups: listing them without access to the offsets topic logs no denial for it", async () => {

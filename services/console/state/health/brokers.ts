@@ -1,6 +1,6 @@
 /** The state of all nodes and their issues, for the overview and the list of brokers. */
 import type { ServiceHost } from "../../../host.ts";
-import { type BrokerDescription, describeCluster } from "../../../../client/admin/brokers.ts";
+import { describeCluster, type RegisteredBroker } from "../../../../client/admin/brokers.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { ErrorCode, errorMessage } from "../../../../protocol/errors.ts";
 import type { Brokers, Quorum } from "../../api/brokers.ts";
@@ -24,7 +24,7 @@ export function sumBytes(directories: readonly LogDirectory[]): number {
 }
 
 interface Observations {
-  readonly brokers: ReadonlyMap<number, BrokerDescription>;
+  readonly brokers: ReadonlyMap<number, RegisteredBroker>;
   readonly liveness: Liveness;
   readonly quorum: Quorum | null;
   readonly sizes: LogSizes;
