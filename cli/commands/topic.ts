@@ -27,9 +27,6 @@ import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
 import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
 
-export const TOPIC_RESOURCE = 2;
-const TOPIC_CONFIG_SOURCE = 1;
-
 const CONFIG_OPTION = {
   value: "KEY=VALUE",
   letter: "c",
@@ -120,16 +117,6 @@ export const topicList: Command = {
     });
   },
 };
-
-/** Returns the topic-level overrides in a DescribeConfigs result. */
-export function configOverridesOf(
-  configs: readonly { name: string; value: string | null; configSource: number }[],
-): Record<string, string> {
-  return Object.fromEntries(
-    configs.filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE)
-      .map(({ name, value }) => [name, value ?? ""]),
-  );
-}
 
 /**
  * Calls `run` for each topic. Reports a Kafka error and continues with the next topic. Returns the
