@@ -30,6 +30,15 @@ Deno.test("AvroConverter: registers, looks up and resolves references over the R
     schema: { ...STRING, version: 1 },
     value: "a",
   });
+  const { guid } = await (await fetch(`${url}subjects/t-value/versions/1`)).json();
+  for (
+    const header of [bytes.subarray(0, 5), Uint8Array.fromHex(`01${guid.replaceAll("-", "")}`)]
+  ) {
+    assertEquals(
+      await open(url).decode("t", bytes.subarray(5), header),
+      await open(url).decode("t", bytes),
+    );
+  }
   const incompatible = async () => await open(url).encode("t", { ...STRING, type: "int32" }, 1);
   await assertRejects(incompatible, DataError, "incompatible");
   const unknown = async () => await open(url).decode("t", Uint8Array.of(0, 0, 0, 9, 9));

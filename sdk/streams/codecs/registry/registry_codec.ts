@@ -1,5 +1,8 @@
 /** A codec in Confluent's wire format. It always writes the schema ID as a prefix. */
-import type { RegistryClient } from "../../../../client/schema_registry/registry_client.ts";
+import type {
+  RegisteredSchema,
+  RegistryClient,
+} from "../../../../client/schema_registry/registry_client.ts";
 import {
   schemaDataOf,
   type SchemaId,
@@ -10,7 +13,6 @@ import { concatenate } from "../../../../lib/bytes.ts";
 import { keepingAlive } from "../../../runtime/clock.ts";
 import type { Codec, CodecTarget } from "../../api.d.ts";
 import { schemaIdHeaders } from "../../model/schema_ids.ts";
-import { DecoderCache, decoderFor, DECODERS_MAX } from "./decoders.ts";
 import type { Decode, Format } from "./formats.ts";
 
 /** No registry assigns this ID. The test driver uses it, because it does not bind codecs. */
@@ -20,6 +22,65 @@ export interface Registry {
   readonly client: RegistryClient;
   readonly autoRegister: boolean;
   subjectOf(topic: string, part: "key" | "value"): string;
+}
+
+/** The maximum number of cached decoders of one codec. */
+export const DECODERS_MAX = 1_000;
+
+/** A schema that the codec cannot use makes its records undecodable. It does not stop the application. */
+function decoderFor<T>(format: Format<T>, writer: RegisteredSchema<SchemaId>): Decode<T> {
+  try {
+    if (writer.type === format.type) return format.resolve?.(writer) ?? format.decode;
+    throw new TypeError(
+      `Schema ${writer.id} has the type ${writer.type}, but the codec reads ${format.type}`,
+    );
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}
+
+/** Loads decoders by schema ID, and evicts the least recently used ones. */
+class DecoderCache<T> {
+  private readonly decoders = new Map<SchemaId, Decode<T>>();
+  private readonly requests = new Map<SchemaId, Promise<void>>();
+  private lastId: SchemaId | undefined;
+
+  constructor(private readonly client: RegistryClient, private readonly format: Format<T>) {}
+
+  /** Returns undefined if `get` can be called immediately. It rejects if the registry fails. */
+  load(id: SchemaId): Promise<void> | undefined {
+    const decoder = this.decoders.get(id);
+    if (decoder !== undefined) {
+      if (id !== this.lastId) this.add(id, decoder);
+      return undefined;
+    }
+    let request = this.requests.get(id);
+    if (request === undefined) {
+      request = this.client.byId(id)
+        .then((writer) => {
+          // An unknown ID is not cached, because the registry may assign it later.
+          if (writer !== null) this.add(id, decoderFor(this.format, writer));
+        })
+        .finally(() => this.requests.delete(id));
+      this.requests.set(id, request);
+    }
+    return request;
+  }
+
+  get(id: SchemaId): Decode<T> {
+    const decoder = this.decoders.get(id);
+    if (decoder !== undefined) return decoder;
+    throw new Error(`The schema registry has no schema with the ID ${id}`);
+  }
+
+  private add(id: SchemaId, decoder: Decode<T>): void {
+    this.decoders.delete(id);
+    this.decoders.set(id, decoder);
+    this.lastId = id;
+    if (this.decoders.size > DECODERS_MAX) this.decoders.delete(this.decoders.keys().next().value!);
+  }
 }
 
 function encoderOf<T>(format: Format<T>, id: number): Codec<T>["encode"] {

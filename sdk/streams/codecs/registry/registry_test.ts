@@ -11,7 +11,7 @@ import { authority, certificate } from "../../../../lib/testing/certificates.ts"
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { keepingAlive } from "../../../runtime/clock.ts";
 import type { SchemaRegistryOptions } from "../../api.d.ts";
-import { DECODERS_MAX } from "./decoders.ts";
+import { DECODERS_MAX } from "./registry_codec.ts";
 import { schemaRegistry } from "./schema_registry.ts";
 import { createTransport } from "./transport.ts";
 
