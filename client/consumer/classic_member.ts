@@ -95,8 +95,7 @@ export class ClassicMember {
   /** Returns whether the heartbeat succeeded. The response is ignored unless `isCurrent` when it arrives. */
   async heartbeat(isCurrent = () => true): Promise<boolean> {
     const { cluster, groupId } = this.options;
-    const request = { groupId, memberId: this.memberId, generationId: this.generation };
-    const response = await cluster.sendToCoordinator(groupId, Heartbeat, request);
+    const response = await sendHeartbeat(cluster, groupId, this.memberId, this.generation);
     return isCurrent() && this.check(response);
   }
 
@@ -125,6 +124,15 @@ export class ClassicMember {
     this.options.onRejoin(isLost);
     return false;
   }
+}
+
+export function sendHeartbeat(
+  cluster: ClusterClient,
+  groupId: string,
+  memberId: string,
+  generationId: number,
+): Promise<{ readonly errorCode: number }> {
+  return cluster.sendToCoordinator(groupId, Heartbeat, { groupId, memberId, generationId });
 }
 
 /** Prepends the version, always 0, to a subscription or an assignment. */

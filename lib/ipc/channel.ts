@@ -77,8 +77,6 @@ export class FrameDecoder {
   }
 }
 
-export type { ErrorCodec };
-
 const NO_BYTES = new Uint8Array(0);
 
 /** The channel closed before a call completed. The call may have had its effect. */

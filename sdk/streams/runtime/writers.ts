@@ -5,6 +5,7 @@ import {
   partitionName,
 } from "../../../client/admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
+import { sendHeartbeat } from "../../../client/consumer/classic_member.ts";
 import type { GroupMetadata } from "../../../client/consumer/consumer.ts";
 import { BatchWriter } from "../../../client/producer/batch_writer.ts";
 import { ProducerIdentity } from "../../../client/producer/producer_identity.ts";
@@ -14,7 +15,6 @@ import {
   TransactionError,
 } from "../../../client/producer/transactional_producer.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
-import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
 import type { Positions } from "../model/stores.ts";
 import { TransactionTimeout } from "./transaction_timeout.ts";
 
@@ -132,9 +132,13 @@ export class AtLeastOnceWriter implements Writer {
 
   /** Nothing fences a zombie's writes, which would replace the new owner's state. This check makes them unlikely. */
   private requireMembership({ groupId, member }: Commit["group"]): Promise<void> {
-    const request = { groupId, memberId: member.memberId, generationId: member.epoch };
     return this.cluster.withRetries(async () => {
-      const { errorCode } = await this.cluster.sendToCoordinator(groupId, Heartbeat, request);
+      const { errorCode } = await sendHeartbeat(
+        this.cluster,
+        groupId,
+        member.memberId,
+        member.epoch,
+      );
       if (errorCode !== ErrorCode.REBALANCE_IN_PROGRESS) requireNoError(errorCode);
     });
   }
