@@ -32,6 +32,22 @@ export function parseSourceFile(path: string, text: string): SourceFile {
   return { path, text, imports };
 }
 
+const STATEMENT = /^(import|export) ([\w\s,*{}]+?) from\s*"(\.[^"]+)"/gm;
+const EXPORTED_NAMES = /^export (?:(?:type )?\{([^}]*)\}|(?:default|const \w+ =) (\w+));/gm;
+
+/** Returns the files whose exports `file` passes on, directly or under another name. */
+export function reExportedFiles({ path, text }: SourceFile): string[] {
+  const namesIn = (clause: string): string[] => clause.match(/\b(?!(?:type|as)\b)\w+/g) ?? [];
+  const exported = [...text.matchAll(EXPORTED_NAMES)].flatMap(([, list, name]) =>
+    namesIn(list ?? name)
+  );
+  return [...text.matchAll(STATEMENT)]
+    .filter(([, keyword, clause]) =>
+      keyword === "export" || namesIn(clause).some((name) => exported.includes(name))
+    )
+    .map(([, , , specifier]) => posix.join(posix.dirname(path), specifier));
+}
+
 /** Reads all `.ts` and `.tsx` files below `root`, sorted by path. */
 export function readSourceFiles(root: URL): SourceFile[] {
   return [...sourcePaths(root, "")].sort()

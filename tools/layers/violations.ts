@@ -1,14 +1,16 @@
 /** Checks source files against the rules in `rules.ts`. */
 import { posix } from "node:path";
 import { findCrossDirectoryCycles } from "./cycles.ts";
-import { type Import, importGraph, type SourceFile } from "./import_graph.ts";
+import { type Import, importGraph, reExportedFiles, type SourceFile } from "./import_graph.ts";
 import {
   CATALOGS,
+  CLIENT_USERS,
   DIRECTORY_FILES_MAX,
   IMPURE_GLOBALS,
   type Layer,
   LAYERS,
   MANIFESTS,
+  PROTOCOL_MESSAGES,
   TEST_HARNESSES,
   WRAPPERS,
 } from "./rules.ts";
@@ -17,7 +19,12 @@ const COMMENT_LINE = /^\s*(\*|\/\/|\/\*)/;
 
 /** Returns one message for each violation. */
 export function findViolations(files: readonly SourceFile[]): string[] {
-  return [...files.flatMap(checkFile), ...checkDirectorySizes(files), ...checkCycles(files)];
+  return [
+    ...files.flatMap(checkFile),
+    ...files.flatMap(checkReExports),
+    ...checkDirectorySizes(files),
+    ...checkCycles(files),
+  ];
 }
 
 function isWithin(path: string, fileOrDirectory: string): boolean {
@@ -76,11 +83,25 @@ function checkFileImport(path: string, layer: Layer, imported: Import): string |
     return `tests in ${layer.path} must not import the higher layer ${targetLayer.path}`;
   }
   if (isTestCode(target, targetLayer)) return "product code must not import test code";
+  if (isProtocolMessage(target) && CLIENT_USERS.some((user) => isWithin(path, user))) {
+    return `${layer.path} must send requests through client/; use or add a function in client/admin/`;
+  }
   if (targetLayer === layer || layer.imports.includes(targetLayer.path)) return null;
   if (layer.fileImports?.includes(target)) return null;
   const typeSource = layer.typeImports?.find((source) => isWithin(target, source));
   if (typeSource === undefined) return `${layer.path} must not import ${targetLayer.path}`;
   return isTypeOnly ? null : `${layer.path} may only use "import type" for ${typeSource}`;
+}
+
+function isProtocolMessage(path: string): boolean {
+  return PROTOCOL_MESSAGES.some((messages) => isWithin(path, messages));
+}
+
+function checkReExports(file: SourceFile): string[] {
+  if (!isProductCode(file.path) || isProtocolMessage(file.path)) return [];
+  return reExportedFiles(file).filter(isProtocolMessage).map((target) =>
+    `${file.path}: re-exports ${target}; export a function that sends the request instead`
+  );
 }
 
 function checkPurity({ path, text }: SourceFile): string[] {

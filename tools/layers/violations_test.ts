@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
-import type { SourceFile } from "./import_graph.ts";
+import { parseSourceFile, type SourceFile } from "./import_graph.ts";
 import { DIRECTORY_FILES_MAX } from "./rules.ts";
 import { findViolations } from "./violations.ts";
 
@@ -84,5 +84,41 @@ Deno.test("layer check: a cycle of type imports across directories is printed", 
     "broker/a/a.ts\n  -> broker/b/b.ts\n  -> broker/a/a.ts",
     importing("broker/a/a.ts", "broker/b/b.ts", true),
     importing("broker/b/b.ts", "broker/a/a.ts", true),
+  );
+});
+
+Deno.test("layer check: the users of client/ import no protocol messages, except in tests", () => {
+  const message = "protocol/messages/03_metadata.ts";
+  for (const directory of ["cli", "services/proxy", "services/host", "connect", "sdk/queue"]) {
+    for (const target of [message, "protocol/messages/mod.ts", "protocol/all_messages.ts"]) {
+      assertRejected("through client/", importing(`${directory}/a.ts`, target));
+      assertRejected("through client/", importing(`${directory}/a.ts`, target, true));
+      assertAllowed(importing(`${directory}/a_test.ts`, target));
+    }
+    assertAllowed(importing(`${directory}/a.ts`, "protocol/errors.ts"));
+  }
+  assertAllowed(importing("client/a.ts", message), importing("server/a.ts", message));
+});
+
+Deno.test("layer check: protocol messages are not re-exported", () => {
+  // The specifier is interpolated, so that the check does not read it as an import of this file.
+  const source = `from ${JSON.stringify("../protocol/messages/03_metadata.ts")};\n`;
+  const file = (text: string) => parseSourceFile("client/a.ts", text);
+  const reExports = [
+    `export * ${source}`,
+    `export type {\n  A,\n} ${source}`,
+    `import { A, type B } ${source}export type { B };`,
+    `import { A as B } ${source}export { C, B as D };`,
+    `import * as all ${source}export default all;`,
+    `import { A } ${source}export const B = A;`,
+  ];
+  for (const text of reExports) assertRejected("re-exports protocol/messages", file(text));
+  assertAllowed(file(`import { A } ${source}export { AB };\nexport const b = () => send(A);`));
+});
+
+Deno.test("layer check: the CLI does not import the console", () => {
+  assertRejected(
+    "cli must not import services/console",
+    importing("cli/a.ts", "services/console/b.ts", true),
   );
 });
