@@ -1,6 +1,8 @@
 /** Describes share groups (KIP-932), and reads, resets and deletes their offsets. */
 import { ErrorCode } from "../../protocol/errors.ts";
+import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { ShareGroupDescribe } from "../../protocol/messages/77_share_group_describe.ts";
+import { ReadShareGroupState } from "../../protocol/messages/84_read_share_group_state.ts";
 import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
 import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_group_offsets.ts";
 import { DeleteShareGroupOffsets } from "../../protocol/messages/92_delete_share_group_offsets.ts";
@@ -14,6 +16,11 @@ import {
   retryOnCoordinatorError,
 } from "./group_offsets.ts";
 import { type GroupDescription, toAssignment } from "./groups.ts";
+
+/** FindCoordinator's key type for share-partitions. */
+const SHARE_KEY = 2;
+/** With this leader epoch, a read fences no leader. */
+const NO_LEADER_EPOCH = -1;
 
 export async function shareGroupsOn(cluster: ClusterClient, node: Node, groupIds: string[]) {
   return (await cluster.sendToNode(node, ShareGroupDescribe, { groupIds })).groups;
@@ -174,4 +181,57 @@ export async function shareGroupTopics(client: ClusterClient, groupId: string): 
   requireNoError(stored.errorCode, stored.errorMessage);
   const subscribed = group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames);
   return [...new Set([...subscribed, ...stored.offsets.map(({ topic }) => topic)])];
+}
+
+export interface StoredShareState {
+  readonly startOffset: number;
+  readonly stateBatches: readonly {
+    readonly firstOffset: number;
+    readonly lastOffset: number;
+    readonly deliveryState: number;
+  }[];
+}
+
+export interface SharePartition {
+  readonly groupId: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+/** The share coordinator's key, which has the topic ID in Kafka's text form. */
+export function sharePartitionKey({ groupId, topicId, partition }: SharePartition): string {
+  return `${groupId}:${topicId}:${partition}`;
+}
+
+/** Groups partitions by the ID of their share coordinator, which is -1 if it is unavailable. */
+export async function findShareCoordinators(
+  cluster: ClusterClient,
+  partitions: readonly SharePartition[],
+): Promise<Map<number, SharePartition[]>> {
+  const request = { keyType: SHARE_KEY, coordinatorKeys: partitions.map(sharePartitionKey) };
+  const { coordinators } = await cluster.request(FindCoordinator, request);
+  const nodeIds = new Map(coordinators.map(({ key, nodeId }) => [key, nodeId]));
+  return Map.groupBy(partitions, (each) => nodeIds.get(sharePartitionKey(each)) ?? -1);
+}
+
+/** Omits the states that cannot be read. This requires CLUSTER_ACTION. */
+export async function readShareStates(
+  cluster: ClusterClient,
+  node: Node,
+  selected: readonly SharePartition[],
+): Promise<(SharePartition & StoredShareState)[]> {
+  const states: (SharePartition & StoredShareState)[] = [];
+  for (const [groupId, ofGroup] of Map.groupBy(selected, ({ groupId }) => groupId)) {
+    const topics = Array.from(Map.groupBy(ofGroup, (each) => each.topicId), ([topicId, same]) => ({
+      topicId,
+      partitions: same.map(({ partition }) => ({ partition, leaderEpoch: NO_LEADER_EPOCH })),
+    }));
+    const { results } = await cluster.sendToNode(node, ReadShareGroupState, { groupId, topics });
+    for (const { topicId, partitions } of results) {
+      for (const { errorCode, ...state } of partitions) {
+        if (errorCode === ErrorCode.NONE) states.push({ groupId, topicId, ...state });
+      }
+    }
+  }
+  return states;
 }

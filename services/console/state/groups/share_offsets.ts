@@ -5,11 +5,12 @@
 import {
   findShareCoordinators,
   readShareStates,
+  type ShareOffset,
+  shareOffsetsOn,
   type SharePartition,
   sharePartitionKey,
   type StoredShareState,
-} from "../../../../client/admin/coordinators.ts";
-import { type ShareOffset, shareOffsetsOn } from "../../../../client/admin/share_groups.ts";
+} from "../../../../client/admin/share_groups.ts";
 import { ifAvailable } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import type { Nodes } from "../nodes.ts";
