@@ -200,7 +200,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: registry,
     lane: "parallel",
     seconds: { small: 5, full: 15 },
-    protects: ["services/registry/", ...HTTP_SERVICES],
+    protects: ["services/registry/", "lib/avro/", "lib/text/json_tree.ts", ...HTTP_SERVICES],
   },
   proxy: {
     run: proxy,
@@ -214,6 +214,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     seconds: { small: 30, full: 60 },
     protects: [
       "services/registry/schemas/",
+      "lib/avro/",
       "services/registry/serdes.ts",
       "services/proxy/records/",
       "services/console/records/",
@@ -341,6 +342,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
     protects: [
       "connect/connectors/postgres/source/",
       "connect/converters/",
+      "lib/avro/",
+      "lib/text/json_tree.ts",
       "connect/transforms/debezium/",
       "tests/compat/connect/avro_registry.ts",
       "tests/compat/connect/debezium_",

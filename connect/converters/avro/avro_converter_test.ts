@@ -181,3 +181,15 @@ Deno.test("AvroConverter: a schema ID header overrides the prefix, unless it is 
   };
   assertEquals(await Promise.all(["", "Dual", "Prefix", "prefix"].map(read)), ["", "", 1, 1]);
 });
+
+Deno.test("AvroConverter: use.latest.version writes a union of an enum and a string", async () => {
+  const config = { "auto.register.schemas": "false", "use.latest.version": "true" };
+  const { converter, decode } = open(config, [[
+    { type: "enum", name: "E", symbols: ["A"] },
+    "string",
+  ]]);
+  for (const hex of ["00000000000000", "0000000000020241"]) {
+    const { schema, value } = await decode(hex);
+    assertEquals((await converter.encode("t", schema, value))!.toHex(), hex);
+  }
+});

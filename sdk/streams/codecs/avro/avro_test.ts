@@ -241,3 +241,20 @@ Deno.test("avro: an invalid schema is rejected", () => {
     assertThrows(() => encode(schema, null), TypeError, message);
   }
 });
+
+Deno.test("avro: a large default is exact, and a rounded 64-bit limit is restored", () => {
+  const cases = [["9007199254740993", 2n ** 53n + 1n], [2 ** 63, 2n ** 63n - 1n]];
+  for (const [text, a] of cases) {
+    const type = parseAvroSchema(
+      `{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":${text}}]}`,
+    );
+    assertEquals(compileReader(parse(record("R")), type, "bigint")(new Uint8Array()), { a });
+  }
+});
+
+Deno.test("avro: a schema that only other Avro implementations accept is readable", () => {
+  assertEquals(decode({ type: { type: "int" } }, Uint8Array.of(2)), 1);
+  assertEquals(decode({ ...enumOf("a-b"), default: "unknown" }, Uint8Array.of(0)), "a-b");
+  const outer = record("Outer", ["a", record("x.Inner", ["b", ["null", "Outer"]])]);
+  assertEquals(decode(outer, Uint8Array.of(2, 0)), { a: { b: { a: { b: null } } } });
+});

@@ -7,7 +7,7 @@ import type { Attributes, AvroType } from "../../../../lib/avro/types.ts";
 import type { JsonNumber } from "../../../../lib/text/json_tree.ts";
 import { hyphenatedUuid } from "../../../../lib/uuid.ts";
 import { BIG_DECIMAL, decimalCodec } from "./decimals.ts";
-import { integerOf, isObject, type Json } from "./json.ts";
+import { integerOf, isObject } from "./json.ts";
 import type { LogicalCodec } from "./logical_codec.ts";
 import { DATE, timeCodec, timestampCodec } from "./times.ts";
 
