@@ -21,7 +21,7 @@ import {
   type GroupDescription,
   type GroupMember,
 } from "../../client/admin/groups.ts";
-import { groupLags } from "../../client/admin/group_lags.ts";
+import { groupLags } from "../../client/admin/cluster_offsets.ts";
 import { LATEST } from "../../client/consumer/reader.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { KafkaError } from "../../protocol/errors.ts";

@@ -1,5 +1,9 @@
 /** Where a task continues: its input offsets, and the stream time and changelog offsets in their metadata. */
-import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
+import {
+  committedOffsets,
+  confirmedCoordinator,
+  partitionName,
+} from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import {
@@ -9,7 +13,6 @@ import {
 } from "../../../protocol/data/streams_commit.ts";
 import { requireNoGap } from "../cluster/history.ts";
 import type { Layout, TaskLayout } from "../cluster/layout.ts";
-import { confirmedCoordinator } from "../../../client/admin/coordinators.ts";
 import type { OutputEnds } from "./output_ends.ts";
 
 export interface CommittedPoint {

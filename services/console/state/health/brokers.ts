@@ -1,18 +1,24 @@
 /** The state of all nodes and their issues, for the overview and the list of brokers. */
 import type { ServiceHost } from "../../../host.ts";
 import { describeCluster, type RegisteredBroker } from "../../../../client/admin/brokers.ts";
-import { ascending } from "../../../../client/availability.ts";
+import { describeQuorum, FETCH_AGE_MS_MAX } from "../../../../client/admin/quorum.ts";
+import { ascending, ifAvailable } from "../../../../client/availability.ts";
+import type { ClusterClient } from "../../../../client/cluster.ts";
+import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage } from "../../../../protocol/errors.ts";
-import type { Brokers, Quorum } from "../../api/brokers.ts";
+import type { Brokers, Quorum, QuorumMember } from "../../api/brokers.ts";
 import type { Cluster, Disk, Node } from "../../api/cluster.ts";
 import { getLiveness, type Liveness } from "../availability.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
+import type { Nodes } from "../nodes.ts";
 import { lowerBound } from "../partial.ts";
 import type { LogDirectory, LogSizes } from "../topics/log_sizes.ts";
 import { findIssues, type NodeProblem } from "./issues.ts";
 import { countPartitions, NO_REPLICAS, type PartitionTotals } from "./partitions.ts";
-import { readQuorum } from "./quorum.ts";
+
+/** Without a quorum, the request waits for a leader. A page waits at most this long. */
+const QUORUM_MS_MAX = 2_000;
 
 function diskOf({ path, errorCode, bytes, totalBytes, usableBytes }: LogDirectory): Disk {
   const error = errorCode === ErrorCode.NONE ? null : errorMessage(errorCode);
@@ -132,4 +138,32 @@ export async function surveyBrokers(context: CallerContext): Promise<BrokerSurve
     problems: [...offlineProblems(nodes), ...problems]
       .map((problem) => ({ ...problem, since: startOf(`${problem.code} ${problem.nodeId}`) })),
   };
+}
+
+async function quorumMembers(cluster: ClusterClient): Promise<Quorum> {
+  const { leaderId, leaderEpoch, leader, currentVoters, observers } = await describeQuorum(cluster);
+  const membersOf = (replicas: typeof observers, role: QuorumMember["role"]) =>
+    replicas.map((replica): QuorumMember => {
+      const behind = (field: "logEndOffset" | "lastFetchTimestamp") =>
+        leader === undefined || replica[field] < 0
+          ? null
+          : Math.max(0, leader[field] - replica[field]);
+      const lastFetchAgeMs = behind("lastFetchTimestamp");
+      return {
+        id: replica.replicaId,
+        directoryId: replica.replicaDirectoryId === ZERO_UUID ? null : replica.replicaDirectoryId,
+        role: replica === leader ? "leader" : role,
+        logEndOffset: replica.logEndOffset < 0 ? null : replica.logEndOffset,
+        lag: behind("logEndOffset"),
+        lastFetchAgeMs,
+        isFetching: lastFetchAgeMs !== null && lastFetchAgeMs <= FETCH_AGE_MS_MAX,
+      };
+    }).sort((a, b) => a.id - b.id);
+  const members = [...membersOf(currentVoters, "voter"), ...membersOf(observers, "observer")];
+  return { leaderId, epoch: leaderEpoch, members };
+}
+
+/** Resolves to null if no active controller responds in time. It does no authorization check. */
+export function readQuorum(nodes: Nodes): Promise<Quorum | null> {
+  return nodes.readWithin(QUORUM_MS_MAX, (client) => ifAvailable(quorumMembers(client)));
 }
