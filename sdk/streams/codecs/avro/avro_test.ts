@@ -2,9 +2,8 @@ import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
-import { DEPTH_MAX } from "./binary.ts";
 import { compileReader } from "./reader.ts";
-import { parseAvroSchema } from "./schema.ts";
+import { DEPTH_MAX, parseAvroSchema } from "./schema.ts";
 import { compileWriter } from "./writer.ts";
 
 type Longs = "number" | "bigint";

@@ -1,4 +1,5 @@
 /** Compiles a writer's and a reader's Avro schema to a function that decodes values (schema resolution). */
+import { AvroInput } from "../../../../lib/avro/input.ts";
 import {
   type ArrayType,
   type AvroType,
@@ -10,9 +11,24 @@ import {
   simpleName,
   type UnionType,
 } from "../../../../lib/avro/types.ts";
-import { DEPTH_MAX, Input, invalidData } from "./binary.ts";
-import { defaultOf, isWrappedUnion, unitOf } from "./schema.ts";
+import { decodeUtf8 } from "../utf8.ts";
+import { defaultOf, DEPTH_MAX, isWrappedUnion, unitOf } from "./schema.ts";
 import { compileWriter } from "./writer.ts";
+
+const invalidData = (reason: string): Error => new RangeError(`Invalid Avro data: ${reason}`);
+
+class Input extends AvroInput {
+  /** The number of records that are being read. */
+  depth = 0;
+
+  protected invalid(reason: string): Error {
+    return invalidData(reason);
+  }
+
+  string(): string {
+    return decodeUtf8(this.view(this.int()));
+  }
+}
 
 type Read = (input: Input) => unknown;
 

@@ -9,6 +9,9 @@ import {
   JsonNumber,
 } from "../../../../lib/text/json_tree.ts";
 
+/** The maximum nesting of records. It is the same in both directions, so that whatever is read can be stored. */
+export const DEPTH_MAX = 500;
+
 const LONG_MAX = 2n ** 63n - 1n;
 const TEMPORAL_TYPE = /^(?:date|(?:time|timestamp|local-timestamp)-(?:millis|micros|nanos))$/;
 

@@ -9,8 +9,7 @@ import {
 import { describe, formatPath } from "../describe.ts";
 import { isPlainObject } from "../json_text.ts";
 import { encodeUtf8 } from "../utf8.ts";
-import { DEPTH_MAX } from "./binary.ts";
-import { defaultOf, isWrappedUnion, javaScriptTypeOf } from "./schema.ts";
+import { defaultOf, DEPTH_MAX, isWrappedUnion, javaScriptTypeOf } from "./schema.ts";
 
 type Write = (output: AvroOutput, value: unknown) => void;
 
