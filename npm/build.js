@@ -61,6 +61,21 @@ const references = {
   },
 };
 
+/**
+ * Drops a module in `protocol/` or `config/` if none of its exports is used. These modules declare
+ * messages and configs with top-level calls, which the bundler would keep as possible side effects.
+ */
+const unusedDeclarations = {
+  name: "unused-declarations",
+  setup({ onResolve }) {
+    onResolve({ filter: /^\..*\.ts$/ }, ({ path: specifier, resolveDir }) => {
+      const path = resolve(resolveDir, specifier);
+      const [layer] = relative(root, path).split(sep);
+      return ["protocol", "config"].includes(layer) ? { path, sideEffects: false } : undefined;
+    });
+  },
+};
+
 const common = {
   absWorkingDir: root,
   bundle: true,
@@ -104,6 +119,7 @@ async function buildClientLibraries() {
     entryPoints: libraries.map(([out, directory]) => ({ in: `${directory}mod.ts`, out })),
     outdir: join(output, "sdk"),
     target: "node20",
+    plugins: [references, unusedDeclarations],
     inject: ["npm/polyfills.js"],
     // Node.js and Bun print the source line of an uncaught error, which would be an entire chunk.
     minifyWhitespace: false,
