@@ -45,7 +45,8 @@ async function typescriptPlugins(
     className: plugin.name,
     type: plugin.type === "transform" ? "transformation" : plugin.type,
     version: plugin.version,
-    load: async () => (await import("./sandboxed_plugin.ts")).loadSandboxedPlugin(plugin),
+    load: async () =>
+      (await import("./typescript/sandboxed_plugin.ts")).loadSandboxedPlugin(plugin),
   }));
   return { entries, problems };
 }
