@@ -4,7 +4,8 @@
  * the cleaner adds.
  */
 import { ClusterClient } from "../client/cluster.ts";
-import { fetchRecords, listOffset } from "../client/consumer/reader.ts";
+import { listOffset } from "../client/consumer/reader.ts";
+import { fetchRecords } from "../tests/support/fetch_records.ts";
 import { BatchBuilder } from "../protocol/records/builder.ts";
 import { sleep } from "../tests/support/sleep.ts";
 import { addTopic } from "../tests/support/topics.ts";

@@ -3,7 +3,7 @@
  * it.
  */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { fetchRecords } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { sleep } from "../../tests/support/sleep.ts";

@@ -1,6 +1,6 @@
 import { readValues } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { fetchRecords } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { MISSING_RANGES_MAX } from "../../client/record_files/import/ledger.ts";
 import { formatOriginal } from "../../client/record_files/original.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";

@@ -121,17 +121,6 @@ export interface FetchedRecords {
   readonly highWatermark: number;
 }
 
-/** Fetches the next records of a partition, waiting up to half a second for them. */
-export async function fetchRecords(
-  cluster: ClusterClient,
-  topic: string,
-  partition: number,
-  offset: number,
-): Promise<FetchedRecords> {
-  const fetched = await fetchPartitions(cluster, topic, new Map([[partition, offset]]));
-  return fetched.get(partition)!;
-}
-
 /**
  * Fetches the next records of several partitions. Each leader responds as soon as any of its
  * partitions has records, or after half a second.

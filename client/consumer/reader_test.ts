@@ -10,11 +10,11 @@ import {
   decodeRecords,
   EARLIEST,
   fetchPartitions,
-  fetchRecords,
   listOffsets,
   resolvePosition,
   type StartPosition,
 } from "./reader.ts";
+import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { FakeCluster } from "../testing/fake_groups.ts";
 

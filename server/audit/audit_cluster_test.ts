@@ -3,7 +3,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SECURED } from "../../tests/support/secured_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
-import { fetchRecords } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";

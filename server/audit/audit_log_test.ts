@@ -8,7 +8,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { AuditLog } from "../../broker/audit/audit_log.ts";
-import { fetchRecords } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";

@@ -2,7 +2,8 @@
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { alterShareOffsets } from "../../client/admin/share_groups.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { fetchRecords, LATEST, listOffset } from "../../client/consumer/reader.ts";
+import { LATEST, listOffset } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "./fetch_records.ts";
 import type { AcquiredRecord } from "../../client/share/acquired_record.ts";
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { LoopDeadline, waitUntil } from "../../lib/testing/wait.ts";

@@ -1,6 +1,6 @@
 /** Records as a consumer sees them, in a form that tests can compare. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { fetchRecords } from "../../client/consumer/reader.ts";
+import { fetchRecords } from "./fetch_records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Record } from "../../protocol/records/read.ts";
 

@@ -1,7 +1,7 @@
 /** Maps REST API errors to gRPC errors. */
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
-import { toProblem } from "../http/problem.ts";
+import { toConsoleError } from "../http/console_error.ts";
 
 const CODES: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
@@ -19,7 +19,7 @@ const ERROR_NAME_KEY = "kafka-error";
 
 export function connectError(error: unknown, logger: LogOutput): ConnectError {
   if (error instanceof ConnectError) return error;
-  const problem = toProblem(error);
+  const problem = toConsoleError(error);
   if (problem !== null) {
     const { status, message, errorName } = problem;
     return new ConnectError(message, CODES[status] ?? Code.Unknown, {

@@ -78,7 +78,7 @@ class MessageQueue implements Receiver {
   }
 }
 
-/** Converts a filter message to the REST filter. Throws `Problem` if it is invalid. */
+/** Converts a filter message to the REST filter. Throws `ConsoleError` if it is invalid. */
 function toRecordFilter(message: FilterMessage | undefined): RecordFilter {
   if (message === undefined) return {};
   const { $typeName: _, $unknown: __, fields, headers, ...rest } = message;

@@ -18,7 +18,7 @@ import { ApiContext } from "./context.ts";
 import { consoleDocument } from "./openapi.ts";
 import type { Operation } from "./operation.ts";
 import { servePage } from "./page.ts";
-import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
+import { ConsoleError, errorBody, problemOrInternalError } from "./console_error.ts";
 import { parseQuery, readJsonBody } from "./request.ts";
 import { OPERATIONS } from "./routes/mod.ts";
 import { runOperation } from "./run_operation.ts";
@@ -110,7 +110,7 @@ class ConsoleApp implements HttpServiceHandler {
     const message = `Method ${c.req.method} is not allowed for this path. Use ${
       methods.join(", ")
     }.`;
-    return this.errorResponse(c, new Problem(405, "INVALID_REQUEST", message));
+    return this.errorResponse(c, new ConsoleError(405, "INVALID_REQUEST", message));
   }
 
   private errorResponse(c: Context<Env>, error: unknown): Response {
@@ -135,9 +135,9 @@ class ConsoleApp implements HttpServiceHandler {
   }
 }
 
-function pathNotFound(path: string): Problem {
+function pathNotFound(path: string): ConsoleError {
   const remedy = path.startsWith("/api/") ? ` See ${API}/docs for the available routes.` : "";
-  return new Problem(404, "RESOURCE_NOT_FOUND", `Path ${path} not found.${remedy}`);
+  return new ConsoleError(404, "RESOURCE_NOT_FOUND", `Path ${path} not found.${remedy}`);
 }
 
 export function openConsole(serviceHost: ServiceHost, options: ConsoleOptions = {}): ConsoleApp {

@@ -4,7 +4,7 @@ import type { Subscribe } from "../api/live.ts";
 import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
-import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
+import { ConsoleError, errorBody, problemOrInternalError } from "./console_error.ts";
 import { matchOperation, runOperation } from "./run_operation.ts";
 
 export function openLive(serviceHost: ServiceHost, operations: readonly Operation[]): Live {
@@ -19,10 +19,10 @@ export function openLive(serviceHost: ServiceHost, operations: readonly Operatio
   return new Live({ serviceHost, get, errorOf });
 }
 
-/** Upgrades a request to the WebSocket. Throws `Problem`. */
+/** Upgrades a request to the WebSocket. Throws `ConsoleError`. */
 export function connectLive(live: Live, request: Request, context: ExchangeContext): Response {
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
-    throw new Problem(
+    throw new ConsoleError(
       426,
       "INVALID_REQUEST",
       "This is a WebSocket endpoint. Connect with ws:// or wss://.",
@@ -31,7 +31,7 @@ export function connectLive(live: Live, request: Request, context: ExchangeConte
   if (live.isFull) {
     const message =
       "Too many live connections. Close some console tabs or WebSocket clients and try again.";
-    throw new Problem(503, "THROTTLING_QUOTA_EXCEEDED", message);
+    throw new ConsoleError(503, "THROTTLING_QUOTA_EXCEEDED", message);
   }
   return live.connect(context);
 }

@@ -23,7 +23,7 @@ interface OperationDefinition<
   readonly response: Result;
   /** A more detailed body that some error responses have in place of `ApiError`. */
   readonly failure?: z.ZodType;
-  /** May throw `Problem`, `KafkaError` and `ConnectionError`. */
+  /** May throw `ConsoleError`, `KafkaError` and `ConnectionError`. */
   run(
     input: {
       readonly params: z.output<Params>;

@@ -1,13 +1,13 @@
 /** Parses a request's query string and JSON body. */
 import { readBody } from "../../http/body.ts";
-import { Problem } from "./problem.ts";
+import { ConsoleError } from "./console_error.ts";
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
-function tooLarge(): Problem {
+function tooLarge(): ConsoleError {
   const message =
     `The request body exceeds ${BODY_BYTES_MAX} bytes. Split it into several requests.`;
-  return new Problem(413, "INVALID_REQUEST", message);
+  return new ConsoleError(413, "INVALID_REQUEST", message);
 }
 
 async function readTextBody(request: Request): Promise<string> {
@@ -18,15 +18,15 @@ async function readTextBody(request: Request): Promise<string> {
     if (!(error instanceof TypeError)) throw error;
     const message = "The request body is not valid UTF-8. Convert it to UTF-8, and send " +
       "binary record data as hex or base64.";
-    throw new Problem(400, "INVALID_REQUEST", message);
+    throw new ConsoleError(400, "INVALID_REQUEST", message);
   }
 }
 
-/** Reads the body as JSON. Throws `Problem` if it is invalid or too large. */
+/** Reads the body as JSON. Throws `ConsoleError` if it is invalid or too large. */
 export async function readJsonBody(request: Request): Promise<unknown> {
   const type = request.headers.get("content-type") ?? "";
   if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(type)) {
-    throw new Problem(
+    throw new ConsoleError(
       415,
       "INVALID_REQUEST",
       'The request body must be JSON. Send it with the header "Content-Type: application/json".',
@@ -37,7 +37,7 @@ export async function readJsonBody(request: Request): Promise<unknown> {
     return JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new Problem(400, "INVALID_REQUEST", `The body is not valid JSON: ${error.message}.`);
+    throw new ConsoleError(400, "INVALID_REQUEST", `The body is not valid JSON: ${error.message}.`);
   }
 }
 

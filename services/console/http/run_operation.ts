@@ -5,16 +5,16 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { explainInvalid } from "../../http/invalid_input.ts";
 import type { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
-import { Problem } from "./problem.ts";
+import { ConsoleError } from "./console_error.ts";
 
 const EMPTY_OBJECT = z.strictObject({});
 
-/** Parses part of a request with its schema. Throws `Problem` if it is invalid. */
+/** Parses part of a request with its schema. Throws `ConsoleError` if it is invalid. */
 export function validate<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
   const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
   const { field, message } = explainInvalid(schema, raw);
-  throw new Problem(400, "INVALID_REQUEST", `${message}.`, field || undefined);
+  throw new ConsoleError(400, "INVALID_REQUEST", `${message}.`, field || undefined);
 }
 
 export interface RawInput {
@@ -37,7 +37,7 @@ function requireRole(
 
 /**
  * Checks the caller's role, validates the input and runs the operation. Throws
- * CLUSTER_AUTHORIZATION_FAILED, before reading the body, if the role is insufficient, and `Problem`
+ * CLUSTER_AUTHORIZATION_FAILED, before reading the body, if the role is insufficient, and `ConsoleError`
  * for invalid input. Errors of the operation propagate.
  */
 export async function runOperation(
@@ -55,7 +55,7 @@ export async function runOperation(
   return await run(input, context);
 }
 
-/** Returns the operation and path parameters for a path relative to `/api/v1`. Throws `Problem`. */
+/** Returns the operation and path parameters for a path relative to `/api/v1`. Throws `ConsoleError`. */
 export function matchOperation(
   operations: readonly Operation[],
   method: Operation["method"],
@@ -73,7 +73,7 @@ export function matchOperation(
     return { operation, params: Object.fromEntries(params) };
   }
   const route = `${method.toUpperCase()} ${path}`;
-  throw new Problem(
+  throw new ConsoleError(
     404,
     "RESOURCE_NOT_FOUND",
     `Route ${route} not found. See /api/v1/docs for the available routes.`,
@@ -86,6 +86,6 @@ function decodeSegment(part: string): string {
   } catch (error) {
     if (!(error instanceof URIError)) throw error;
     const message = `Invalid URL encoding in "${part}". Write a "%" in a name as %25.`;
-    throw new Problem(400, "INVALID_REQUEST", message);
+    throw new ConsoleError(400, "INVALID_REQUEST", message);
   }
 }

@@ -2,7 +2,7 @@
 import { isRetriableError } from "../../../client/cluster.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { errorBody, toProblem } from "../http/problem.ts";
+import { errorBody, toConsoleError } from "../http/console_error.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
 /** The minimum polling interval. */
@@ -131,7 +131,7 @@ export class PollingChannel implements Channel {
     this.isStale = true;
     this.changes.invalidate();
     const { channel, receiver } = this.context;
-    receiver.send({ type: "unavailable", channel, error: errorBody(toProblem(error)!).error });
+    receiver.send({ type: "unavailable", channel, error: errorBody(toConsoleError(error)!).error });
   }
 
   private sendChanges(body: ResponseBody): void {

@@ -18,7 +18,7 @@ import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
-import { Problem } from "../http/problem.ts";
+import { ConsoleError } from "../http/console_error.ts";
 
 const OPTION_NAMES = {
   encoding: "encoding=",
@@ -48,7 +48,7 @@ function parametersOf(options: readonly ImportOptionName[]): string[] {
   return options.map((name) => name === "discardTimestamps" ? "keepTimestamps" : name);
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
   const { encoding = charsetOf(contentType), format, separator, columns, dialect } = query;
   try {
@@ -68,7 +68,7 @@ function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
   } catch (error) {
     if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
     const field = error instanceof InvalidOptionError ? error.option : "encoding";
-    throw new Problem(409, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
+    throw new ConsoleError(409, "INVALID_REQUEST", `${field}: ${error.message}.`, field);
   }
 }
 
@@ -97,7 +97,7 @@ export interface ImportRequest {
   readonly contentType: string;
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export async function createImport(
   serviceHost: ServiceHost,
   request: ImportRequest,
@@ -105,7 +105,7 @@ export async function createImport(
   const { cluster, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
-    throw new Problem(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
+    throw new ConsoleError(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
   }
   const readOptions = {
     ...toReadOptions(query, contentType),
@@ -127,24 +127,24 @@ export async function createImport(
       yielder: new EventLoopYielder(serviceHost),
     });
   } catch (error) {
-    throw asProblem(error);
+    throw asConsoleError(error);
   }
 }
 
 /** Converts the errors that are specific to an import, and returns all others unchanged. */
-export function asProblem(error: unknown): unknown {
+export function asConsoleError(error: unknown): unknown {
   if (error instanceof RecordFileError) {
-    return new Problem(409, "INVALID_REQUEST", error.message.replace(/\.?$/, "."));
+    return new ConsoleError(409, "INVALID_REQUEST", error.message.replace(/\.?$/, "."));
   }
   if (error instanceof ResumeError) {
-    return new Problem(409, "INVALID_REQUEST", `${error.message}.`, "resume");
+    return new ConsoleError(409, "INVALID_REQUEST", `${error.message}.`, "resume");
   }
   if (error instanceof BodyAbortedError) {
-    return new Problem(error.status, "INVALID_REQUEST", error.message);
+    return new ConsoleError(error.status, "INVALID_REQUEST", error.message);
   }
   if (error instanceof RegistryError) {
     const message = `The schema registry cannot be read: ${error.message}.`;
-    return new Problem(503, "BROKER_NOT_AVAILABLE", message);
+    return new ConsoleError(503, "BROKER_NOT_AVAILABLE", message);
   }
   return error;
 }

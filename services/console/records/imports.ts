@@ -3,8 +3,8 @@ import type { Caller, RetainedCaller, ServiceHost } from "../../host.ts";
 import type { RecordImport } from "../../../client/record_files/import/import.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ImportStatus } from "../api/transfers.ts";
-import { errorBody, Problem, problemOrInternalError } from "../http/problem.ts";
-import { asProblem, reportJson } from "./import_records.ts";
+import { ConsoleError, errorBody, problemOrInternalError } from "../http/console_error.ts";
+import { asConsoleError, reportJson } from "./import_records.ts";
 
 /** Dry runs are counted separately, so that long imports do not block previews. */
 export const RUNNING_MAX = 4;
@@ -24,7 +24,7 @@ export interface ImportRun {
 
 export interface ImportOutcome {
   readonly status: ImportStatus;
-  readonly problem: Problem | null;
+  readonly problem: ConsoleError | null;
 }
 
 interface Running extends ImportRun {
@@ -60,7 +60,7 @@ function requireRecords({ job: { report }, isPrefix }: Running): void {
   const message = first === undefined
     ? "The request body contains no records."
     : `Every record was rejected. Line ${first.line}: ${first.message.replace(/\.?$/, ".")}`;
-  throw new Problem(409, "INVALID_REQUEST", message);
+  throw new ConsoleError(409, "INVALID_REQUEST", message);
 }
 
 function progressNote({ written, unconfirmed }: ImportStatus): string {
@@ -81,14 +81,14 @@ export class Imports {
     const run = this.admit(request, request.id ?? crypto.randomUUID());
     const { id, caller, owner, topic, dryRun, job } = run;
     const unwatch = this.serviceHost.watchAccess(caller, null, (error) => job.stop(error));
-    let problem: Problem | null = null;
+    let problem: ConsoleError | null = null;
     let cause: unknown;
     try {
       await job.run(body);
       requireRecords(run);
     } catch (error) {
       cause = error;
-      problem = problemOrInternalError(asProblem(error), this.serviceHost.logger, "import", {
+      problem = problemOrInternalError(asConsoleError(error), this.serviceHost.logger, "import", {
         topic,
       });
     } finally {
@@ -112,11 +112,11 @@ export class Imports {
     const running = [...this.running];
     if (running.some((other) => other.id === id && isSamePrincipal(other.caller, caller))) {
       const message = `The import ${id} is still running. Wait for it, or use another ID.`;
-      throw new Problem(409, "INVALID_REQUEST", message, "id");
+      throw new ConsoleError(409, "INVALID_REQUEST", message, "id");
     }
     if (running.filter((other) => other.dryRun === dryRun).length >= RUNNING_MAX) {
       const message = `This node is already running ${RUNNING_MAX} imports. Retry later.`;
-      throw new Problem(429, "THROTTLING_QUOTA_EXCEEDED", message);
+      throw new ConsoleError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.evict((old) => old.status.id === id && isSamePrincipal(old.owner.caller, caller));
     const run = { ...request, id, owner: this.serviceHost.retain(caller) };
@@ -160,7 +160,7 @@ export class Imports {
 
   /** Stops the running imports while the node can still respond with their outcomes. */
   close(): void {
-    const reason = new Problem(503, "BROKER_NOT_AVAILABLE", "The node is shutting down.");
+    const reason = new ConsoleError(503, "BROKER_NOT_AVAILABLE", "The node is shutting down.");
     for (const { job } of this.running) job.stop(reason);
   }
 }

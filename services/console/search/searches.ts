@@ -3,7 +3,7 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
-import { problemOrInternalError } from "../http/problem.ts";
+import { problemOrInternalError } from "../http/console_error.ts";
 import { openScan } from "./open_scan.ts";
 import { SearchWorker } from "./search_worker.ts";
 import { SearchJob } from "./search_job.ts";

@@ -1,7 +1,7 @@
 /** Selects one page of a long list without sorting the whole list. */
 import type { Steps } from "../../../lib/async/pacer.ts";
 import type { SortOrder } from "../api/common.ts";
-import { Problem } from "../http/problem.ts";
+import { ConsoleError } from "../http/console_error.ts";
 
 export type SortValue = string | number | null;
 
@@ -45,7 +45,7 @@ function encodeCursor({ value, name }: SortKey): string {
     .toBase64({ alphabet: "base64url", omitPadding: true });
 }
 
-/** Parses a cursor. Throws `Problem` if it is invalid. */
+/** Parses a cursor. Throws `ConsoleError` if it is invalid. */
 function parseCursor(cursor: string): SortKey {
   try {
     const bytes = Uint8Array.fromBase64(cursor, { alphabet: "base64url" });
@@ -57,7 +57,7 @@ function parseCursor(cursor: string): SortKey {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
   }
   const message = "after: Invalid cursor. Use the `next` value of the previous page.";
-  throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
+  throw new ConsoleError(404, "RESOURCE_NOT_FOUND", message, "after");
 }
 
 export function* paginate<T>(

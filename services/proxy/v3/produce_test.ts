@@ -1,5 +1,5 @@
 import type { Caller } from "../../host.ts";
-import { fetchRecords } from "../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../../tests/support/fetch_records.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Call } from "../http/call.ts";
 import { Services } from "../services.ts";

@@ -5,7 +5,7 @@ import { SecuredBroker } from "../../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import { fetchRecords } from "../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../../tests/support/fetch_records.ts";
 import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";

@@ -7,7 +7,7 @@ import { addTopic, produceRecords } from "../../support/topics.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
-import { fetchRecords } from "../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../support/fetch_records.ts";
 import { assertEquals, assertLess, assertMatch } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";

@@ -6,7 +6,7 @@ import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
-import { fetchRecords } from "../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../support/fetch_records.ts";
 import type { Cluster as Overview } from "../../../services/console/api/cluster.ts";
 import type { TopicDetails } from "../../../services/console/api/topics.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";

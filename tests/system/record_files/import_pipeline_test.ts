@@ -7,7 +7,8 @@ import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.
 import type { Produce } from "../../../protocol/messages/00_produce.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
-import { fetchRecords, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../support/fetch_records.ts";
 import { type ImportOptions, RecordImport } from "../../../client/record_files/import/import.ts";
 import { MISSING_RANGES_MAX } from "../../../client/record_files/import/ledger.ts";
 import { findTarget } from "../../../client/record_files/import/target.ts";

@@ -3,7 +3,7 @@ import type { ServiceHost } from "../../../host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
 import { type Operation, operation } from "../operation.ts";
-import { errorBody, Problem, toProblem } from "../problem.ts";
+import { ConsoleError, errorBody, toConsoleError } from "../console_error.ts";
 import { parseQuery } from "../request.ts";
 import { matchOperation, runOperation } from "../run_operation.ts";
 
@@ -28,15 +28,15 @@ async function runStep(
   const message =
     `${method} ${url.pathname} returns a file, so it cannot be part of a batch. Send it as a ` +
     "separate request.";
-  throw new Problem(409, "INVALID_REQUEST", message);
+  throw new ConsoleError(409, "INVALID_REQUEST", message);
 }
 
 function toFailure(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
-  const problem = toProblem(error);
+  const problem = toConsoleError(error);
   if (problem !== null) return { status: problem.status, body: errorBody(problem) };
   logger.error("batch operation failed unexpectedly", { error: String(error) });
   const message = "Internal error. See the node's log for details.";
-  return { status: 500, body: errorBody(new Problem(500, "UNKNOWN_SERVER_ERROR", message)) };
+  return { status: 500, body: errorBody(new ConsoleError(500, "UNKNOWN_SERVER_ERROR", message)) };
 }
 
 /** `operations` are those that a batch may contain. Batches cannot be nested. */

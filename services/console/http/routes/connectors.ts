@@ -23,7 +23,7 @@ import {
 } from "../../api/connectors.ts";
 import type { ApiContext } from "../context.ts";
 import { operation } from "../operation.ts";
-import { Problem } from "../problem.ts";
+import { ConsoleError } from "../console_error.ts";
 
 const tag = "Connectors";
 const path = "/connectors/{name}";
@@ -41,9 +41,11 @@ const ERROR_NAMES: Readonly<Record<number, ErrorName>> = {
 };
 
 /** In this API, 400 means a malformed request, so Connect's other rejections become 409. */
-function toProblem({ status, message }: ConnectError): Problem {
+function toConsoleError({ status, message }: ConnectError): ConsoleError {
   const name = ERROR_NAMES[status];
-  return name ? new Problem(status, name, message) : new Problem(409, "INVALID_REQUEST", message);
+  return name
+    ? new ConsoleError(status, name, message)
+    : new ConsoleError(409, "INVALID_REQUEST", message);
 }
 
 type Operations = typeof import("../../state/connectors/mod.ts");
@@ -58,7 +60,7 @@ async function withConnect<T>(
     const context = { ...operations.connectContext(serviceHost, caller), isDryRun: dryRun };
     return await run(operations, context);
   } catch (error) {
-    throw error instanceof ConnectError ? toProblem(error) : error;
+    throw error instanceof ConnectError ? toConsoleError(error) : error;
   }
 }
 

@@ -12,7 +12,7 @@ import {
 import { PAGE_LIMIT } from "../../api/common.ts";
 import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
-import { Problem } from "../problem.ts";
+import { ConsoleError } from "../console_error.ts";
 
 /** Returns a key that uniquely identifies an entity. */
 function nameOf(entity: QuotaEntity): string {
@@ -51,7 +51,7 @@ const change = operation({
   run: async ({ query: { dryRun = false }, body: { entity, values } }, { cluster }) => {
     if (ENTITY_FIELDS.every((part) => entity[part] === undefined)) {
       const message = "entity: Specify at least one of user, clientId and ip.";
-      throw new Problem(400, "INVALID_REQUEST", message, "entity");
+      throw new ConsoleError(400, "INVALID_REQUEST", message, "entity");
     }
     const existing = (await describeQuotas(cluster)).find((each) =>
       nameOf(each.entity) === nameOf(entity)

@@ -23,7 +23,7 @@ import {
   RebalanceBrokers,
 } from "../../api/reassignments.ts";
 import { operation } from "../operation.ts";
-import { Problem } from "../problem.ts";
+import { ConsoleError } from "../console_error.ts";
 
 const sentence = (clause: string) => `${clause[0].toUpperCase()}${clause.slice(1)}.`;
 
@@ -31,18 +31,18 @@ export function toNotice({ code, message, remedy, values }: PlanNotice): Notice 
   return { code, message: sentence(message), remedy: remedy && sentence(remedy), values };
 }
 
-function impossibleProblem(reason: PlanNotice): Problem {
+function impossibleProblem(reason: PlanNotice): ConsoleError {
   const { code, message, remedy } = toNotice(reason);
   const text = remedy === null ? message : `${message} ${remedy}`;
   switch (code) {
     case "brokerNotFound":
-      return new Problem(404, "BROKER_ID_NOT_REGISTERED", text, "broker");
+      return new ConsoleError(404, "BROKER_ID_NOT_REGISTERED", text, "broker");
     case "hiddenTopics":
-      return new Problem(403, "TOPIC_AUTHORIZATION_FAILED", text);
+      return new ConsoleError(403, "TOPIC_AUTHORIZATION_FAILED", text);
     case "reassignmentsInProgress":
-      return new Problem(409, "REASSIGNMENT_IN_PROGRESS", text);
+      return new ConsoleError(409, "REASSIGNMENT_IN_PROGRESS", text);
     default:
-      return new Problem(409, "INVALID_REPLICATION_FACTOR", text);
+      return new ConsoleError(409, "INVALID_REPLICATION_FACTOR", text);
   }
 }
 
@@ -67,7 +67,7 @@ async function runPlan(
   if (!dryRun && body.planId === undefined) {
     const message =
       "planId: Required. Send this request with ?dryRun=true to get the plan and its ID.";
-    throw new Problem(400, "INVALID_REQUEST", message, "planId");
+    throw new ConsoleError(400, "INVALID_REQUEST", message, "planId");
   }
   const plan = await readPlan(cluster, goal);
   const { impossible, changes } = plan;
@@ -76,7 +76,7 @@ async function runPlan(
   if (!dryRun && id !== body.planId) {
     const message =
       "The cluster has changed since the preview, so nothing was started. Preview the plan again.";
-    throw new Problem(409, "INVALID_REQUEST", message, "planId");
+    throw new ConsoleError(409, "INVALID_REQUEST", message, "planId");
   }
   const throttle = body.throttleBytesPerSecond ?? null;
   const warnings = [...plan.warnings, ...await execute(cluster, plan, throttle, dryRun)];

@@ -20,7 +20,7 @@ import {
   SubjectsQuery,
 } from "../../api/schemas.ts";
 import { operation } from "../operation.ts";
-import { Problem } from "../problem.ts";
+import { ConsoleError } from "../console_error.ts";
 
 const tag = "Schemas";
 const path = "/subjects/{subject}";
@@ -95,7 +95,12 @@ const decode = operation({
       return { schema, type: typeByContent(schema) ?? typeByExtension(name) ?? null };
     } catch (error) {
       if (!(error instanceof TextEncodingError)) throw error;
-      throw new Problem(400, "INVALID_REQUEST", `Cannot read ${name}: ${error.message}.`, "data");
+      throw new ConsoleError(
+        400,
+        "INVALID_REQUEST",
+        `Cannot read ${name}: ${error.message}.`,
+        "data",
+      );
     }
   },
 });

@@ -25,7 +25,7 @@ import { getClusterState } from "../../state/cluster_state.ts";
 import { replayFilter } from "../../search/replay_filter.ts";
 import { GroupParams } from "./groups.ts";
 import { operation } from "../operation.ts";
-import { Problem } from "../problem.ts";
+import { ConsoleError } from "../console_error.ts";
 
 const tag = "Records";
 const params = z.strictObject({ topic: TopicName });
@@ -33,7 +33,7 @@ const params = z.strictObject({ topic: TopicName });
 /** A cross-origin page can send these types, or none, without a CORS preflight. */
 const FORM_TYPES = /^\s*(?:$|;|text\/plain|application\/x-www-form-urlencoded)/i;
 
-/** The content decides the format, so the Content-Type only has to be safe. Throws `Problem`. */
+/** The content decides the format, so the Content-Type only has to be safe. Throws `ConsoleError`. */
 function requireAcceptableType(headers: Headers): void {
   const type = headers.get("content-type") ?? "";
   // The HTTP server has checked Origin. Only old browsers omit it from a POST, so they must pass a preflight.
@@ -41,7 +41,7 @@ function requireAcceptableType(headers: Headers): void {
   if (!/^\s*multipart\//i.test(type) && !(isUnchecked && FORM_TYPES.test(type))) return;
   const message =
     'Send the file itself as the body, with "Content-Type: application/octet-stream".';
-  throw new Problem(415, "INVALID_REQUEST", message);
+  throw new ConsoleError(415, "INVALID_REQUEST", message);
 }
 
 const importAll = operation({
@@ -163,7 +163,7 @@ const replay = operation({
     const { replayingGroups } = getClusterState(serviceHost);
     if (replayingGroups.has(groupId)) {
       const message = `A replay of group "${groupId}" is in progress. Wait for it to finish.`;
-      throw new Problem(409, "INVALID_REQUEST", message);
+      throw new ConsoleError(409, "INVALID_REQUEST", message);
     }
     replayingGroups.add(groupId);
     return await run().finally(() => replayingGroups.delete(groupId));

@@ -1,6 +1,6 @@
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { ClusterClient } from "../../../../client/cluster.ts";
-import { fetchRecords } from "../../../../client/consumer/reader.ts";
+import { fetchRecords } from "../../../../tests/support/fetch_records.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { patchMethod } from "../../../../lib/testing/patches.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";

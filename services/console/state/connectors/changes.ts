@@ -13,7 +13,7 @@ import { modifyOffsets } from "../../../connect/core/offsets.ts";
 import { parseOffsetsBody } from "../../../connect/http/bodies.ts";
 import type { Notice } from "../../api/common.ts";
 import type { ConnectorChanged, ConnectorOffset, TargetState } from "../../api/connectors.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { replicationSlotOf } from "./replication_slot.ts";
 
 function changed({ isDryRun = false }: ConnectContext, warnings: Notice[] = []): ConnectorChanged {
@@ -89,7 +89,7 @@ function parseField(text: string, index: number, field: keyof ConnectorOffset): 
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     const message = `The ${field} is not valid JSON: ${error.message}.`;
-    throw new Problem(400, "INVALID_REQUEST", message, `offsets.${index}.${field}`);
+    throw new ConsoleError(400, "INVALID_REQUEST", message, `offsets.${index}.${field}`);
   }
 }
 

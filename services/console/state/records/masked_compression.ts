@@ -2,7 +2,7 @@
  * A batch compresses better if it repeats a masked value, and every reader sees the size of a batch. A caller that
  * could compress copied masked bytes together with its own guesses would learn them one character at a time.
  */
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { produceConfigs } from "./produce_configs.ts";
 import type { EncodedRecord } from "./record_encoding.ts";
@@ -28,7 +28,7 @@ function isPlainCopy(record: EncodedRecord): boolean {
   return record.source !== null && fieldsOf(record).isSubsetOf(fieldsOf(record.source.record));
 }
 
-/** `compression` is the codec of the request. Throws `Problem` and `KafkaError`. */
+/** `compression` is the codec of the request. Throws `ConsoleError` and `KafkaError`. */
 export async function rejectMaskedCompression(
   context: CallerContext,
   topic: string,
@@ -45,6 +45,6 @@ export async function rejectMaskedCompression(
       `${field}: Masked data (takhin.mask.fields) cannot be compressed together with ` +
       "other data, because the size would reveal it. Produce the record alone and unedited, " +
       "replace its masked parts, or disable compression in the request and the topic.";
-    throw new Problem(409, "INVALID_RECORD", message, field);
+    throw new ConsoleError(409, "INVALID_RECORD", message, field);
   }
 }

@@ -1,6 +1,6 @@
 /** The `next` cursor of record pages: a direction, and a position in each partition. */
 import type { TopicImage } from "../../../host.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 
 /** An offset, or a timestamp that could not be resolved yet because the partition was unavailable. */
 export type CursorPosition = number | { readonly time: number };
@@ -27,7 +27,7 @@ export function formatCursor({ isForward, positions }: Cursor): string {
   return [isForward ? "oldest" : "newest", ...parts].join("~");
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export function parseCursor(text: string, { partitions }: TopicImage): Cursor {
   const [direction, ...parts] = text.split("~");
   const matches = parts.map((part) => /^(\d{1,9})\.(?:end|(t?)(\d{1,16}))$/.exec(part));
@@ -35,7 +35,7 @@ export function parseCursor(text: string, { partitions }: TopicImage): Cursor {
   if (!/^(?:oldest|newest)$/.test(direction) || parts.length === 0 || !matches.every(isKnown)) {
     const message =
       "after: Invalid cursor for this topic. Use the `next` value of the previous page.";
-    throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
+    throw new ConsoleError(404, "RESOURCE_NOT_FOUND", message, "after");
   }
   const positions = new Map<number, CursorPosition>();
   for (const match of matches) {

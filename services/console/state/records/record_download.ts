@@ -1,7 +1,7 @@
 /** The complete key or value of one record, as a file. */
 import { ReadDeniedError } from "../../../host.ts";
 import type { RecordPart } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type RecordPosition, storedRecord } from "./stored_record.ts";
@@ -13,7 +13,7 @@ export interface Download {
 
 /**
  * Returns no more than reading the record as JSON does, so `takhin.export.role` does not apply.
- * Throws `Problem` and `KafkaError`.
+ * Throws `ConsoleError` and `KafkaError`.
  */
 export async function downloadPart(
   context: CallerContext,
@@ -26,7 +26,7 @@ export async function downloadPart(
   const record = await storedRecord(context, topic, position);
   const bytes = record[part];
   if (bytes === null) {
-    throw new Problem(404, "RESOURCE_NOT_FOUND", `The ${part} of this record is null.`);
+    throw new ConsoleError(404, "RESOURCE_NOT_FOUND", `The ${part} of this record is null.`);
   }
   // The view decides what the caller may see: it returns base64 only if all bytes may be shown.
   const format = isDecoded ? "auto" : "base64";

@@ -1,6 +1,6 @@
 /** Turns one record of a produce request into bytes. */
 import type { NewContent, NewHeader, NewRecord, RecordPart } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { contentBytes, ContentError, requireWellFormed } from "../../records/content_bytes.ts";
 import type { Masks } from "../../../records/masks.ts";
 import { topicMasks } from "../../records/view_of.ts";
@@ -70,9 +70,9 @@ class RecordEncoder {
     return { ...bytes, headers, source };
   }
 
-  private invalid(path: string, reason: string): Problem {
+  private invalid(path: string, reason: string): ConsoleError {
     const field = `${this.field}.${path}`;
-    return new Problem(409, "INVALID_RECORD", `${field}: ${reason}.`, field);
+    return new ConsoleError(409, "INVALID_RECORD", `${field}: ${reason}.`, field);
   }
 
   /** Attributes a `ContentError` to a field of the request. */
@@ -182,7 +182,7 @@ class RecordEncoder {
   }
 }
 
-/** `field` is the record's path in the request. Throws `Problem` and `KafkaError`. */
+/** `field` is the record's path in the request. Throws `ConsoleError` and `KafkaError`. */
 export async function encodeRecord(
   context: CallerContext,
   topic: string,

@@ -14,7 +14,7 @@ import type {
   RecordPart,
   RecordPreview,
 } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { ContentError } from "../../records/content_bytes.ts";
 import type { StoredRecord } from "../../../records/stored_records.ts";
 import { createRecordView } from "../../records/view_of.ts";
@@ -92,7 +92,7 @@ async function previewOf(
   };
 }
 
-/** Throws `KafkaError` and `Problem`, as producing would. */
+/** Throws `KafkaError` and `ConsoleError`, as producing would. */
 export async function previewRecords(
   context: CallerContext,
   topic: string,
@@ -106,7 +106,7 @@ export async function previewRecords(
     if (isCompacted && record.key === null) {
       const field = `records.${i}.key`;
       const message = `${field}: Compacted topic cannot accept message without key.`;
-      throw new Problem(409, "INVALID_RECORD", message, field);
+      throw new ConsoleError(409, "INVALID_RECORD", message, field);
     }
     const { length } = buildBatch([record], { compression: compressionId(compression)! });
     if (length > bytesMax) {

@@ -4,7 +4,7 @@ import { RegistryError } from "../../../registry/core/errors.ts";
 import { SchemaDataError } from "../../../registry/schemas/parsed_schema.ts";
 import type { RegisteredSchema, Serdes } from "../../../registry/serdes.ts";
 import type { NewContent, RecordPart } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { ContentError } from "../../records/content_bytes.ts";
 
 export interface Encoded {
@@ -26,12 +26,12 @@ export async function withRegistry<T>(run: () => T | Promise<T>): Promise<T> {
     if (!(error instanceof RegistryError)) throw error;
     const message = `Cannot read the schema registry: ${error.message}`;
     throw error.status === 403
-      ? new Problem(403, "TOPIC_AUTHORIZATION_FAILED", message)
-      : new Problem(503, "BROKER_NOT_AVAILABLE", message);
+      ? new ConsoleError(403, "TOPIC_AUTHORIZATION_FAILED", message)
+      : new ConsoleError(503, "BROKER_NOT_AVAILABLE", message);
   }
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 async function readableSchema(
   serviceHost: ServiceHost,
   caller: Caller,
@@ -41,11 +41,11 @@ async function readableSchema(
   const { requirePermission } = await import("../../../registry/http/authorization.ts");
   await withRegistry(() => requirePermission(serviceHost, caller, "Read"));
   const schema = await findSchema(serviceHost, id, subject);
-  if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
+  if (schema === null) throw new ConsoleError(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
   return schema;
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export async function messageNames(
   serviceHost: ServiceHost,
   caller: Caller,
@@ -55,7 +55,7 @@ export async function messageNames(
   return (await readableSchema(serviceHost, caller, id, subject)).parsed.messageNames?.() ?? [];
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export async function exampleData(
   serviceHost: ServiceHost,
   caller: Caller,
@@ -67,7 +67,7 @@ export async function exampleData(
     return parsed.example(serviceHost.clock.now(), message);
   } catch (error) {
     if (!(error instanceof SchemaDataError)) throw error;
-    throw new Problem(409, "INVALID_REQUEST", `Cannot generate an example: ${error.message}.`);
+    throw new ConsoleError(409, "INVALID_REQUEST", `Cannot generate an example: ${error.message}.`);
   }
 }
 
@@ -79,7 +79,7 @@ function findSchema(
   return withRegistry(async () => (await serdesOf(serviceHost)).schemaById(id, subject));
 }
 
-/** Throws `ContentError`, and `Problem` if the registry cannot be read. */
+/** Throws `ContentError`, and `ConsoleError` if the registry cannot be read. */
 export async function encodeWithSchema(
   serviceHost: ServiceHost,
   { data, schemaId, subject, message, schemaIdIn }: NewContent,

@@ -3,7 +3,7 @@ import { originTopics } from "../../../../client/dead_letters.ts";
 import { schemaIdHeaderName } from "../../../../client/schema_registry/wire_format.ts";
 import { bytesEqual } from "../../../../lib/bytes.ts";
 import type { Record, RecordPart } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import type { DecodedRecord } from "../../../records/record_view.ts";
 import type { StoredRecord } from "../../../records/stored_records.ts";
 import { createRecordView, topicMasks } from "../../records/view_of.ts";
@@ -21,7 +21,7 @@ export interface Source {
   view(): Promise<{ readonly decoded: DecodedRecord; readonly rendered: Record }>;
 }
 
-/** Requires permission to read the topic. Throws `Problem` and `KafkaError`. */
+/** Requires permission to read the topic. Throws `ConsoleError` and `KafkaError`. */
 export async function readSource(
   context: CallerContext,
   topic: string,
@@ -31,7 +31,7 @@ export async function readSource(
   const record = await storedRecord(context, topic, position);
   if (record.control !== null) {
     const message = `${field}: A transaction marker cannot be produced again.`;
-    throw new Problem(409, "INVALID_RECORD", message, field);
+    throw new ConsoleError(409, "INVALID_RECORD", message, field);
   }
   const view = createRecordView(context.serviceHost, context.caller, topic);
   let viewed: ReturnType<Source["view"]> | undefined;

@@ -6,7 +6,7 @@ import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
 import type { NewRecord, Produced, ProduceRequest } from "../../api/records.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { rejectMaskedCompression } from "./masked_compression.ts";
@@ -30,7 +30,7 @@ function retainedBytes({ key, value, headers, source }: EncodedRecord): number {
     .reduce((sum, bytes) => sum + (bytes?.length ?? 0), sourceBytes);
 }
 
-/** Throws `KafkaError` and `Problem`. */
+/** Throws `KafkaError` and `ConsoleError`. */
 export async function encodeRecords(
   context: CallerContext,
   topic: string,
@@ -46,7 +46,7 @@ export async function encodeRecords(
     bytes += retainedBytes(record);
     if (bytes > REQUEST_BYTES_MAX) {
       const message = `The records exceed ${REQUEST_BYTES_MAX} bytes. Send fewer per request.`;
-      throw new Problem(413, "INVALID_REQUEST", message);
+      throw new ConsoleError(413, "INVALID_REQUEST", message);
     }
     const partition = input.partition ??
       (record.key === null ? null : partitionForKey(record.key, partitionCount));
@@ -65,7 +65,7 @@ export async function encodeRecords(
 
 /**
  * Produces the records and returns their partitions and offsets in request order. Throws
- * `KafkaError` and `Problem`.
+ * `KafkaError` and `ConsoleError`.
  */
 export async function produceRecords(
   context: CallerContext,

@@ -1,7 +1,7 @@
 /** Fetches one record with its stored bytes, for callers that apply field masking themselves. */
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { ErrorCode, KafkaError } from "../../../../protocol/errors.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import {
   fetchFromEitherTier,
   INTERACTIVE_WAIT_MS_MAX,
@@ -17,7 +17,7 @@ export interface RecordPosition {
   readonly offset: string | number;
 }
 
-/** Throws `Problem` if there is no readable record at the offset, and `KafkaError` if reading is denied. */
+/** Throws `ConsoleError` if there is no readable record at the offset, and `KafkaError` if reading is denied. */
 export async function storedRecord(
   context: CallerContext,
   topic: string,
@@ -42,14 +42,14 @@ export async function storedRecord(
     const [batch] = storedBatches(fetched, offset);
     if (batch?.unreadable) {
       const message = `Cannot read ${topic}-${partition} at offset ${offset}`;
-      throw new Problem(409, "CORRUPT_MESSAGE", `${message}: ${batch.unreadable.reason}.`);
+      throw new ConsoleError(409, "CORRUPT_MESSAGE", `${message}: ${batch.unreadable.reason}.`);
     }
     if (batch?.records[0]?.offset === offset) return batch.records[0];
   } catch (error) {
     const isOutside = error instanceof KafkaError && error.code === ErrorCode.OFFSET_OUT_OF_RANGE;
     if (!isOutside) throw error;
   }
-  throw new Problem(
+  throw new ConsoleError(
     404,
     "OFFSET_OUT_OF_RANGE",
     `${topic}-${partition} has no record at offset ${offset}. It may have been deleted or ` +

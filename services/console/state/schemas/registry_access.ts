@@ -3,7 +3,7 @@ import { RegistryError } from "../../../registry/core/errors.ts";
 import type { RegistryResult } from "../../../registry/core/registering.ts";
 import { type Permission, requirePermission } from "../../../registry/http/authorization.ts";
 import { type RegistryView, sharedRegistry } from "../../../registry/registry.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import type { ApiContext } from "../../http/context.ts";
 
 export type RegistryCaller = Pick<ApiContext, "serviceHost" | "caller">;
@@ -11,11 +11,15 @@ export type RegistryCaller = Pick<ApiContext, "serviceHost" | "caller">;
 /** The registry's other 404 errors report that a deletion comes in the wrong order. */
 const NOT_FOUND_CODES = [40401, 40402, 40403];
 
-function problemOf({ status, code, message }: RegistryError): Problem {
-  if (status === 403) return new Problem(403, "TOPIC_AUTHORIZATION_FAILED", message);
-  if (NOT_FOUND_CODES.includes(code)) return new Problem(404, "RESOURCE_NOT_FOUND", message);
-  if (status < 500) return new Problem(409, "INVALID_REQUEST", message);
-  return new Problem(503, "BROKER_NOT_AVAILABLE", `The schema registry is unavailable: ${message}`);
+function problemOf({ status, code, message }: RegistryError): ConsoleError {
+  if (status === 403) return new ConsoleError(403, "TOPIC_AUTHORIZATION_FAILED", message);
+  if (NOT_FOUND_CODES.includes(code)) return new ConsoleError(404, "RESOURCE_NOT_FOUND", message);
+  if (status < 500) return new ConsoleError(409, "INVALID_REQUEST", message);
+  return new ConsoleError(
+    503,
+    "BROKER_NOT_AVAILABLE",
+    `The schema registry is unavailable: ${message}`,
+  );
 }
 
 async function authorized<T>(
@@ -31,7 +35,7 @@ async function authorized<T>(
   }
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export function readRegistry<T>(
   context: RegistryCaller,
   query: (view: RegistryView) => T,
@@ -39,7 +43,7 @@ export function readRegistry<T>(
   return authorized(context, ["Read"], () => sharedRegistry(context.serviceHost).read(query));
 }
 
-/** Also requires Read, because previews describe other subjects. Throws `Problem`. */
+/** Also requires Read, because previews describe other subjects. Throws `ConsoleError`. */
 export function changeRegistry<T>(
   context: RegistryCaller,
   permission: Permission,

@@ -73,7 +73,7 @@ function explain({ level, reserved, version }: Conflicts, request: CheckSchema):
   };
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export function checkSchema(
   context: RegistryCaller,
   name: string,

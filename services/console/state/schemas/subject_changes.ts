@@ -11,7 +11,7 @@ import type {
   DeleteSubjectQuery,
   SubjectDeleted,
 } from "../../api/schemas.ts";
-import { Problem } from "../../http/problem.ts";
+import { ConsoleError } from "../../http/console_error.ts";
 import { changeRegistry, type RegistryCaller } from "./registry_access.ts";
 import { inheritedLevelOf, levelOf, referrersOf, resolveSubject, topicOf } from "./subjects.ts";
 
@@ -32,7 +32,7 @@ function requireUnreferenced(
     const listed = names.slice(0, NAMED_MAX).join(", ") + (names.length > NAMED_MAX ? ", …" : "");
     const message = `Version ${version} of ${subject} is referenced by ${listed}. ` +
       `Delete the referencing versions ${permanent ? "permanently " : ""}first.`;
-    throw new Problem(409, "INVALID_REQUEST", message);
+    throw new ConsoleError(409, "INVALID_REQUEST", message);
   }
 }
 
@@ -45,7 +45,7 @@ function exclusiveIds(state: RegistryState, deleted: readonly StoredSchema[]): n
   return [...new Set(exclusive.map(({ id }) => id))];
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export function removeSubject(
   context: RegistryCaller,
   name: string,
@@ -86,7 +86,7 @@ function droppedSettings(state: RegistryState, subject: string): Notice[] {
   }];
 }
 
-/** Throws `Problem`. */
+/** Throws `ConsoleError`. */
 export function setCompatibility(
   context: RegistryCaller,
   name: string,

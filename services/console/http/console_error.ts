@@ -12,8 +12,8 @@ import type { ApiError } from "../api/common.ts";
 import { ConditionError } from "../../records/scan/conditions.ts";
 
 /** A rejected request. */
-export class Problem extends Error {
-  override name = "Problem";
+export class ConsoleError extends Error {
+  override name = "ConsoleError";
 
   constructor(
     readonly status: number,
@@ -82,41 +82,46 @@ function isRetriableName(name: ErrorName): boolean {
 }
 
 /**
- * Converts an error to the `Problem` that the client receives. Returns null for an unexpected
+ * Converts an error to the `ConsoleError` that the client receives. Returns null for an unexpected
  * error.
  */
-export function toProblem(error: unknown): Problem | null {
-  if (error instanceof Problem) return error;
+export function toConsoleError(error: unknown): ConsoleError | null {
+  if (error instanceof ConsoleError) return error;
   if (error instanceof PartialReplayError) {
-    const cause = toProblem(error.cause);
-    return cause && new Problem(cause.status, cause.errorName, `${cause.message} ${error.message}`);
+    const cause = toConsoleError(error.cause);
+    return cause &&
+      new ConsoleError(cause.status, cause.errorName, `${cause.message} ${error.message}`);
   }
-  if (error instanceof BodyAbortedError) return new Problem(400, "INVALID_REQUEST", error.message);
+  if (error instanceof BodyAbortedError) {
+    return new ConsoleError(400, "INVALID_REQUEST", error.message);
+  }
   if (error instanceof ConditionError) {
-    return new Problem(CONFLICT, "INVALID_REQUEST", `${error.message}.`);
+    return new ConsoleError(CONFLICT, "INVALID_REQUEST", `${error.message}.`);
   }
   if (error instanceof ConnectionError) {
-    return new Problem(
+    return new ConsoleError(
       UNAVAILABLE,
       "BROKER_NOT_AVAILABLE",
       `A required broker is unreachable: ${error.message}. Try again in a moment.`,
     );
   }
-  if (error instanceof ReadDeniedError) return new Problem(403, error.errorName, error.message);
+  if (error instanceof ReadDeniedError) {
+    return new ConsoleError(403, error.errorName, error.message);
+  }
   if (!(error instanceof KafkaError)) return null;
   const { errorName } = error;
   const status = STATUSES[errorName] ?? (isRetriable(error.code) ? UNAVAILABLE : CONFLICT);
-  return new Problem(status, errorName, withRemedy(errorName, error.message));
+  return new ConsoleError(status, errorName, withRemedy(errorName, error.message));
 }
 
-/** Like `toProblem`, but logs an unexpected error as a failure of `what` and returns a 500. */
+/** Like `toConsoleError`, but logs an unexpected error as a failure of `what` and returns a 500. */
 export function problemOrInternalError(
   error: unknown,
   logger: LogOutput,
   what: string,
   fields: Readonly<Record<string, string>> = {},
-): Problem {
-  const problem = toProblem(error);
+): ConsoleError {
+  const problem = toConsoleError(error);
   if (problem !== null) return problem;
   if (error instanceof PartialReplayError) error = error.cause;
   logger.error(`${what} failed unexpectedly`, {
@@ -124,9 +129,9 @@ export function problemOrInternalError(
     error: error instanceof Error ? error.stack : String(error),
   });
   const message = "Internal error. See the node's log for details.";
-  return new Problem(500, "UNKNOWN_SERVER_ERROR", message);
+  return new ConsoleError(500, "UNKNOWN_SERVER_ERROR", message);
 }
 
-export function errorBody({ errorName, message, field }: Problem): ApiError {
+export function errorBody({ errorName, message, field }: ConsoleError): ApiError {
   return { error: { name: errorName, message, ...(field === undefined ? {} : { field }) } };
 }
