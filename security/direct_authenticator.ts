@@ -8,7 +8,7 @@ import { userNamed } from "./principal.ts";
 import { redactSecrets } from "./redact.ts";
 import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exchange.ts";
 import type { HashQueue } from "./sasl/hash_queue.ts";
-import { bearerMessage } from "./sasl/oauthbearer.ts";
+import { bearerMessage } from "./sasl/client_exchange.ts";
 import { plainMessage } from "./sasl/plain.ts";
 import { deriveScramCredential, saltPassword, SCRAM_MECHANISMS } from "./sasl/scram_keys.ts";
 import type { ScramUsers } from "./sasl/scram_server.ts";

@@ -180,7 +180,7 @@ Deno.test("SASL: no message sequence authenticates a user without their password
         else if (each.kind === "handshake") authenticator.handshake(each.mechanism);
         else if (each.kind === "first") {
           const credentials = { user: each.as, password: PASSWORDS.get("mallory")! };
-          client = clientExchange(each.mechanism, credentials, random, "localhost");
+          client = clientExchange(each.mechanism, credentials, random);
           await send((await client.next(reply))!);
         } else if (each.kind === "message") {
           const isReplay = each.text === "replay";

@@ -7,6 +7,7 @@ import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts
 import { TlsError } from "../lib/tls/tls_settings.ts";
 import { closeSocket } from "../lib/tls/tls_stream.ts";
 import { authenticateClient, type SaslCredentials } from "./sasl/client_authentication.ts";
+import { kerberosExchange } from "./sasl/kerberos_client.ts";
 import { SocketTransport } from "./sasl/socket_transport.ts";
 
 export interface ClientSecurity {
@@ -74,11 +75,12 @@ export function secureConnect(
         watchFirstRead(socket, (error) => report({ step: "tls", error }));
         return socket;
       }
+      const login = await credentials();
       const sessionMs = await authenticateClient(
         new SocketTransport(socket),
-        await credentials(),
+        login,
         random,
-        hostname,
+        login.mechanism === "GSSAPI" ? kerberosExchange(login, hostname) : undefined,
       );
       return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
     } catch (error) {

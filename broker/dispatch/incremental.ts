@@ -127,7 +127,7 @@ export async function mapAsyncInSteps<T, R>(
 ): Promise<R[]> {
   const results = await mapConcurrently(context, items.slice(0, CONCURRENT_CALLS_MAX), operation);
   for (let from = CONCURRENT_CALLS_MAX; from < items.length; from += CONCURRENT_CALLS_MAX) {
-    await context.services.pacer.rest();
+    await context.services.pacer.yield();
     const more = await mapConcurrently(
       context,
       items.slice(from, from + CONCURRENT_CALLS_MAX),

@@ -9,11 +9,7 @@ import type { ClusterClient, Node } from "../cluster.ts";
 import { partitionName } from "./group_offsets.ts";
 import { groupResource, readConfigs } from "./configs.ts";
 import { nullOn, viaBroker } from "./requests.ts";
-
-interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
+import type { TopicPartition } from "../consumer/fetch.ts";
 
 export type InFlightRange = TopicPartition & ReportedRange;
 

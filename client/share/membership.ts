@@ -29,7 +29,7 @@ export interface MembershipOptions {
 /** Partitions by topic ID. */
 export type Assignment = readonly { readonly topicId: string; readonly partitions: number[] }[];
 
-export class Membership {
+export class ShareMembership {
   private epoch = JOIN_EPOCH;
   /** Whether the coordinator may have changed the assignment in a response that was lost. */
   private mustSendTopics = true;

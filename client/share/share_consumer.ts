@@ -15,7 +15,7 @@ import type {
   LockLostError,
   SharePartition,
 } from "./acquired_record.ts";
-import { type Assignment, Membership } from "./membership.ts";
+import { type Assignment, ShareMembership } from "./membership.ts";
 import type { Lock } from "./record_locks.ts";
 import { type Demand, ShareSession } from "./share_session.ts";
 import { Wakeup } from "./wakeup.ts";
@@ -80,7 +80,7 @@ export class ShareConsumer implements AsyncDisposable {
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly cluster: ClusterClient;
-  private readonly membership: Membership;
+  private readonly membership: ShareMembership;
   /** By the leader's ID and address, starting with the least recently fetched. */
   private readonly sessions = new Map<string, ShareSession>();
   private readonly retiring = new Set<ShareSession>();
@@ -108,7 +108,7 @@ export class ShareConsumer implements AsyncDisposable {
     this.memberId = randomUuid(random);
     this.cluster = options.openCluster();
     const { cluster, memberId } = this;
-    this.membership = new Membership({ cluster, groupId, memberId, topics });
+    this.membership = new ShareMembership({ cluster, groupId, memberId, topics });
     this.received = new Wakeup(clock);
     this.heartbeatDue = new Wakeup(clock);
     this.routingDue = new Wakeup(clock);

@@ -265,7 +265,7 @@ export class ReplicaRepairs {
   }
 
   private readonly pause = async (): Promise<void> => {
-    await this.options.pacer.rest();
+    await this.options.pacer.yield();
     if (!this.isRunning) throw new JobAbortedError("the broker is shutting down");
   };
 }

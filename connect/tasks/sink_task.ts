@@ -14,18 +14,24 @@ import { parseConfig, type Parsed } from "../config/config_def.ts";
 import { requireSecurityOptions } from "../config/security_options.ts";
 import { RetriableError } from "../data/errors.ts";
 import type { SinkConnector, SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
+import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import { CONSUMER_OVERRIDES } from "./config/client_overrides.ts";
 import { SINK_CONFIG } from "./config/connector_config.ts";
 import { DeadLetterWriter } from "./dead_letter_writer.ts";
 import { ErrorPolicy } from "./error_policy.ts";
 import { isFencingError, messageOf } from "./failure.ts";
-import { PendingRecords } from "./pending_records.ts";
 import { RecordConverters } from "./record_converters.ts";
-import { SinkDelivery } from "./sink_delivery.ts";
+import { type RecordRun, SinkDelivery } from "./sink_delivery.ts";
 import { SinkOffsets } from "./sink_offsets.ts";
 import { type RunningTask, sinkGroupId, type TaskOptions } from "./task.ts";
 import { TaskControl } from "./task_control.ts";
 import { TransformChain } from "./transform_chain.ts";
+
+interface PendingRun extends RecordRun {
+  readonly response: FetchedPartition;
+  /** The position after the records. It passes transaction markers and aborted records that follow them. */
+  readonly nextOffset: number;
+}
 
 const COMMIT_INTERVAL_MS = 1_000;
 
@@ -291,5 +297,39 @@ class SinkRunner {
     for (const position of positions) this.offsets.setCommitted(position);
     this.control.counters.commits++;
     this.control.counters.lastCommitMs = this.control.clock.now();
+  }
+}
+
+/** The fetched records that a sink has not received yet. It holds at most one fetch response per partition. */
+class PendingRecords {
+  private runs: { readonly run: PendingRun; taken: number }[] = [];
+
+  get isEmpty(): boolean {
+    return this.runs.length === 0;
+  }
+
+  add(response: FetchedPartition, records: readonly KafkaRecord[], nextOffset: number): void {
+    const { topic, partition } = response;
+    this.runs.push({ run: { topic, partition, records, response, nextOffset }, taken: 0 });
+  }
+
+  drop({ topic, partition }: SinkPartition): void {
+    this.runs = this.runs.filter(({ run }) => run.topic !== topic || run.partition !== partition);
+  }
+
+  /** Removes up to `recordsMax` records. A run may have none. */
+  take(recordsMax: number): PendingRun[] {
+    const chunk: PendingRun[] = [];
+    for (let capacity = recordsMax; capacity > 0 && this.runs.length > 0;) {
+      const [first] = this.runs;
+      const { run, taken } = first;
+      const records = run.records.slice(taken, taken + capacity);
+      capacity -= records.length;
+      first.taken += records.length;
+      const following = run.records.at(first.taken);
+      if (following === undefined) this.runs.shift();
+      chunk.push({ ...run, records, nextOffset: following?.offset ?? run.nextOffset });
+    }
+    return chunk;
   }
 }

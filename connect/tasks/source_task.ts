@@ -117,7 +117,7 @@ class SourceRunner {
     writer: SourceWriter,
   ): Promise<void> {
     const { control } = this;
-    const pacer = { rest: () => new Promise<void>(afterForcedIoPoll) };
+    const pacer = { yield: () => new Promise<void>(afterForcedIoPoll) };
     const yielder = new EventLoopYielder({ clock: control.clock, pacer }, SLICE_MS_MAX);
     const mustWait = () => (control.isPaused || writer.isFull) && !control.isStopping;
     while (!control.isStopping) {

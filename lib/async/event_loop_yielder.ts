@@ -10,7 +10,7 @@ const SLICE_MS_MAX = 3;
 
 export interface EventLoop {
   readonly clock: Clock;
-  readonly pacer: Pick<Pacer, "rest">;
+  readonly pacer: Pick<Pacer, "yield">;
 }
 
 export class EventLoopYielder {
@@ -27,7 +27,7 @@ export class EventLoopYielder {
   yieldIfDue(): Promise<void> | undefined {
     const { clock, pacer } = this.loop;
     if (clock.monotonic() - this.sliceStartMs < this.sliceMsMax) return undefined;
-    return pacer.rest().then(() => {
+    return pacer.yield().then(() => {
       this.sliceStartMs = clock.monotonic();
     });
   }

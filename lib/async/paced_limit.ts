@@ -25,7 +25,7 @@ export class PacedLimit {
   /** Operations that complete without I/O would otherwise all run in one chain of microtasks. */
   private async startWaiting(): Promise<void> {
     this.isStarting = true;
-    await this.pacer.rest();
+    await this.pacer.yield();
     this.isStarting = false;
     for (const start of this.waiting) {
       if (this.running >= this.max) return;

@@ -94,7 +94,7 @@ export class Pacer {
   }
 
   /** Resolves in a later event loop iteration, after all other pending work. */
-  rest(): Promise<void> {
+  yield(): Promise<void> {
     return new Promise((resolve) => {
       this.enqueue(() => {
         resolve();

@@ -18,7 +18,7 @@ export class TimeSlicer {
   constructor(private readonly clock: Clock, private readonly afterPoll = afterForcedIoPoll) {}
 
   /** Resolves when the caller may start its task. Callers start in order. */
-  turn(): Promise<void> {
+  acquire(): Promise<void> {
     return new Promise((resolve) => {
       this.waiting.push(resolve);
       if (this.isRunning) return;

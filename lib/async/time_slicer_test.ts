@@ -13,7 +13,7 @@ function setUp() {
   const slicer = new TimeSlicer(clock, (run) => afterIoPoll(clock, run));
   const finished: number[] = [];
   const task = async (id: number) => {
-    await slicer.turn();
+    await slicer.acquire();
     await Promise.resolve();
     clock.jump(SLICE_MS_MAX / 2);
     finished.push(id);

@@ -123,7 +123,7 @@ export class Channel<Remote extends Methods<Remote>> extends Calls<Remote> {
     try {
       for await (const chunk of this.pipe.incoming) {
         for (const frame of decoder.decode(chunk)) {
-          if (slicer !== null) await slicer.turn();
+          if (slicer !== null) await slicer.acquire();
           if (this.isClosed) return;
           this.receive(toMessage(frame), methods);
         }

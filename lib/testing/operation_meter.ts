@@ -109,7 +109,7 @@ export class OperationMeter implements Disposable {
           return original.call(this, observed(steps as Steps<unknown>), measure);
         });
     }
-    this.replace(Pacer.prototype, "rest", (original) =>
+    this.replace(Pacer.prototype, "yield", (original) =>
       function () {
         endStep();
         return original.call(this);

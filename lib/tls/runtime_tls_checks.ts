@@ -1,6 +1,5 @@
 /** Checks that must follow a `node:tls` handshake, before any data is exchanged (ADR 15). */
 import type { TLSSocket } from "node:tls";
-import { LRUCache } from "lru-cache";
 import { bytesEqual } from "../bytes.ts";
 import { type Certificate, decodePemCertificates, parseCertificate } from "./tls_certificate.ts";
 import { chainProblem, type Expectations } from "./tls_chain.ts";
@@ -12,11 +11,12 @@ const CHAIN_LENGTH_MAX = 10;
 /** How many parsed truststores are cached. */
 const TRUSTSTORES_MAX = 16;
 
-const truststores = new LRUCache<string, readonly Certificate[]>({ max: TRUSTSTORES_MAX });
+const truststores = new Map<string, readonly Certificate[]>();
 
 function parseTruststore(pem: string): readonly Certificate[] {
   let parsed = truststores.get(pem);
   if (parsed === undefined) {
+    if (truststores.size === TRUSTSTORES_MAX) truststores.clear();
     truststores.set(pem, parsed = decodePemCertificates(pem).map(parseCertificate));
   }
   return parsed;

@@ -1,5 +1,4 @@
 /** Client-side TLS over an existing connection. */
-import { LRUCache } from "lru-cache";
 import type { Socket } from "../net/sockets.ts";
 import { type Libssl, libssl } from "./libssl.ts";
 import { OpensslContext, WeakSignatureError } from "./openssl_context.ts";
@@ -61,11 +60,8 @@ export async function secureAsClient(
 
 /** Client-side TLS using the system's OpenSSL. */
 export function opensslTlsClient(library: Libssl): TlsClientEngine {
-  /** Keyed by the settings as JSON. */
-  const contexts = new LRUCache<string, OpensslContext>({
-    max: CONTEXTS_MAX,
-    dispose: (context) => context.retire(),
-  });
+  /** Keyed by the settings as JSON. `lru-cache` would add 30 kB to the client libraries. */
+  const contexts = new Map<string, OpensslContext>();
   const contextFor = (settings: TlsClientSettings) => {
     const key = JSON.stringify(settings);
     const cached = contexts.get(key);
@@ -74,6 +70,11 @@ export function opensslTlsClient(library: Libssl): TlsClientEngine {
       ? null
       : settings.authorities ?? defaultAuthorities();
     const context = OpensslContext.forClient(library, settings, authorities);
+    if (contexts.size === CONTEXTS_MAX) {
+      const [[oldestKey, oldest]] = contexts;
+      contexts.delete(oldestKey);
+      oldest.retire();
+    }
     contexts.set(key, context);
     return context;
   };

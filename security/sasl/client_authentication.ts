@@ -7,7 +7,7 @@ import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
-import { clientExchange, type Credentials } from "./client_exchange.ts";
+import { type ClientExchange, clientExchange, type Credentials } from "./client_exchange.ts";
 import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 
 /** Sends requests over a connection, one at a time. */
@@ -25,17 +25,16 @@ export interface SaslCredentials extends Credentials {
 }
 
 /**
- * Authenticates with the server `host`. Returns the session lifetime in milliseconds, or 0 if it is
+ * Authenticates with the server. Returns the session lifetime in milliseconds, or 0 if it is
  * unlimited. Throws `SaslAuthenticationError` or a connection error.
  */
 export async function authenticateClient(
   server: SaslTransport,
   credentials: SaslCredentials,
   random: Random,
-  host = "localhost",
+  exchange: ClientExchange = clientExchange(credentials.mechanism, credentials, random),
 ): Promise<number> {
   const { mechanism } = credentials;
-  const exchange = clientExchange(mechanism, credentials, random, host);
   const { errorCode, mechanisms } = await server.request(SaslHandshake, 1, { mechanism });
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM) {
     const offered = mechanisms.join(", ");

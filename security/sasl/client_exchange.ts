@@ -4,11 +4,7 @@
  */
 import { base64Of, bytesEqual } from "../../lib/bytes.ts";
 import type { Random } from "../../lib/random.ts";
-import { GssapiInitiator } from "../../lib/crypto/gssapi_initiator.ts";
-import { GssapiError } from "../../lib/crypto/gssapi_library.ts";
-import { isSamePrincipal } from "../kerberos_names.ts";
-import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
-import { bearerMessage } from "./oauthbearer.ts";
+import { SaslAuthenticationError } from "./exchange.ts";
 import { plainMessage } from "./plain.ts";
 import {
   clientKeyOf,
@@ -59,7 +55,9 @@ export interface Credentials {
 }
 
 /** Adapts a generator that yields messages and receives the server's responses. */
-function toClientExchange(messages: AsyncGenerator<Uint8Array, void, Uint8Array>): ClientExchange {
+export function toClientExchange(
+  messages: AsyncGenerator<Uint8Array, void, Uint8Array>,
+): ClientExchange {
   return {
     async next(reply) {
       const { done, value } = await messages.next(reply);
@@ -105,6 +103,10 @@ async function* scram(
   }
 }
 
+/** Encodes the client's initial response. */
+export const bearerMessage = (token: string): Uint8Array =>
+  new TextEncoder().encode(`n,,\x01auth=Bearer ${token}\x01\x01`);
+
 /** Authenticates with an OAuth bearer token (RFC 7628). */
 async function* bearer(token: string): AsyncGenerator<Uint8Array, void, Uint8Array> {
   const reply = yield bearerMessage(token);
@@ -112,52 +114,12 @@ async function* bearer(token: string): AsyncGenerator<Uint8Array, void, Uint8Arr
   if (reply.length > 0) yield Uint8Array.of(1);
 }
 
-/** Selects no security layer (1), with a maximum message size of 0 (RFC 4752). */
-const NO_SECURITY_LAYER = Uint8Array.of(1, 0, 0, 0);
-
-async function* kerberos(
-  { user, kerberos: settings }: Credentials,
-  host: string,
-): AsyncGenerator<Uint8Array, void, Uint8Array> {
-  const { service, keytab, ticketCache } = settings!;
-  const identity = keytab === null ? null : { principal: user, keytab };
-  const context = new GssapiInitiator({ service: `${service}@${host}`, identity, ticketCache });
-  try {
-    let reply: Uint8Array = EMPTY_TOKEN;
-    while (!context.isEstablished) reply = yield await context.next(reply);
-    const principal = context.principalOf("initiator");
-    if (user !== "" && !isSamePrincipal(user, principal)) {
-      throw new SaslAuthenticationError(
-        `the cached ticket is for ${principal}, not ${user}; run kinit`,
-      );
-    }
-    // The server offers its security layers after the last context token.
-    const [offered] = context.unwrap(reply.length > 0 ? reply : yield EMPTY_TOKEN);
-    if ((offered & NO_SECURITY_LAYER[0]) === 0) {
-      throw new SaslAuthenticationError(
-        "the server requires a GSSAPI security layer, which is not supported; use TLS instead",
-      );
-    }
-    yield context.wrap(NO_SECURITY_LAYER);
-  } catch (error) {
-    if (!(error instanceof GssapiError)) throw error;
-    throw new SaslAuthenticationError(`Kerberos: ${error.message}`);
-  } finally {
-    context.close();
-  }
-}
-
-/**
- * Creates an exchange with the server `host`. Throws `SaslAuthenticationError` for an unknown
- * mechanism.
- */
+/** Throws `SaslAuthenticationError` for an unknown mechanism, and for GSSAPI, which has `kerberosExchange`. */
 export function clientExchange(
   mechanism: string,
   credentials: Credentials,
   random: Random,
-  host: string,
 ): ClientExchange {
-  if (mechanism === "GSSAPI") return toClientExchange(kerberos(credentials, host));
   if (mechanism === "PLAIN") return toClientExchange(plain(credentials));
   if (mechanism === "OAUTHBEARER") return toClientExchange(bearer(credentials.password));
   const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);

@@ -5,7 +5,7 @@ import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 import { SCRAM_MECHANISMS } from "./scram_keys.ts";
 
 async function proofFor(mechanism: string, iterations: number): Promise<Uint8Array | null> {
-  const exchange = clientExchange(mechanism, { user: "u", password: "p" }, systemRandom, "host");
+  const exchange = clientExchange(mechanism, { user: "u", password: "p" }, systemRandom);
   const [, nonce] = new TextDecoder().decode((await exchange.next(EMPTY_TOKEN))!).split(",r=");
   return await exchange.next(new TextEncoder().encode(`r=${nonce}x,s=c2FsdA==,i=${iterations}`));
 }

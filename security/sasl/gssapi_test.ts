@@ -1,7 +1,6 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
-import { systemRandom } from "../../lib/random.ts";
-import { clientExchange } from "./client_exchange.ts";
+import { kerberosExchange } from "./kerberos_client.ts";
 import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 import { gssapiExchange } from "./gssapi.ts";
 
@@ -25,7 +24,7 @@ Deno.test({
   async fn() {
     const kerberos = { service: "kafka", keytab: null };
     const credentials = { user: "", password: "", kerberos };
-    const exchange = clientExchange("GSSAPI", credentials, systemRandom, "localhost");
+    const exchange = kerberosExchange(credentials, "localhost");
     const { message } = await assertRejects(
       () => exchange.next(EMPTY_TOKEN),
       SaslAuthenticationError,

@@ -74,8 +74,4 @@ function parse(message: Uint8Array): { token: string; authorizationId: string } 
   return { token, authorizationId: found[1] ?? "" };
 }
 
-/** Encodes the client's initial response. */
-export const bearerMessage = (token: string): Uint8Array =>
-  new TextEncoder().encode(`n,,\x01auth=Bearer ${token}\x01\x01`);
-
 export const bearerExchange = (check: CheckToken): SaslExchange => new BearerExchange(check);

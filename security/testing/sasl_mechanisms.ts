@@ -70,7 +70,7 @@ export async function runExchange(
 ): Promise<number> {
   const result = authenticator.handshake(mechanism);
   if (result !== "started") throw new Error(result);
-  const client = clientExchange(mechanism, credentials, new SeededRandom(2), "localhost");
+  const client = clientExchange(mechanism, credentials, new SeededRandom(2));
   let reply: Uint8Array = new Uint8Array();
   let sessionMs = 0;
   for (;;) {

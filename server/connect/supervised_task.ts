@@ -6,18 +6,20 @@ import type { Restore } from "../../connect/data/restore.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
-import { awaitWithTimeout } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { principalText } from "../../security/principal.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
 import { fenceTasks } from "./cluster_operations.ts";
 import type { NodeParts } from "./node_parts.ts";
-import { fenceEarlierTasks, fencePredecessor } from "./source_fencing.ts";
 import type { StatusTopic } from "./status_topic.ts";
 import { TaskPublisher } from "./task_publisher.ts";
 import { LocalTaskState } from "./task_state.ts";
 import type { WorkerLease, WorkerPool } from "./worker_pool.ts";
 import type { RunHandler, TaskRun } from "./worker_process.ts";
+
+const WAIT_MS_MAX = 30_000;
+const POLL_MS = 50;
 
 /** The worker is killed if a task has not stopped by then, because its event loop is blocked. */
 const KILL_AFTER_MS = STOP_TIMEOUT_MS + 2_000;
@@ -272,5 +274,40 @@ export class SupervisedTask {
       signal.addEventListener("abort", abort);
       work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
     });
+  }
+}
+
+/**
+ * Makes sure that no earlier task of a source connector can still commit when a task reads its offsets
+ * (KIP-618). A new config may move a source partition from one task to another. Must precede a task's
+ * first status, by which the other tasks know that its predecessor is fenced.
+ */
+async function fencePredecessor(
+  node: NodeParts,
+  { name, type, tasks }: StoredConnector,
+  task: number,
+): Promise<void> {
+  if (type === "source" && tasks.length > 1) await fenceTasks(node, name, task, task + 1);
+}
+
+/** Fences the tasks that were removed, and waits until every other task has fenced its predecessor. */
+async function fenceEarlierTasks(
+  node: NodeParts,
+  statuses: StatusTopic,
+  connector: () => StoredConnector,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = node.services;
+  const { name, tasks, taskIdsUsed } = connector();
+  await fenceTasks(node, name, tasks.length, taskIdsUsed);
+  const deadlineMs = clock.monotonic() + WAIT_MS_MAX;
+  for (const [task, { partition }] of tasks.entries()) {
+    while ((await statuses.read(partition)).taskStatus(connector(), task) === null) {
+      signal.throwIfAborted();
+      if (clock.monotonic() > deadlineMs) {
+        throw new RetriableError(`Timed out waiting for task ${task} to take over its new config.`);
+      }
+      await sleep(clock, POLL_MS);
+    }
   }
 }

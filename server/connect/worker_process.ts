@@ -15,7 +15,7 @@ import {
   type WorkerCalls,
 } from "../../connect/worker/protocol.ts";
 import { Watchdog } from "../../lib/async/watchdog.ts";
-import { sleep } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
@@ -25,8 +25,10 @@ import { type Child, spawnChild } from "../child_process/spawn.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { connectorFileAccess } from "./protected_paths.ts";
 import { Resolution, Secrets } from "./secrets.ts";
-import { workerLog } from "./worker_log.ts";
 import { type WorkerIdentity, WorkerRequests } from "./worker_requests.ts";
+
+const WINDOW_MS = 10_000;
+const LINES_PER_WINDOW_MAX = 1_000;
 
 const ENTRY = new URL("../../connect/worker/entry.ts", import.meta.url);
 
@@ -225,4 +227,29 @@ export class WorkerProcess {
       throw error;
     });
   }
+}
+
+/**
+ * Passes a worker's log lines on to the node's log, at a limited rate and without secrets. `context` is
+ * added to every line.
+ */
+function workerLog(
+  { logger, clock }: { readonly logger: LogOutput; readonly clock: Clock },
+  secrets: Secrets,
+  context: LogFields,
+): LogOutput {
+  let windowStartMs = -Infinity;
+  let lines = 0;
+  const at = (level: keyof LogOutput) => (message: string, fields: LogFields = {}) => {
+    if (clock.monotonic() - windowStartMs >= WINDOW_MS) {
+      windowStartMs = clock.monotonic();
+      lines = 0;
+    }
+    if (++lines <= LINES_PER_WINDOW_MAX) {
+      logger[level](secrets.redact(message), { ...secrets.redactValue(fields), ...context });
+    } else if (lines === LINES_PER_WINDOW_MAX + 1) {
+      logger.warn("dropping log lines of a Connect worker", { ...context, windowMs: WINDOW_MS });
+    }
+  };
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }

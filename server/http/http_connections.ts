@@ -103,7 +103,7 @@ export class HttpConnections {
       }
       try {
         const socket = await listener.accept();
-        await this.bursts.turn();
+        await this.bursts.acquire();
         const host = withoutMapping(socket.remoteAddr.hostname);
         // A connection that will be rejected must not evict another.
         while (!this.isClosed && limits.rejectionReason(host) === null) {
@@ -158,10 +158,10 @@ export class HttpConnections {
       this.peers.set(innerPort, {
         peer: { host, port, isEncrypted: encrypt !== null, principal, onAuthenticated },
         requestStarted: () => {
-          if (isAuthenticated) return this.authenticatedBursts.turn();
+          if (isAuthenticated) return this.authenticatedBursts.acquire();
           pending.extend();
           relay.allow(UNAUTHENTICATED_BYTES_MAX);
-          return relay.isHttp2 ? null : this.bursts.turn();
+          return relay.isHttp2 ? null : this.bursts.acquire();
         },
         allowBody: () => relay.allow(Infinity),
         limitInput: (bytes) => relay.limitInput(bytes),

@@ -43,7 +43,7 @@ const CHUNKS_PER_SLICE = 4;
  */
 async function* paced(chunks: Chunks, pacer: Pacer): AsyncGenerator<Uint8Array> {
   for (const [i, chunk] of chunks.entries()) {
-    if (i > 0 && i % CHUNKS_PER_SLICE === 0) await pacer.rest();
+    if (i > 0 && i % CHUNKS_PER_SLICE === 0) await pacer.yield();
     yield chunk;
   }
 }

@@ -243,7 +243,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     protects: [
       "lib/crypto/gssapi",
       "security/sasl/gssapi",
-      "security/sasl/kerberos_acceptor.ts",
+      "security/sasl/kerberos_",
       "security/kerberos_names.ts",
     ],
   },

@@ -245,7 +245,7 @@ export class DeadLetterWriter implements DeadLetterSink {
   ): Promise<void> {
     const services = this.options.services();
     signal.throwIfAborted();
-    if (batch.recordCount === 0) return await services.pacer.rest();
+    if (batch.recordCount === 0) return await services.pacer.yield();
     const current = findDestination(name, services);
     authorizeCopy(groupId, source, name, services);
     const isConfigured = deadLetterTopicOf(groupId, services.image) === name;

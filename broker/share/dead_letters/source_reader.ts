@@ -98,7 +98,7 @@ export class OriginalRecordReader {
       if (bytes === "deleted" || bytes === null) return bytes;
       if (bytes === "pending") await sleep(clock, REMOTE_POLL_MS);
       else {
-        await pacer.rest();
+        await pacer.yield();
         this.batches = [...batchesOf(bytes)].filter((each) => each.lastOffset >= offset).reverse();
         if (this.batches.length > 0) return this.batches.at(-1)!;
         throw new Error(`failed to read a complete batch at offset ${offset}`);

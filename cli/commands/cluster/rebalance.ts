@@ -12,6 +12,7 @@ import {
   startPlan,
 } from "../../../client/admin/reassignment/execute.ts";
 import {
+  type ClusterPartition,
   type PartitionId,
   partitionLabel,
   readPartitions,
@@ -33,12 +34,16 @@ import { type Command, ExitCode, InputError, noArguments, onlyArgument } from ".
 import { withCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { sizeText } from "../../format/size.ts";
+import {
+  planUncleanElections,
+  runUncleanElections,
+  type UncleanElection,
+} from "../../../client/admin/elections.ts";
 import { minIsrChangeText } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
 import { durationText, pollDelay, rateText, waitForReassignments } from "./progress.ts";
 import { CHANGE_OPTIONS, printResult, printWarnings } from "./result.ts";
 import { throttleRate } from "./throttle.ts";
-import { electUncleanLeaders } from "./unclean_election.ts";
 
 /** A broker's metadata can trail the controller's, so the result is checked up to this many times. */
 const VERIFY_ATTEMPTS_MAX = 10;
@@ -289,3 +294,47 @@ export const clusterElectLeaders: Command = {
     });
   },
 };
+
+/** Returns the partitions that `--topic` and `--partition` select. Throws if they match none. */
+async function selectedPartitions(
+  cluster: ClusterClient,
+  args: Arguments,
+): Promise<ClusterPartition[]> {
+  const [topic, index] = [args.text("topic"), args.integer("partition", 0)];
+  if (topic === undefined && index !== undefined) {
+    throw new InputError("--partition requires --topic");
+  }
+  const all = await readPartitions(cluster);
+  if (topic === undefined) return all;
+  const selected = all.filter((each) =>
+    each.topic === topic && each.partition === (index ?? each.partition)
+  );
+  if (selected.length > 0) return selected;
+  throw new InputError(
+    index === undefined ? `topic ${topic} not found` : `partition ${topic}-${index} not found`,
+  );
+}
+
+function describe({ running, down, error }: UncleanElection): string {
+  if (running.length === 0) return `no replica is running; start broker ${down.join(" or ")}`;
+  if (error !== undefined) return `failed: ${error}`;
+  const lost = down.length === 0 ? "that it lacks" : `that only broker ${down.join(" or ")} has`;
+  return `most complete replica of ${running.join(", ")}; acknowledged records ${lost} may be lost`;
+}
+
+/** `cluster elect-leaders --unclean`: elects leaders although committed records may be lost. */
+async function electUncleanLeaders(
+  cluster: ClusterClient,
+  args: Arguments,
+): Promise<number> {
+  const dryRun = args.has("dry-run");
+  const partitions = await planUncleanElections(cluster, await selectedPartitions(cluster, args));
+  if (!dryRun) await runUncleanElections(cluster, partitions);
+  const count =
+    partitions.filter(({ running, error }) => running.length > 0 && error === undefined).length;
+  printResult(args, { dryRun, elected: dryRun ? 0 : count, partitions }, [
+    ...partitions.map((each) => `${partitionLabel(each)}  ${describe(each)}`),
+    `${dryRun ? "Would elect" : "Elected"} ${pluralize(count, "leader")} by unclean election.`,
+  ]);
+  return count === partitions.length ? ExitCode.OK : ExitCode.FAILED;
+}

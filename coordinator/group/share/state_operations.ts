@@ -161,7 +161,7 @@ export class ShareStateOperations {
       if (checks.push(check(key)) < CHECKED_PARTITIONS_MAX) continue;
       await Promise.all(checks);
       checks = [];
-      await pacer.rest();
+      await pacer.yield();
     }
     await Promise.all(checks);
     if (lost.size === 0) return;

@@ -10,7 +10,7 @@ const LINE_FEED = 0x0a;
 
 export const incompleteResponse = (): Error => new Error("the response is incomplete");
 
-export class Connection {
+export class HttpConnection {
   /** Called after each completed read and write. */
   onProgress: (() => void) | null = null;
   private readonly buffer: Uint8Array;

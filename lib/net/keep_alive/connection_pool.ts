@@ -1,7 +1,7 @@
 /** The keep-alive connections to one origin. */
 import type { Clock, Timer } from "../../async/clock.ts";
 import type { Socket } from "../sockets.ts";
-import { Connection } from "./connection.ts";
+import { HttpConnection } from "./connection.ts";
 
 /** The callers bound the number of concurrent requests, and so of busy connections. */
 const IDLE_CONNECTIONS_MAX = 32;
@@ -11,7 +11,7 @@ const LINE_BYTES_MAX = 16 * 1024;
 
 export class ConnectionPool {
   /** From least to most recently used, with their timeouts. */
-  private readonly idle = new Map<Connection, Timer>();
+  private readonly idle = new Map<HttpConnection, Timer>();
   private isClosed = false;
 
   constructor(
@@ -23,7 +23,7 @@ export class ConnectionPool {
   ) {}
 
   /** Returns null if no connection is idle. */
-  reuse(): Connection | null {
+  reuse(): HttpConnection | null {
     const connection = [...this.idle.keys()].at(-1);
     if (connection === undefined) return null;
     this.remove(connection);
@@ -31,14 +31,14 @@ export class ConnectionPool {
     return connection;
   }
 
-  async connect(signal: AbortSignal): Promise<Connection> {
+  async connect(signal: AbortSignal): Promise<HttpConnection> {
     const { socket, plain } = await this.open(signal);
     plain.setNoDelay(true);
-    return new Connection(socket, plain, this.lineBytesMax);
+    return new HttpConnection(socket, plain, this.lineBytesMax);
   }
 
   /** Accepts a connection whose response was read completely. It does not keep the process alive. */
-  release(connection: Connection): void {
+  release(connection: HttpConnection): void {
     if (this.isClosed || this.idle.size === IDLE_CONNECTIONS_MAX || connection.hasUnread) {
       return connection.close();
     }
@@ -51,7 +51,7 @@ export class ConnectionPool {
     connection.fill().then(discard, discard);
   }
 
-  private remove(connection: Connection): boolean {
+  private remove(connection: HttpConnection): boolean {
     this.idle.get(connection)?.cancel();
     return this.idle.delete(connection);
   }

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { Clock, Timer } from "../../async/clock.ts";
 import { concatenate } from "../../bytes.ts";
-import type { Connection } from "./connection.ts";
+import type { HttpConnection } from "./connection.ts";
 import type { ConnectionPool } from "./connection_pool.ts";
 import { type BodyOptions, type HttpResponse, readResponse } from "./response_reader.ts";
 
@@ -35,7 +35,7 @@ export class Exchange {
 
   private readonly outcome = Promise.withResolvers<ExchangeResponse>();
   private readonly connecting = new AbortController();
-  private connection: Connection | null = null;
+  private connection: HttpConnection | null = null;
   private timer: Timer | null = null;
   private lastProgressMs = 0;
   private isSent = false;
@@ -112,7 +112,7 @@ export class Exchange {
   }
 
   /** Waits for each write, because the body may reuse the chunk's memory. Throws the body's errors. */
-  private async send(connection: Connection): Promise<void> {
+  private async send(connection: HttpConnection): Promise<void> {
     // After a failed write, the read returns either the server's response or the connection's error.
     const write = (bytes: Uint8Array) =>
       connection.write(bytes).then(() => this.state === "running", () => false);

@@ -1,6 +1,6 @@
 /** Parses an HTTP/1.1 response (RFC 9112). */
 import { concatenate } from "../../bytes.ts";
-import { type Connection, incompleteResponse } from "./connection.ts";
+import { type HttpConnection, incompleteResponse } from "./connection.ts";
 
 export interface BodyOptions {
   /** Receives the body of a successful response, if the body has exactly this length. */
@@ -35,7 +35,7 @@ const invalid = (part: string) => new Error(`the response has an invalid HTTP ${
 
 /** `isReusable` is whether the connection can carry another request. */
 export async function readResponse(
-  connection: Connection,
+  connection: HttpConnection,
   { target, bodyBytesMax, errorBodyBytesMax = ERROR_BODY_BYTES_MAX }: BodyOptions,
 ): Promise<{ readonly response: HttpResponse; readonly isReusable: boolean }> {
   const { status, headers, isKeptAlive } = await readHead(connection);
@@ -56,7 +56,7 @@ export async function readResponse(
   return { response: { status, headers, body }, isReusable };
 }
 
-async function readHead(connection: Connection): Promise<Head> {
+async function readHead(connection: HttpConnection): Promise<Head> {
   for (let interim = 0; interim <= INTERIM_RESPONSES_MAX; interim++) {
     const match = /^HTTP\/1\.([01]) ([1-5]\d\d)(?: |$)/.exec(await connection.readLine());
     if (match === null) break;
@@ -69,7 +69,7 @@ async function readHead(connection: Connection): Promise<Head> {
 }
 
 /** Reads headers or trailers. The values of a repeated name are joined. */
-async function readFields(connection: Connection): Promise<Head["headers"]> {
+async function readFields(connection: HttpConnection): Promise<Head["headers"]> {
   const fields: Record<string, string> = Object.create(null);
   for (let count = 0, bytes = 0; count <= FIELDS_MAX; count++) {
     const line = await connection.readLine();
@@ -96,12 +96,12 @@ function framingOf(headers: Head["headers"]): number | "chunked" | "close" {
   return Number(length);
 }
 
-async function readFully(connection: Connection, target: Uint8Array): Promise<Uint8Array> {
+async function readFully(connection: HttpConnection, target: Uint8Array): Promise<Uint8Array> {
   if (await connection.readInto(target) < target.length) throw incompleteResponse();
   return target;
 }
 
-async function readChunked(connection: Connection, limit: number): Promise<Uint8Array | null> {
+async function readChunked(connection: HttpConnection, limit: number): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   for (let total = 0;;) {
     const digits = /^([\da-f]+)[ \t]*(?:;|$)/i.exec(await connection.readLine())?.[1];
@@ -117,7 +117,10 @@ async function readChunked(connection: Connection, limit: number): Promise<Uint8
   return concatenate(chunks);
 }
 
-async function readUntilClosed(connection: Connection, limit: number): Promise<Uint8Array | null> {
+async function readUntilClosed(
+  connection: HttpConnection,
+  limit: number,
+): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   for (let total = 0;;) {
     const chunk = new Uint8Array(UNFRAMED_READ_BYTES);

@@ -1,10 +1,9 @@
 /** Rebuilds the node's HTTP requests for the services, and returns their responses. */
 import { inNextIteration } from "../../../lib/async/clock.ts";
-import type { Channel } from "../../../lib/ipc/channel.ts";
-import type { HttpServiceHandler } from "../../../services/host.ts";
+import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
+import type { HttpServiceHandler, ServiceSocket } from "../../../services/host.ts";
 import type { HeaderList, NodeCalls, RequestHead, ResponseHead, ServiceName } from "../protocol.ts";
 import type { RemoteHost } from "./remote_host.ts";
-import { RemoteSocket } from "./remote_socket.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -151,5 +150,38 @@ export class ChildExchanges {
 
   endAll(): void {
     for (const id of this.open.keys()) this.end(id);
+  }
+}
+
+/** A service's end of a WebSocket that the node holds. */
+class RemoteSocket implements ServiceSocket {
+  readyState: number = WebSocket.CONNECTING;
+  /** The characters that the node has not acknowledged. It does so once its own buffer has drained. */
+  bufferedAmount = 0;
+  onmessage: ServiceSocket["onmessage"] = null;
+  onclose: ServiceSocket["onclose"] = null;
+
+  constructor(private readonly channel: Channel<NodeCalls>, private readonly exchange: number) {}
+
+  send(text: string): void {
+    const { length } = text;
+    this.bufferedAmount += length;
+    this.channel.call("socketSend", this.exchange, text)
+      .then(() => this.bufferedAmount -= length, ignoreClosed);
+  }
+
+  close(code: number, reason: string): void {
+    if (this.readyState !== WebSocket.OPEN) return;
+    this.readyState = WebSocket.CLOSING;
+    this.channel.notify("socketClose", this.exchange, code, reason);
+  }
+
+  opened(): void {
+    this.readyState = WebSocket.OPEN;
+  }
+
+  closed(): void {
+    this.readyState = WebSocket.CLOSED;
+    this.onclose?.();
   }
 }

@@ -285,7 +285,7 @@ export async function allConfigs(
         if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
       }
     }
-    await pacer.rest();
+    await pacer.yield();
   }
   return found;
 }

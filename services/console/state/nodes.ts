@@ -39,7 +39,7 @@ export class Nodes {
         const node = nodes.get(id);
         const found: R[][] = [];
         for (let i = 0; node !== undefined && i < items.length; i += size) {
-          if (i > 0) await this.pacer.rest();
+          if (i > 0) await this.pacer.yield();
           found.push([...await this.queryOne(node, () => query(node, items.slice(i, i + size)))]);
         }
         return found.flat();

@@ -59,7 +59,7 @@ async function* encodePaced(
   yield encoder.encode(first);
   let chunks = 0;
   for (const chunk of rest) {
-    if (++chunks % CHUNKS_PER_SLICE === 0) await pacer.rest();
+    if (++chunks % CHUNKS_PER_SLICE === 0) await pacer.yield();
     yield encoder.encode(chunk);
   }
 }

@@ -49,7 +49,7 @@ export class TopicWriter implements AsyncDisposable {
       topic,
       identities,
       allowAutoTopicCreation: false,
-      linger: () => pacer.rest(),
+      linger: () => pacer.yield(),
       batchRecordsMax: BATCH_RECORDS_MAX,
       random: Math.random,
     });

@@ -77,7 +77,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
       partition: record.partition ?? partition,
       record: { key, value, timestamp },
     });
-    if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.pacer.rest();
+    if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.pacer.yield();
   }
   await using writer = new TopicWriter(services, call.client, topic);
   let outcomes: (RecordMetadata | Error)[];

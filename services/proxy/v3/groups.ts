@@ -30,6 +30,7 @@ import {
   MEMBER,
   MEMBERS,
 } from "./schemas.ts";
+import type { TopicPartition } from "../../../client/consumer/fetch.ts";
 
 const GROUP = `${CLUSTER}/consumer-groups/{group}`;
 const CONSUMER = `${GROUP}/consumers/{consumer}`;
@@ -94,11 +95,6 @@ async function findMember(call: Call, message?: string): Promise<GroupMember> {
   const member = members.find(({ memberId }) => memberId === call.param("consumer"));
   if (member === undefined) throw notFound(message);
   return member;
-}
-
-interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
 }
 
 function assignmentData(call: Call, { topic, partition }: TopicPartition) {

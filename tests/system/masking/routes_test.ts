@@ -390,7 +390,7 @@ Deno.test("masking: a page of large records yields to the event loop between rec
   const value = encode(JSON.stringify(Array.from({ length: 50_000 }, (_, id) => ({ id }))));
   for (let i = 0; i < RECORDS; i++) await fixture.produce("orders", { value, timestamp: 9 });
   let yields = 0;
-  const countYields = patchMethod(Pacer, "rest", (rest) =>
+  const countYields = patchMethod(Pacer, "yield", (rest) =>
     function () {
       yields++;
       return rest.call(this);

@@ -20,7 +20,7 @@ export const uniformAssignor: Assignor = {
   },
 };
 
-interface TopicPartition {
+interface TopicIdPartition {
   readonly topicId: string;
   readonly partition: number;
 }
@@ -37,7 +37,7 @@ function assignHomogeneous(spec: AssignmentSpec): GroupAssignment {
   const topicIds = hashOrder(subscribed, hashOfUuid, subscribed.size + 1);
   const owners = currentOwners(spec, members, topicIds);
 
-  const unassigned: TopicPartition[] = [];
+  const unassigned: TopicIdPartition[] = [];
   let partitionCount = 0;
   for (const [topicId, topicOwners] of owners) {
     partitionCount += topicOwners.length;
@@ -85,7 +85,7 @@ function assignHomogeneous(spec: AssignmentSpec): GroupAssignment {
 /** Fills each member's remaining quota from the unassigned partitions. */
 function fill(
   unfilled: readonly UnfilledMember[],
-  unassigned: readonly TopicPartition[],
+  unassigned: readonly TopicIdPartition[],
   result: ReadonlyMap<string, Map<string, Set<number>>>,
 ): void {
   let next = 0;

@@ -21,17 +21,22 @@ import type { StoredRecord } from "../../../records/stored_records.ts";
 import { createMaskingClient, createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
-import {
-  type Cursor,
-  type CursorPosition,
-  formatCursor,
-  LOG_END,
-  parseCursor,
-} from "./record_cursor.ts";
-import { type PageRequest, readPage } from "./record_pages.ts";
-import { storedRecord } from "./stored_record.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, topicOffsets } from "../topics/topic_offsets.ts";
+import { ConsoleError } from "../../http/console_error.ts";
+import { type PageRequest, readPage } from "./record_pages.ts";
+import { storedRecord } from "./stored_record.ts";
+
+/** An offset, or a timestamp that could not be resolved yet because the partition was unavailable. */
+type CursorPosition = number | { readonly time: number };
+
+/** The end of a partition whose end offset is not known yet. Offsets are clamped to the log. */
+const LOG_END = Number.MAX_SAFE_INTEGER;
+
+interface Cursor {
+  readonly isForward: boolean;
+  readonly positions: ReadonlyMap<number, CursorPosition>;
+}
 
 function partitionsOf(
   { name, partitions }: TopicImage,
@@ -180,4 +185,39 @@ export async function fullRecord(
     bytesMax: Infinity,
   });
   return await view.render(partition, record);
+}
+
+function positionText(position: CursorPosition): string {
+  if (typeof position !== "number") return `t${position.time}`;
+  return position === LOG_END ? "end" : String(position);
+}
+
+/**
+ * The `next` cursor of record pages: a direction, and a position in each partition. Such as
+ * `newest~0.120~1.end` or `oldest~0.120~1.t1767225600000`.
+ */
+function formatCursor({ isForward, positions }: Cursor): string {
+  const parts = Array.from(
+    positions,
+    ([partition, at]) => `${partition}.${positionText(at)}`,
+  );
+  return [isForward ? "oldest" : "newest", ...parts].join("~");
+}
+
+/** Throws `ConsoleError`. */
+function parseCursor(text: string, { partitions }: TopicImage): Cursor {
+  const [direction, ...parts] = text.split("~");
+  const matches = parts.map((part) => /^(\d{1,9})\.(?:end|(t?)(\d{1,16}))$/.exec(part));
+  const isKnown = (match: RegExpExecArray | null) => partitions[Number(match?.[1])] !== undefined;
+  if (!/^(?:oldest|newest)$/.test(direction) || parts.length === 0 || !matches.every(isKnown)) {
+    const message =
+      "after: Invalid cursor for this topic. Use the `next` value of the previous page.";
+    throw new ConsoleError(404, "RESOURCE_NOT_FOUND", message, "after");
+  }
+  const positions = new Map<number, CursorPosition>();
+  for (const match of matches) {
+    const value = Math.min(Number(match![3] ?? LOG_END), LOG_END);
+    positions.set(Number(match![1]), match![2] === "t" ? { time: value } : value);
+  }
+  return { isForward: direction === "oldest", positions };
 }

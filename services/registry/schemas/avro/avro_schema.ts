@@ -1,7 +1,7 @@
 /** The Avro implementation of `ParsedSchema`. */
 import { type AvroType, fullName } from "../../../../lib/avro/types.ts";
 import { writeType } from "../../../../lib/avro/write.ts";
-import type { JsonShape } from "../json_shape.ts";
+import { collectionShape, type JsonShape, objectShape } from "../json_shape.ts";
 import {
   type DecodeOptions,
   type EncodeOptions,
@@ -16,8 +16,9 @@ import { readData } from "./data_reader.ts";
 import { writeData } from "./data_writer.ts";
 import { avroExample } from "./example.ts";
 import { type AvroTree, parseAvro } from "./parse.ts";
-import { avroShape } from "./shape.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
+
+const shapes = new WeakMap<AvroType, JsonShape | null>();
 
 /** Throws `InvalidSchemaError`. */
 export function parseAvroSchema(source: SchemaSource): ParsedSchema {
@@ -93,5 +94,36 @@ class AvroSchema implements ParsedSchema {
     const { root, referenced } = parseAvro({ ...this.source, isStored: true });
     changeTags(root, toAdd, toRemove);
     return writeType(root, { known: referenced });
+  }
+}
+
+/** The shape of the JSON that `data_reader.ts` writes: union wrappers and field aliases. */
+function avroShape(type: AvroType): JsonShape | null {
+  let shape = shapes.get(type);
+  if (shape === undefined) shapes.set(type, shape = buildShape(type));
+  return shape;
+}
+
+function buildShape(type: AvroType): JsonShape | null {
+  switch (type.kind) {
+    case "union":
+      return objectShape(() =>
+        type.branches.map((
+          branch,
+        ) => [fullName(branch), { aliases: [[]], shape: avroShape(branch) }])
+      );
+    case "record":
+      return objectShape(() =>
+        type.fields.map(({ name, aliases, type }) => [
+          name,
+          { aliases: aliases.map((alias) => [alias]), shape: avroShape(type) },
+        ])
+      );
+    case "array":
+      return collectionShape(avroShape(type.items));
+    case "map":
+      return collectionShape(avroShape(type.values));
+    default:
+      return null;
   }
 }

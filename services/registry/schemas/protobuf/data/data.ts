@@ -1,22 +1,27 @@
 /** Encodes and decodes Protobuf payloads: the message indexes, followed by the message. */
 import type { JsonShape } from "../../json_shape.ts";
 import { SchemaDataError } from "../../parsed_schema.ts";
-import { createDataRegistry } from "./data_registry.ts";
-import { protobufExample } from "./example.ts";
 import type { FileElement, MessageElement, TypeElement } from "../syntax/elements.ts";
-import { readJsonMessage } from "./json_input.ts";
 import { builtInFile } from "../known_types.ts";
 import {
   BinaryReader,
   BinaryWriter,
+  type DescField,
   type DescMessage,
   fromBinary,
+  type JsonValue,
   type Registry,
+  ScalarType,
   toBinary,
   toJson,
 } from "../runtime.ts";
-import { ProtobufShapes } from "./shape.ts";
 import { join, mapTypeOf, type Types } from "../types.ts";
+import { createDataRegistry } from "./data_registry.ts";
+import { readJsonMessage } from "./json_input.ts";
+import { ProtobufShapes } from "./shape.ts";
+
+/** Messages are shared, so a small schema can expand to a huge value. */
+const VALUES_MAX = 2_000;
 
 /** No schema nests messages this deeply. */
 const INDEXES_MAX = 100;
@@ -192,4 +197,48 @@ function translateErrors<T>(work: () => T): T {
         "add that message's schema as a reference",
     );
   }
+}
+
+/** Returns undefined for the well-known types that have no obvious example. */
+function wellKnownExample({ name, fields }: DescMessage, nowMs: number): JsonValue | undefined {
+  if (name === "Timestamp") return new Date(nowMs).toISOString();
+  if (name === "Duration") return "0s";
+  if (name === "Struct" || name === "Empty") return {};
+  const isWrapper = fields.length === 1 && fields[0].name === "value";
+  return isWrapper ? scalarExample(fields[0].scalar) : undefined;
+}
+
+function scalarExample(type: ScalarType | undefined): JsonValue {
+  if (type === ScalarType.STRING) return "text";
+  if (type === ScalarType.BYTES) return "";
+  return type === ScalarType.BOOL ? false : 0;
+}
+
+/**
+ * Generates example data for a Protobuf message, in its JSON form. Sets one field of each oneof, and
+ * omits recursive fields. Throws `SchemaDataError` if it would be too large.
+ */
+function protobufExample(root: DescMessage, nowMs: number): string {
+  let values = 0;
+  const ofField = (field: DescField, enclosing: readonly DescMessage[]): JsonValue | undefined => {
+    if (++values > VALUES_MAX) throw new SchemaDataError("the schema is too large for an example");
+    if (field.fieldKind === "map") return {};
+    const value = field.message !== undefined
+      ? ofMessage(field.message, enclosing)
+      : field.enum?.values[0].name ?? scalarExample(field.scalar);
+    if (field.fieldKind !== "list") return value;
+    return value === undefined ? [] : [value];
+  };
+  const ofMessage = (
+    type: DescMessage,
+    enclosing: readonly DescMessage[],
+  ): JsonValue | undefined => {
+    if (enclosing.includes(type)) return undefined;
+    if (type.typeName.startsWith("google.protobuf.")) return wellKnownExample(type, nowMs);
+    const entries = type.fields
+      .filter((field) => field.oneof === undefined || field.oneof.fields[0] === field)
+      .map((field) => [field.jsonName, ofField(field, [...enclosing, type])]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  };
+  return JSON.stringify(ofMessage(root, []) ?? {});
 }
