@@ -107,7 +107,7 @@ export class JwksCache {
   }
 
   private async load(): Promise<void> {
-    const { loader, policy, logger } = this;
+    const { loader, logger } = this;
     const jwks = loader.location;
     try {
       const keys = await loader.load();
