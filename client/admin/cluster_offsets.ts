@@ -67,7 +67,7 @@ async function queryLeaders(
   return result;
 }
 
-/** Returns the offsets for a ListOffsets timestamp, such as `LATEST`. */
+/** Returns the offsets for a ListOffsets timestamp, such as `LATEST`. A time after the last record has -1. */
 export function leaderOffsets(
   monitored: MonitoredCluster,
   nodes: readonly Node[],
@@ -81,7 +81,7 @@ export function leaderOffsets(
       const results = await listOffsetsOn(cluster, node, led, timestamp);
       for (const { topic, partition, errorCode, offset } of results) {
         if (errorCode !== ErrorCode.NONE) errors.add(errorCode);
-        else if (offset >= 0) values.set(partitionName(topic, partition), offset);
+        else if (offset >= 0 || timestamp >= 0) values.set(partitionName(topic, partition), offset);
       }
       if (attempt === ATTEMPTS_MAX || !errors.values().some(isRetriable)) {
         return errors.forEach((code) => problems.add(errorName(code)));
@@ -192,9 +192,10 @@ export async function groupLags(
   return { lags, problems };
 }
 
-async function endOffsets(monitored: MonitoredCluster, names: ReadonlySet<string>) {
-  const topicOf = (name: string) => name.slice(0, name.lastIndexOf("-"));
-  const { cluster } = monitored;
+const topicOf = (name: string) => name.slice(0, name.lastIndexOf("-"));
+
+/** Finds the leaders of partitions, given by `partitionName`, with one request. */
+export async function findLeaders(cluster: ClusterClient, names: ReadonlySet<string>) {
   const requested = [...new Set(names.values().map(topicOf))];
   const { brokers, topics } = await cluster.withRetries(() => cluster.metadata(requested));
   const partitions = topics.flatMap(({ name, partitions }) =>
@@ -205,6 +206,11 @@ async function endOffsets(monitored: MonitoredCluster, names: ReadonlySet<string
     }))
   ).filter(({ topic, partition }) => names.has(partitionName(topic, partition)));
   const nodes = brokers.map(({ nodeId: id, host, port }) => ({ id, host, port }));
+  return { nodes, topics, partitions };
+}
+
+async function endOffsets(monitored: MonitoredCluster, names: ReadonlySet<string>) {
+  const { nodes, topics, partitions } = await findLeaders(monitored.cluster, names);
   const ends = await leaderOffsets(monitored, nodes, partitions, LATEST);
   const deletedTopics = new Set<string>();
   for (const { name, errorCode } of topics) {

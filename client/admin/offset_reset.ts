@@ -4,6 +4,7 @@ import { type MonitoredCluster, requireOffsets } from "../availability.ts";
 import type { TopicPartition } from "../consumer/fetch.ts";
 import { EARLIEST, LATEST } from "../consumer/reader.ts";
 import type { GroupOffset } from "./any_group.ts";
+import { findLeaders, leaderOffsets } from "./cluster_offsets.ts";
 import { comparePartitions, partitionName, type PartitionOffset } from "./group_offsets.ts";
 
 export type ResetTarget =
@@ -39,28 +40,33 @@ export async function planOffsetResets(
   requests: readonly ResetRequest[],
   committed: ReadonlyMap<string, GroupOffset>,
 ): Promise<OffsetReset[]> {
-  const resets: OffsetReset[] = [];
   const sorted = requests.toSorted(comparePartitions);
-  for (const [topic, ofTopic] of Map.groupBy(sorted, ({ topic }) => topic)) {
-    await monitored.cluster.topic(topic); // Throws if the topic does not exist.
-    const partitions = ofTopic.map(({ partition }) => partition);
-    const lookups = new Map<number, ReadonlyMap<number, number>>();
-    // The end is read before any time, so that a record that arrives in between is not skipped.
-    const times = ofTopic.flatMap(({ target }) => target.to === "time" ? target.timestamp : []);
-    for (const timestamp of new Set([EARLIEST, LATEST, ...times])) {
-      lookups.set(timestamp, await requireOffsets(monitored, topic, partitions, timestamp));
+  const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
+  const { nodes, partitions } = await findLeaders(monitored.cluster, new Set(sorted.map(nameOf)));
+  const lookups = new Map<number, ReadonlyMap<string, number>>();
+  // The end is read before any time, so that a record that arrives in between is not skipped.
+  const times = sorted.flatMap(({ target }) => target.to === "time" ? target.timestamp : []);
+  for (const timestamp of new Set([EARLIEST, LATEST, ...times])) {
+    const { values } = await leaderOffsets(monitored, nodes, partitions, timestamp);
+    // A lookup by topic follows a leader that has moved, or throws the reason for the missing offset.
+    const missing = sorted.filter((each) => !values.has(nameOf(each)));
+    for (const [topic, ofTopic] of Map.groupBy(missing, ({ topic }) => topic)) {
+      await monitored.cluster.topic(topic); // Throws if the topic does not exist.
+      const indexes = ofTopic.map(({ partition }) => partition);
+      const found = await requireOffsets(monitored, topic, indexes, timestamp);
+      for (const [partition, offset] of found) values.set(partitionName(topic, partition), offset);
     }
-    for (const request of ofTopic) {
-      const { partition } = request;
-      const offsetAt = (timestamp: number) => lookups.get(timestamp)!.get(partition)!;
-      const before = committed.get(partitionName(topic, partition))?.offset ?? null;
-      const requested = requestedOffset(request, before, offsetAt);
-      const end = offsetAt(LATEST);
-      const offset = Math.min(end, Math.max(offsetAt(EARLIEST), requested ?? end));
-      resets.push({ topic, partition, before, offset, requested, end });
-    }
+    lookups.set(timestamp, values);
   }
-  return resets;
+  return sorted.map((request) => {
+    const { topic, partition } = request;
+    const offsetAt = (timestamp: number) => lookups.get(timestamp)!.get(nameOf(request))!;
+    const before = committed.get(nameOf(request))?.offset ?? null;
+    const requested = requestedOffset(request, before, offsetAt);
+    const end = offsetAt(LATEST);
+    const offset = Math.min(end, Math.max(offsetAt(EARLIEST), requested ?? end));
+    return { topic, partition, before, offset, requested, end };
+  });
 }
 
 function requestedOffset(

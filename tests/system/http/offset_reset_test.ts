@@ -1,11 +1,14 @@
 import { lines, run } from "../../../cli/testing/run.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { planOffsetResets } from "../../../client/admin/offset_reset.ts";
 import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
+import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { ConsoleNode } from "../../../services/console/http/testing/console_node.ts";
 import { createTopic } from "../../support/test_broker.ts";
+import { addTopics } from "../../support/topics.ts";
 
 /** A log with deleted records, a complete one, and an empty one in which the groups have no offset. */
 const LOGS = [
@@ -88,4 +91,20 @@ Deno.test("offset reset: the CLI and the console give the same plan for every sc
       }
     }
   }
+});
+
+Deno.test("offset reset: the number of requests does not depend on the number of topics", async () => {
+  await using api = await ConsoleNode.start();
+  using cluster = api.client();
+  const topics = ["a", "b", "c", "d"];
+  await addTopics(cluster, topics.map((name) => ({ name })));
+  let reads = 0;
+  const monitor = { read: (_node, run) => (reads++, run()) } as BrokerMonitor;
+  const target = { to: "time", timestamp: START_MS } as const;
+  const requests = topics.map((topic) => ({ topic, partition: 0, target }));
+  // The first plan may have to wait for the new leaders.
+  await planOffsetResets({ cluster, monitor }, requests, new Map());
+  reads = 0;
+  const resets = await planOffsetResets({ cluster, monitor }, requests, new Map());
+  assertEquals([resets.map(({ topic }) => topic), reads], [topics, 3]);
 });
