@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { assertEquals, assertRejects, assertThrows } from "../testing/assert.ts";
 import { HttpClientError, httpRequest } from "./http_client.ts";
-import { openSocksTunnel, openTunnel, proxyFor } from "./http_proxy.ts";
+import { basicCredentials, openSocksTunnel, openTunnel, proxyFor } from "./http_proxy.ts";
 import type { Socket } from "./sockets.ts";
 import { altNames, authority, certificate } from "../testing/certificates.ts";
 
@@ -213,5 +213,13 @@ Deno.test("http proxy: a SOCKS tunnel authenticates, and consumes exactly the pr
   ], [9]]);
   for (const responses of ["05ff", "05020101", "05000505000100", "0500"]) {
     await assertRejects(() => open(responses), Error, "rejected the connection");
+  }
+});
+
+Deno.test("basicCredentials() decodes escapes to bytes, and keeps any other percent sign", () => {
+  const passwords = { "100%": "100%", "%zz%40": "%zz@", "%E9": "\xe9", "é": "\xc3\xa9" };
+  for (const [given, sent] of Object.entries(passwords)) {
+    const url = new URL(`http://a:${given}@127.0.0.1`);
+    assertEquals(basicCredentials(url), `Basic ${btoa(`a:${sent}`)}`);
   }
 });

@@ -36,10 +36,18 @@ export function proxyFor(
   );
 }
 
+/** Decodes a part of a parsed URL. Unlike `decodeURIComponent`, it accepts any byte and a literal percent sign. */
+function percentDecode(text: string): Uint8Array {
+  const parts = text.match(/%[\da-f]{2}|./gi) ?? [];
+  return Uint8Array.from(
+    parts,
+    (part) => part.length === 1 ? part.charCodeAt(0) : parseInt(part.slice(1), 16),
+  );
+}
+
 /** Returns the Basic authorization header value for the username and password in a URL. */
 export function basicCredentials({ username, password }: URL): string {
-  const credentials = decodeURIComponent(`${username}:${password}`);
-  return `Basic ${new TextEncoder().encode(credentials).toBase64()}`;
+  return `Basic ${percentDecode(`${username}:${password}`).toBase64()}`;
 }
 
 /** Sends CONNECT on `socket` to open a tunnel to `target`, which is `host:port`. */
@@ -84,7 +92,7 @@ export async function openSocksTunnel(
     return response;
   };
   const field = (text: string) => {
-    const bytes = new TextEncoder().encode(decodeURIComponent(text));
+    const bytes = percentDecode(text);
     if (bytes.length > 255) throw new Error("SOCKS limits names and passwords to 255 bytes");
     return [bytes.length, ...bytes];
   };
