@@ -3,6 +3,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import type { RawConfig } from "../../config/config_def.ts";
 import { type AvroEncoder, compileAvro } from "../../converters/avro/avro_encoder.ts";
+import { parseAvroSchema } from "../../converters/avro/avro_text.ts";
 import { JsonEncoder } from "../../converters/json/json_encoder.ts";
 import { ConfigError, DataError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
@@ -66,7 +67,12 @@ function avroFormat(config: S3Config): Format {
     separator: new Uint8Array(0),
     encode({ valueSchema: schema, value }) {
       let encoder = schema === null ? schemaless : encoders.get(schema);
-      if (encoder === undefined) encoders.set(schema!, encoder = compileAvro(schema, config));
+      if (encoder === undefined) {
+        encoder = compileAvro(schema, config);
+        // No registry validates this schema, and an invalid one would make the object unreadable.
+        parseAvroSchema(encoder.schemaText);
+        encoders.set(schema!, encoder);
+      }
       return { bytes: encoder.encode(value), schemaText: encoder.schemaText };
     },
     finish: ({ schemaText, blocks }) => avroContainer(schemaText!, config["avro.codec"], blocks),

@@ -193,3 +193,20 @@ Deno.test("AvroConverter: use.latest.version writes a union of an enum and a str
     assertEquals((await converter.encode("t", schema, value))!.toHex(), hex);
   }
 });
+
+Deno.test("AvroConverter: a union with several enums or strings maps back to a valid schema", async () => {
+  const [a, b] = ["A", "B"].map((name) => ({ type: "enum", name, symbols: [name] }));
+  for (const type of [[a, "string"], ["string", a, "null"], [a, b]]) {
+    for (const hasMetadata of ["true", "false"]) {
+      const given = [record({ name: "u", type })];
+      const { converter, decode, schemas } = open({ "connect.meta.data": hasMetadata }, given);
+      const read = (id: number, bytes: Uint8Array) =>
+        JSON.stringify(avro.Type.forSchema(JSON.parse(schemas[id])).fromBuffer(asBuffer(bytes)));
+      for (const hex of ["0000", "0200"]) {
+        const { schema, value } = await decode(`0000000000${hex}`);
+        const bytes = (await converter.encode("t", schema, value))!;
+        assertEquals(read(1, bytes.subarray(5)), read(0, Uint8Array.fromHex(hex)));
+      }
+    }
+  }
+});

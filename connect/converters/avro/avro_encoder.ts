@@ -22,7 +22,7 @@ export interface AvroEncoder {
 }
 
 /**
- * Two members of a union can map to the same type, such as an enum and a string. That is harmless if
+ * Two members of a union can map to the same type, such as an int8 and an int32. That is harmless if
  * the value is written with a registered schema, as with `use.latest.version`.
  */
 class DerivedSchemaParser extends AvroParser {

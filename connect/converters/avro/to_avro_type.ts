@@ -88,7 +88,11 @@ class Mapper {
 
   type(schema: Schema): AvroType {
     if (schema.type === "struct" && isUnionStruct(schema)) {
-      const members = schema.fields.flatMap((field) => branchesOf(this.required(field.schema)));
+      // A union can have only one string, so its enums cannot all become strings.
+      const keepsEnum = schema.fields.filter((field) => field.schema.type === "string").length > 1;
+      const members = schema.fields.flatMap((field) =>
+        branchesOf(this.required(field.schema, keepsEnum))
+      );
       return unionOf(schema.optional ? [NULL, ...members] : members);
     }
     const type = this.required(schema);
@@ -97,17 +101,19 @@ class Mapper {
     return unionOf(isNullFirst ? [NULL, type] : [type, NULL]);
   }
 
-  private required(schema: Schema): AvroType {
+  private required(schema: Schema, keepsEnum = false): AvroType {
     if (isUnionStruct(schema)) return this.type({ ...schema, optional: false });
-    if (schema.type !== "struct" || schema.name !== undefined) return this.annotated(schema);
+    if (schema.type !== "struct" || schema.name !== undefined) {
+      return this.annotated(schema, keepsEnum);
+    }
     const fingerprint = fingerprintOf({ ...schema, optional: false });
     const type = this.unnamed.get(fingerprint) ?? this.annotated(schema);
     this.unnamed.set(fingerprint, type);
     return type;
   }
 
-  private annotated(schema: Schema): AvroType {
-    const type = this.bare(schema);
+  private annotated(schema: Schema, keepsEnum = false): AvroType {
+    const type = this.bare(schema, keepsEnum);
     const { attributes } = type;
     if (isDecimalSchema(schema)) {
       const precision = integerParameter(schema, Parameter.precision) ?? DEFAULT_PRECISION;
@@ -139,7 +145,7 @@ class Mapper {
     if (type === "int8" || type === "int16") attributes.set("connect.type", type);
   }
 
-  private bare(schema: Schema): AvroType {
+  private bare(schema: Schema, keepsEnum: boolean): AvroType {
     const attributes = new Map<string, JsonNode>();
     if (schema.type === "array") {
       return { kind: "array", items: this.type(schema.items), attributes };
@@ -155,7 +161,7 @@ class Mapper {
       return { kind: "fixed", ...named(this.nameOf(schema)), size, attributes };
     }
     const isEnum = schema.type === "string" && schema.parameters?.has(Parameter.enum) &&
-      this.options["enhanced.avro.schema.support"];
+      (keepsEnum || this.options["enhanced.avro.schema.support"]);
     return isEnum ? this.enum(schema) : { kind: KINDS[schema.type], attributes };
   }
 

@@ -1,0 +1,19 @@
+import { assertThrows } from "../../../lib/testing/assert.ts";
+import { parseConfig } from "../../config/config_def.ts";
+import { TypeName } from "../../converters/avro/avro_names.ts";
+import { AVRO_MAPPING_CONFIG } from "../../converters/avro/avro_options.ts";
+import { DataError } from "../../data/errors.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import { STRING, type StructSchema } from "../../data/schema.ts";
+import { Struct } from "../../data/value.ts";
+import { createFormat } from "./formats.ts";
+import type { S3Config } from "./s3_config.ts";
+
+Deno.test("S3 sink: a record whose Avro schema would be invalid is rejected", () => {
+  const mapping = parseConfig(AVRO_MAPPING_CONFIG, {});
+  const config = { ...mapping, "format.class": "avro", "s3.compression.type": "none" } as S3Config;
+  const fields = ["a", "b"].map((name) => ({ name, schema: { ...STRING, optional: true } }));
+  const union: StructSchema = { type: "struct", optional: false, name: TypeName.union, fields };
+  const record = { valueSchema: union, value: new Struct(union, ["x", null]) } as SinkRecord;
+  assertThrows(() => createFormat(config, {}).encode(record), DataError, "Duplicate in union");
+});
