@@ -41,7 +41,7 @@ async function replayAll(
   // These modules load the record decoders, which no other group command needs.
   const { replayGroup } = await import("../../services/records/group_replay.ts");
   const { Masks } = await import("../../services/records/masks.ts");
-  const yielder = new EventLoopYielder({ clock: client.clock, pacer: { rest: async () => {} } });
+  const yielder = new EventLoopYielder({ clock: client.clock, pacer: { yield: async () => {} } });
   // Field masking applies to HTTP callers, not to Kafka clients.
   const masksOf = (name: string) => new Masks([], name);
   const options = { client, groupId, dryRun, masksOf, yielder, problemsMax: Infinity };
