@@ -1,12 +1,7 @@
+import type { ErrorCodec } from "../async/calls.ts";
 import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import {
-  Channel,
-  ChannelClosedError,
-  encodeFrame,
-  type ErrorCodec,
-  FrameDecoder,
-} from "./channel.ts";
+import { Channel, ChannelClosedError, encodeFrame, FrameDecoder } from "./channel.ts";
 import { handOver, memoryPipes, streamPipe } from "./pipe.ts";
 
 const ERRORS: ErrorCodec = { encode: String, decode: (text) => new Error(String(text)) };

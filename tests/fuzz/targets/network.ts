@@ -6,7 +6,7 @@ import {
 } from "../../../connect/connectors/postgres/source/types/literals.ts";
 import { DataError, FatalError } from "../../../connect/data/errors.ts";
 import { canonicalAddress } from "../../../lib/net/ip_address.ts";
-import { Connection } from "../../../lib/net/keep_alive/connection.ts";
+import { HttpConnection } from "../../../lib/net/keep_alive/connection.ts";
 import { readResponse } from "../../../lib/net/keep_alive/response_reader.ts";
 import { elements, textOf } from "../../../lib/object_store/s3/xml.ts";
 import { SaslAuthenticationError } from "../../../security/sasl/exchange.ts";
@@ -19,7 +19,7 @@ import { bytesOf, MIB, type Target } from "../harness.ts";
 
 const PACKET_BYTES = 61;
 
-function connectionOf(input: string): Connection {
+function connectionOf(input: string): HttpConnection {
   let unread = bytesOf(input);
   const read = (target: Uint8Array) => {
     const packet = unread.subarray(0, Math.min(target.length, PACKET_BYTES));
@@ -28,7 +28,7 @@ function connectionOf(input: string): Connection {
     return Promise.resolve(packet.length || null);
   };
   const socket = { read } as Deno.TcpConn;
-  return new Connection(socket, socket);
+  return new HttpConnection(socket, socket);
 }
 
 function scramTarget(
