@@ -13,12 +13,23 @@ export const NO_STREAM_TIME = -1;
 /** A restore gives the topology record a `stateId` with this prefix. */
 export const RESTORED_STATE_PREFIX = "restored-";
 
+/** The progress of one input partition in event time (ADR 47). */
+export interface OrderCommit {
+  /** The highest order time that was processed. */
+  readonly time: number;
+  /** How far beyond the offset the unstamped records are processed, and then those of each writer. */
+  readonly ahead?: readonly number[];
+  /** By the `topicKey` of an operator's changelog: its stream time, that record's order time, and its closing time. */
+  readonly windows?: Readonly<Record<string, readonly number[]>>;
+}
+
 export interface StreamsCommit {
   readonly streamTime: number;
   /** The end of each changelog, by `topicKey`. If `outputs` is set, only empty ones are omitted. */
   readonly changelogs?: Readonly<Record<string, number>>;
   /** By `topicKey` and partition, an offset after all of the task's output so far. Undefined if unknown. */
   readonly outputs?: Readonly<Record<string, readonly number[]>>;
+  readonly order?: OrderCommit;
   /** Set by a restore. Earlier commits refer to offsets that may have been assigned again. */
   readonly isRestored?: true;
   /** Set by a restore that has found no commit to resume from. It describes what is missing. */
@@ -52,6 +63,8 @@ export function decodeStreamsCommit(metadata: string): StreamsCommit | null {
     const commit: StreamsCommit = JSON.parse(metadata);
     const areOffsets = (ends: unknown) => Array.isArray(ends) && ends.every(Number.isSafeInteger);
     const lists = [Object.values(commit.changelogs ?? {}), ...Object.values(commit.outputs ?? {})];
+    const { time = 0, ahead = [], windows } = commit.order ?? {};
+    lists.push([time], ahead, ...Object.values(windows ?? {}));
     return lists.every(areOffsets) && commit.changelogs !== null ? commit : null;
   } catch (error) {
     if (error instanceof SyntaxError) return null;

@@ -594,6 +594,11 @@ export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   readonly startAt?: "earliest" | "latest";
   /** Default: 100 ms. */
   readonly commitInterval?: Duration;
+  /**
+   * How long a repartitioned record waits for an input partition that has no records, before a window or a join
+   * (default: 1 second).
+   */
+  readonly idleTimeout?: Duration;
   /** How long an instance may be unresponsive before its tasks fail over (default: 45 seconds). */
   readonly sessionTimeout?: Duration;
   /** The replication factor of the internal topics (default: the broker's). */
@@ -620,6 +625,10 @@ export interface TaskStatus {
   /** Input offsets that are not yet processed, or null if that is not known yet. */
   readonly lag: number | null;
   readonly streamTime: number;
+  /** The partition that the task's records are waiting for, and its event time, which is -1 if it has none yet. */
+  readonly heldBackBy:
+    | { readonly topic: string; readonly partition: number; readonly time: number }
+    | null;
 }
 
 export interface ApplicationMetrics extends Metrics {

@@ -23,9 +23,12 @@ const USER_DATA_VERSION = 1;
 interface SubscriptionData extends AssignorMember {
   readonly processId: string;
   readonly address: string | null;
+  /** Absent in versions that cannot order repartition topics. */
+  readonly isOrdering?: boolean;
 }
 
 interface AssignmentData {
+  readonly isOrdered?: boolean;
   /** The recipient's index in `addresses`. */
   readonly member: number;
   readonly addresses: readonly (string | null)[];
@@ -39,9 +42,13 @@ export interface Subscription {
   readonly owned: ReadonlySet<string>;
   readonly generation: number;
   readonly positions: ReadonlyMap<string, number>;
+  /** Whether the member commits positions that earlier versions would misread (ADR 47). */
+  readonly isOrdering: boolean;
 }
 
 export interface TaskOwners {
+  /** Whether all owners support ordered repartition topics. */
+  readonly isOrdered: boolean;
   /** This member's tasks. */
   readonly tasks: ReadonlySet<string>;
   /** The address of each task's owner. A task that is between owners is absent. */
@@ -91,14 +98,19 @@ function assignMembers(
     return { ...decodeUserData<SubscriptionData>(userData!), memberId };
   }).sort((a, b) => a.processId < b.processId ? -1 : 1);
   const tasks = [...layout.tasks.values()];
-  const owners = assignTasks(tasks.map(({ subtopology }) => subtopology.id), members);
+  const capable = members.filter(({ isOrdering }) => isOrdering !== undefined);
+  const isOrdered = capable.length === members.length ||
+    capable.some(({ isOrdering }) => isOrdering);
+  const eligible = isOrdered ? capable : members;
+  const owners = assignTasks(tasks.map(({ subtopology }) => subtopology.id), eligible)
+    .map((owner) => owner === NO_OWNER ? owner : members.indexOf(eligible[owner]));
   const addresses = members.map(({ address }) => address);
   return new Map(members.map(({ memberId }, member) => {
     const assignedPartitions = Array.from(
       partitionsOf(tasks.filter((_, task) => owners[task] === member)),
       ([topic, same]) => ({ topic, partitions: same.map(({ partition }) => partition) }),
     );
-    const userData = encodeUserData({ member, addresses, owners });
+    const userData = encodeUserData({ member, addresses, owners, isOrdered });
     return [memberId, { assignedPartitions, userData }];
   }));
 }
@@ -106,9 +118,10 @@ function assignMembers(
 export function decodeAssignment(layout: Layout, { userData }: MemberAssignment): TaskOwners {
   // The coordinator of a KIP-848 group admits classic members, and computes their assignments itself.
   if (!userData?.length) throw groupInUse(layout.applicationId);
-  const { member, addresses, owners } = decodeUserData<AssignmentData>(userData);
+  const { member, addresses, owners, isOrdered = false } = decodeUserData<AssignmentData>(userData);
   const ids = [...layout.tasks.keys()];
   return {
+    isOrdered,
     tasks: new Set(ids.filter((_, task) => owners[task] === member)),
     owners: new Map(
       ids.flatMap((id, task) => owners[task] === NO_OWNER ? [] : [[id, addresses[owners[task]]]]),

@@ -50,6 +50,8 @@ export interface MembershipOptions {
   readonly sessionTimeoutMs: number;
   /** See `StateStorage.localTasks`. */
   readonly localTasks: () => ReadonlyMap<string, number>;
+  /** See `Subscription.isOrdering`. */
+  readonly isOrdering?: () => boolean;
   readonly logger: Logger;
   /** Called when `mustRejoin` or `isLost` becomes true. */
   readonly wake: () => void;
@@ -190,7 +192,8 @@ export class Membership {
   /** Sets `current` if it succeeds. JoinGroup can outlast the request timeout, and is then repeated. */
   private async joinOnce(positions: ReadonlyMap<string, number>): Promise<void> {
     const { owned, generation, options: { application, processId, address } } = this;
-    const subscription = { processId, address, owned, generation, positions };
+    const isOrdering = this.options.isOrdering?.() ?? false;
+    const subscription = { processId, address, owned, generation, positions, isOrdering };
     try {
       const assignment = await this.member.join(encodeSubscription(application, subscription));
       if (assignment !== null) this.accept(decodeAssignment(application, assignment));
@@ -200,7 +203,7 @@ export class Membership {
     }
   }
 
-  private accept({ tasks, owners }: TaskOwners): void {
+  private accept({ tasks, owners, isOrdered }: TaskOwners): void {
     const { memberId, generation } = this.member;
     const retained = new Set([...this.owned].filter((id) => tasks.has(id)));
     const isFinal = owners.size === this.options.application.tasks.size;
@@ -210,7 +213,7 @@ export class Membership {
     this.owned = tasks;
     this.generation = generation;
     const group = { groupId: this.groupId, member: { memberId, epoch: generation } };
-    this.current = { tasks, owners, retained, isFinal, group };
+    this.current = { tasks, owners, isOrdered, retained, isFinal, group };
     this.scheduleHeartbeat(this.current);
   }
 

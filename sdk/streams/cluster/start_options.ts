@@ -10,6 +10,7 @@ export const START_OPTIONS = [
   "address",
   "startAt",
   "commitInterval",
+  "idleTimeout",
   "sessionTimeout",
   "replicationFactor",
   "acceptChanges",

@@ -26,6 +26,8 @@ export interface OperatorNode extends NodeBase, Pick<SyncNode, "create"> {
   readonly kind: "operator";
   /** Default: 1. */
   readonly outputCount?: number;
+  /** The output on which it emits results when windows close. */
+  readonly closingOutput?: number;
   /** The stores that the operator writes. */
   readonly writes?: readonly StorePlan[];
   /** The stores of the tables that it looks up. */

@@ -123,6 +123,7 @@ function joinStreams(
     name: operator,
     inputs,
     writes,
+    closingOutput: type === "join" ? undefined : 0,
     acceptsNullKeys: type !== "join",
     create: (context, outputs) =>
       createStreamJoin({ window, left, right, joiner: call }, context, outputs),

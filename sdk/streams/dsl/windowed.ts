@@ -87,6 +87,7 @@ export class WindowedStreamBuilder {
       name: operator,
       inputs: [input],
       outputCount: 3,
+      closingOutput: 1,
       writes: [store],
       create: (context, outputs) =>
         windows.kind === "time"

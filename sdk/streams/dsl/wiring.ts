@@ -59,7 +59,13 @@ function nodesBeforeOuterJoins(nodes: readonly GraphNode[]): Set<GraphNode> {
 function operatorPlan(node: OperatorNode | MapAsyncNode, outputs: Edge[][]): NodePlan {
   const { name } = node;
   if (node.kind === "operator") {
-    return { name, outputs, stores: storesOf(node), create: node.create };
+    return {
+      name,
+      outputs,
+      stores: storesOf(node),
+      create: node.create,
+      closingOutput: node.closingOutput,
+    };
   }
   return { name, outputs, concurrency: node.concurrency, timeoutMs: node.timeoutMs, map: node.map };
 }
@@ -70,6 +76,7 @@ function writerPlan(node: RepartitionNode, sink: CodecUse, keepsNullKeys: boolea
     name: node.name,
     outputs: [[]],
     stores: [],
+    repartition: sink.topic,
     create: (context, [forward]) => ({ inputs: [step(context, forward)] }),
   };
 }

@@ -60,6 +60,10 @@ export interface OperatorContext {
   /** Encodes a message and adds it to the transaction. */
   emit(sink: CodecUse, message: Message): void;
   drop(reason: DropReason): void;
+  /** A window operator calls this for each record. Returns the time by which it may close windows. */
+  closingTime(timestamp: number): number;
+  /** Forwards the result of a window that closed at `closedMs`, which may be long before the current record. */
+  forwardClosed(closedMs: number, forward: Forward, result: Message): void;
   schedule(
     intervalMs: number,
     clock: "streamTime" | "wallClock",
@@ -72,7 +76,7 @@ export interface Operator {
   readonly inputs: readonly Forward[];
   /** Called before each commit, to write bookkeeping to stores. It must not forward. */
   flush?(): void;
-  /** Called by the test driver only, upstream operators first. */
+  /** Closes windows without a record. */
   advanceStreamTime?(streamTime: number): void;
 }
 
@@ -86,6 +90,10 @@ interface NodeBase {
   readonly name: string;
   /** The position in the order of declaration. Operators are created in it, which breaks ties between their timers. */
   readonly order?: number;
+  /** The repartition topic that it writes. */
+  readonly repartition?: string;
+  /** The output on which it emits results when windows close. */
+  readonly closingOutput?: number;
   /** The edges of each output, in forwarding order. */
   readonly outputs: readonly (readonly Edge[])[];
 }

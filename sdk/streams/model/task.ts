@@ -1,7 +1,7 @@
 /** The boundary between a task, which only computes, and its host: the runtime or the test driver. */
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { DroppedRecord } from "../api.d.ts";
-import type { Codecs, CodecUse, RawHeaders, SourcePlan, StorePlan } from "./plan.ts";
+import type { Codecs, CodecUse, NodePlan, RawHeaders, SourcePlan, StorePlan } from "./plan.ts";
 import type { KeyValueReader, TaskState } from "./stores.ts";
 
 export interface InputRecord {
@@ -10,6 +10,36 @@ export interface InputRecord {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: RawHeaders;
+  /** Set for a record of an ordered repartition topic (ADR 47). */
+  readonly orderTime?: number;
+}
+
+/** The first unprocessed record of a source, and its event time. */
+export interface InputHead {
+  readonly next: InputRecord | undefined;
+  readonly timestamp: number;
+}
+
+export interface WindowClock {
+  /** See `OperatorContext.closingTime`. The other arguments describe the input record. */
+  observe(timestamp: number, topic: string | null, orderTime: number): number;
+}
+
+/** Orders a task's records with those of other tasks (ADR 47). Indexes and heads are in the order of the sources. */
+export interface InputOrder {
+  /** Whether the task must use `choose`. */
+  readonly hasMerge: boolean;
+  /** Returns the index of the source whose record is next, or -1 if the task must wait. */
+  choose(heads: readonly InputHead[]): number;
+  /** Called for each record. Returns its order time. */
+  start(index: number, record: InputRecord, timestamp: number): number;
+  clockOf(node: NodePlan): WindowClock | undefined;
+  /** Returns an operator whose stream time must advance before the next record. */
+  takeClosing(
+    heads: readonly InputHead[],
+  ):
+    | { readonly node: NodePlan; readonly streamTime: number; readonly orderTime: number }
+    | undefined;
 }
 
 export interface OutputRecord {
@@ -32,14 +62,10 @@ export interface TaskHost {
   readonly futureMsMax: number;
   codecs(use: CodecUse): Codecs;
   global(store: StorePlan): KeyValueReader;
-  emit(record: OutputRecord): void;
+  emit(record: OutputRecord, orderTime: number): void;
   /** Whether a source's partition may have records that are not enqueued yet. The task then waits for them (KIP-695). */
   hasLag(topic: string): boolean;
-  /**
-   * The lowest timestamp that is expected from a source without lag (default: `Infinity`). Until its records arrive,
-   * the task takes no later record from another source.
-   */
-  watermark?(topic: string): number;
+  readonly order?: InputOrder;
   /** Whether the host must commit before the task takes another record. */
   isFull(): boolean;
   onDropped(record: DroppedRecord): void;

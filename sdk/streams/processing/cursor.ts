@@ -7,6 +7,8 @@ export class Cursor {
   /** The topic of the input record; null in a timer. */
   topic: string | null = null;
   offset = -1;
+  /** The place of the current output in the order of all tasks (ADR 47). */
+  orderTime = 0;
 
   /** After `mapAsync`, `streamTime` is the task's stream time as of the input record. */
   constructor(readonly partition: number, public streamTime: number) {}

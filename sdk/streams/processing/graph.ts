@@ -5,7 +5,7 @@ export function isAsync(node: NodePlan): node is AsyncNode {
   return "map" in node;
 }
 
-function childrenOf(node: NodePlan): NodePlan[] {
+export function childrenOf(node: NodePlan): NodePlan[] {
   return node.outputs.flat().map((edge) => edge.node);
 }
 
@@ -34,7 +34,7 @@ export function upstreamFirst<T>(items: readonly T[], parentsOf: (item: T) => re
   return sorted;
 }
 
-function reachable<T>(starts: readonly T[], next: (item: T) => readonly T[]): Set<T> {
+export function reachable<T>(starts: readonly T[], next: (item: T) => readonly T[]): Set<T> {
   const found = new Set(starts);
   // The iteration also visits the items that it adds.
   for (const item of found) next(item).forEach((other) => found.add(other));

@@ -5,7 +5,7 @@ import { messageOf } from "../model/errors.ts";
 import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
 import type { SourcePlan } from "../model/plan.ts";
 import { inputHeaders, schemaIdHeaders } from "../model/schema_ids.ts";
-import type { InputRecord, TaskHost } from "../model/task.ts";
+import type { InputHead, InputOrder, InputRecord, TaskHost } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
 import { Fifo } from "./fifo.ts";
 import { decodeNullable, invalidTimestamp, isTimestamp } from "./records.ts";
@@ -16,7 +16,7 @@ export interface Defect {
   readonly error: Error;
 }
 
-export class SourceQueue {
+export class SourceQueue implements InputHead {
   readonly name: string;
   /** The host bounds this queue. */
   readonly records = new Fifo<InputRecord>();
@@ -27,8 +27,21 @@ export class SourceQueue {
   /** How many of the first record's two codecs have been asked to load. */
   loads = 0;
 
-  constructor(readonly plan: SourcePlan, readonly codecs: Codecs, readonly forward: Forward) {
+  constructor(
+    readonly index: number,
+    readonly plan: SourcePlan,
+    readonly codecs: Codecs,
+    readonly forward: Forward,
+  ) {
     this.name = `source "${plan.topic}"`;
+  }
+
+  get next(): InputRecord | undefined {
+    return this.records.peek();
+  }
+
+  get timestamp(): number {
+    return this.message!.timestamp;
   }
 }
 
@@ -42,14 +55,9 @@ export class Inputs {
   private defective: SourceQueue | null = null;
   private readonly byTopic: ReadonlyMap<string, SourceQueue>;
   private mustCheckLag = true;
-  /** The lowest watermark of the empty queues at the last check. */
-  private watermark = Infinity;
   private lastTimestamp = -1;
-  /**
-   * Tables are not held back for records that have yet to pass through a repartition topic. Their rows are often
-   * newer than the events that look them up, which would then find no match.
-   */
-  private readonly holdsTables: boolean;
+  /** If set, it chooses the next record, and `decoded` stays empty. */
+  private readonly order: InputOrder | null;
 
   constructor(
     private readonly queues: readonly SourceQueue[],
@@ -58,7 +66,7 @@ export class Inputs {
     private readonly wake: () => void,
   ) {
     this.byTopic = new Map(queues.map((queue) => [queue.plan.topic, queue]));
-    this.holdsTables = queues.every(({ plan }) => plan.kind !== "repartition");
+    this.order = host.order?.hasMerge ? host.order : null;
   }
 
   queueOf(topic: string): SourceQueue {
@@ -78,11 +86,18 @@ export class Inputs {
     this.mustCheckLag = true;
   }
 
+  /** Null while the time of a first record is unknown. */
+  get heads(): readonly InputHead[] | null {
+    return this.undecoded.length > 0 || this.defective !== null ? null : this.queues;
+  }
+
   get nextTimestamp(): number {
-    const isUnknown = this.undecoded.length > 0 || this.defective !== null || this.awaitsFetch();
-    if (isUnknown) return this.lastTimestamp;
-    const head = this.decoded.peek();
-    return Math.min(head ? head.message!.timestamp : Infinity, this.lowestWatermark());
+    const { heads, order } = this;
+    if (heads === null) return this.lastTimestamp;
+    const chosen = order === null ? -1 : order.choose(heads);
+    if (chosen >= 0) return heads[chosen].timestamp;
+    if (this.awaitsFetch()) return this.lastTimestamp;
+    return heads.reduce((min, head) => head.next ? Math.min(min, head.timestamp) : min, Infinity);
   }
 
   /** Decodes the first record of each queue. It stops at a defective one, and while a codec loads. */
@@ -94,8 +109,8 @@ export class Inputs {
       if (!this.load(queue, record)) return;
       this.undecoded.shift();
       this.decode(queue, record);
-      if (queue.defect === null) this.decoded.push(queue);
-      else this.defective = queue;
+      if (queue.defect !== null) this.defective = queue;
+      else if (this.order === null) this.decoded.push(queue);
     }
   }
 
@@ -106,19 +121,21 @@ export class Inputs {
     // A defective record has no time to be ordered by.
     if (defective !== null) return this.remove(defective);
     if (this.undecoded.length > 0) return null;
-    const queue = this.decoded.peek();
-    if (queue === undefined) return null;
-    if (this.mustCheckLag) {
-      if (this.awaitsFetch()) return null;
-      this.watermark = this.lowestWatermark();
-      this.mustCheckLag = false;
-    }
-    const { timestamp } = queue.message!;
-    const isEarly = timestamp > timestampMax || timestamp > this.watermark;
-    if (isEarly && (this.holdsTables || queue.plan.kind !== "table")) return null;
-    if (!isEarly) this.lastTimestamp = timestamp;
+    const queue = this.choose();
+    if (queue === undefined || queue.timestamp > timestampMax) return null;
+    this.lastTimestamp = queue.timestamp;
     this.decoded.pop();
     return this.remove(queue);
+  }
+
+  private choose(): SourceQueue | undefined {
+    if (this.order !== null) {
+      const index = this.order.choose(this.queues);
+      return index < 0 ? undefined : this.queues[index];
+    }
+    const queue = this.decoded.peek();
+    if (queue !== undefined) this.mustCheckLag &&= this.awaitsFetch();
+    return this.mustCheckLag ? undefined : queue;
   }
 
   /** An empty queue whose partition has lag may be about to receive an earlier record (KIP-695). */
@@ -126,16 +143,6 @@ export class Inputs {
     return this.queues.some(({ records, plan }) =>
       records.length === 0 && this.host.hasLag(plan.topic)
     );
-  }
-
-  private lowestWatermark(): number {
-    let lowest = Infinity;
-    for (const { records, plan } of this.queues) {
-      if (records.length === 0) {
-        lowest = Math.min(lowest, this.host.watermark?.(plan.topic) ?? Infinity);
-      }
-    }
-    return lowest;
   }
 
   private remove(queue: SourceQueue): SourceQueue {

@@ -13,7 +13,7 @@ import type {
 } from "../model/plan.ts";
 import { outputHeaders } from "../model/schema_ids.ts";
 import type { KeyValueBytes, KeyValueReader, WindowBytes } from "../model/stores.ts";
-import type { OutputRecord, TaskHost } from "../model/task.ts";
+import type { OutputRecord, TaskHost, WindowClock } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
 import { isAsync, isUsedDownstream, type Stages } from "./graph.ts";
 import { checkedCodecs } from "./records.ts";
@@ -111,11 +111,13 @@ function forwardTooEarly(): never {
 
 class Context implements OperatorContext {
   readonly partition: number;
+  private readonly clock: WindowClock | undefined;
   private sink: CodecUse | undefined;
   private sinkCodecs: Codecs | undefined;
 
   constructor(private readonly node: NodePlan, private readonly environment: Environment) {
     this.partition = environment.host.partition;
+    this.clock = environment.host.order?.clockOf(node);
   }
 
   get streamTime(): number {
@@ -162,6 +164,18 @@ class Context implements OperatorContext {
       value: value === null ? null : this.sinkCodecs!.value.encode(value),
       headers,
     });
+  }
+
+  closingTime(timestamp: number): number {
+    const { topic, orderTime } = this.environment.cursor;
+    return this.clock?.observe(timestamp, topic, orderTime) ?? timestamp;
+  }
+
+  forwardClosed(closedMs: number, forward: Forward, result: Message): void {
+    const { cursor, cursor: { orderTime } } = this.environment;
+    cursor.orderTime = Math.min(orderTime, closedMs);
+    forward(result);
+    cursor.orderTime = orderTime;
   }
 
   drop(reason: DropReason): void {

@@ -34,6 +34,7 @@ interface Work {
   readonly topic: string | null;
   readonly offset: number;
   readonly streamTime: number;
+  readonly orderTime: number;
 }
 
 interface Tick {
@@ -146,6 +147,7 @@ export class Pipeline extends Scheduler {
       this.running = stage;
       this.cursor.moveTo(work.operator, work.topic, work.offset);
       this.cursor.streamTime = work.streamTime;
+      this.cursor.orderTime = work.orderTime;
       if (work.stage === index) work.run();
       else this.defer(work);
       this.endStep();
@@ -183,8 +185,8 @@ export class Pipeline extends Scheduler {
   }
 
   private work(stage: number, run: () => void, call: Call | null = null): Work {
-    const { operator, topic, offset, streamTime } = this.cursor;
-    return { stage, call, run, operator, topic, offset, streamTime };
+    const { operator, topic, offset, streamTime, orderTime } = this.cursor;
+    return { stage, call, run, operator, topic, offset, streamTime, orderTime };
   }
 
   private defer(work: Work): void {

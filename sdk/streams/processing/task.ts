@@ -41,12 +41,12 @@ class StreamTask implements Task {
     const scheduler = this.scheduler = nodes.some(isAsync)
       ? new Pipeline(cursor, stages, host.clock, wake)
       : new Scheduler(cursor);
-    const effects = effectsOf(host, scheduler);
+    const effects = effectsOf(host, scheduler, cursor);
     this.streamTime = host.streamTime;
     this.environment = { host, cursor, stopwatch, scheduler, stages, ...effects };
     this.operators = new Operators(this.environment);
-    const queues = host.sources.map((source) =>
-      new SourceQueue(source, host.codecs(source), this.operators.forwardTo(source.edges))
+    const queues = host.sources.map((source, index) =>
+      new SourceQueue(index, source, host.codecs(source), this.operators.forwardTo(source.edges))
     );
     this.inputs = new Inputs(queues, host, cursor, wake);
     this.attempt(0, () => {
@@ -88,6 +88,7 @@ class StreamTask implements Task {
         if (!scheduler.resume()) {
           // The host needs the next timestamp also if the task has no capacity, to let other tasks continue.
           inputs.decodeHeads();
+          if (started === 0 && scheduler.hasCapacity && this.closeWindows()) continue;
           const queue = scheduler.hasCapacity && !host.isFull() ? inputs.take(timestampMax) : null;
           if (queue === null) return started;
           this.start(queue);
@@ -158,6 +159,18 @@ class StreamTask implements Task {
     while (this.scheduler.resume()) this.stopwatch.endStep(this.cursor.operator);
   }
 
+  /** Advances one operator to the time that it has in another task. Returns whether any was due. */
+  private closeWindows(): boolean {
+    const { heads } = this.inputs;
+    const closing = heads && this.host.order?.takeClosing(heads);
+    if (!closing) return false;
+    this.cursor.streamTime = this.streamTime;
+    this.cursor.orderTime = closing.orderTime;
+    this.operators.advanceStreamTime([closing.node], closing.streamTime);
+    this.scheduler.endStep();
+    return true;
+  }
+
   private start(queue: SourceQueue): void {
     const { cursor, scheduler } = this;
     const { message } = queue;
@@ -169,6 +182,7 @@ class StreamTask implements Task {
     if (message === null) {
       this.reject(queue, queue.defect!);
     } else {
+      cursor.orderTime = this.host.order?.start(queue.index, queue.head!, message.timestamp) ?? 0;
       queue.forward(message);
       scheduler.punctuate("streamTime", this.streamTime);
     }
@@ -193,9 +207,16 @@ class StreamTask implements Task {
   }
 }
 
-function effectsOf(host: TaskHost, scheduler: Scheduler): Pick<Environment, "emit" | "drop"> {
+function effectsOf(
+  host: TaskHost,
+  scheduler: Scheduler,
+  cursor: Cursor,
+): Pick<Environment, "emit" | "drop"> {
   const { lastStage } = scheduler;
-  const emit = scheduler.inStage(lastStage, (record: OutputRecord) => host.emit(record));
+  const emit = scheduler.inStage(
+    lastStage,
+    (record: OutputRecord) => host.emit(record, cursor.orderTime),
+  );
   const drop = scheduler.inStage(lastStage, (record: DroppedRecord) => host.onDropped(record));
   if (!(scheduler instanceof Pipeline)) return { emit, drop };
   // A codec may reuse its buffer before a deferred record is emitted.

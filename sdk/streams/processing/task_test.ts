@@ -62,14 +62,22 @@ Deno.test("task: the next timestamp is known while mapAsync has no capacity", ()
   harness.task.close();
 });
 
-Deno.test("task: the watermark of an empty repartition holds back a stream, but not a table", () => {
-  for (const [kind, expected] of [["stream", ["a2"]], ["table", ["a2", "a4"]]] as const) {
+Deno.test("task: the host's order holds back streams and tables", () => {
+  for (const kind of ["stream", "table"] as const) {
     const out = sink("out");
     const sources = [source("a", [out], { kind }), source("r", [out], { kind: "repartition" })];
-    const harness = new Harness(sources, { watermark: (topic) => topic === "r" ? 3 : Infinity });
+    const harness = new Harness(sources, {
+      order: {
+        hasMerge: true,
+        choose: ([{ timestamp }]) => timestamp < 3 ? 0 : -1,
+        start: (_index, _record, timestamp) => timestamp,
+        clockOf: () => undefined,
+        takeClosing: () => undefined,
+      },
+    });
     harness.add("a", ["a2", 2], ["a4", 4]);
     harness.process();
-    assertEquals([harness.values, harness.task.nextTimestamp], [[...expected], 3]);
+    assertEquals([harness.values, harness.task.nextTimestamp], [["a2"], 4]);
   }
 });
 

@@ -1,6 +1,5 @@
 /** Commits the work of all running tasks together: first to Kafka, and only then to the local state. */
 import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
-import type { Positions } from "../model/stores.ts";
 import { Counters } from "./counters.ts";
 import { isValidator } from "./global_validators.ts";
 import { OutputBuffer } from "./output_buffer.ts";
@@ -30,18 +29,15 @@ export class Committer {
     private readonly purge: RepartitionPurge,
   ) {}
 
-  /**
-   * Returns the offset after the last record in each partition that it wrote. The tasks must be flushed. If this
-   * throws, the caller must discard the work of all of them.
-   */
+  /** The tasks must be flushed. If this throws, the caller must discard the work of all of them. */
   async commit(
     running: readonly RunningTask[],
     group: Commit["group"],
     signal: AbortSignal,
-  ): Promise<Positions> {
+  ): Promise<void> {
     const tasks = running.filter((task) => task.needsCommit)
       .map((task) => ({ task, offsets: task.offsets(), counters: countersOf(task) }));
-    if (tasks.length === 0) return new Map();
+    if (tasks.length === 0) return;
     this.changes.clear();
     for (const { task } of tasks) task.collectChanges(this.changes);
     const writing = this.writer.write({
@@ -49,8 +45,8 @@ export class Committer {
       changes: this.changes.records(),
       offsets: (written) =>
         tasks.flatMap(({ task, offsets }) => {
-          const metadata = task.metadata(written);
-          return offsets.map((offset) => ({ ...offset, metadata }));
+          const metadata = task.metadata(offsets, written);
+          return offsets.map((offset, i) => ({ ...offset, metadata: metadata[i] }));
         }),
       bytes: tasks.reduce((sum, { task }) => sum + task.bufferedBytes, this.output.bytes),
       group,
@@ -70,7 +66,6 @@ export class Committer {
         if (kind === "repartition") this.purge.committed(offsets[i]);
       }
     }
-    return positions;
   }
 
   /** Counts the work of a commit with an unknown outcome if the task's committed offsets show that it succeeded. */

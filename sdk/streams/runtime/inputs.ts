@@ -4,6 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchPosition } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
 import { portableClock } from "../../runtime/clock.ts";
+import type { InputQueue } from "../model/input_queue.ts";
 import type { InputRecord } from "../model/task.ts";
 import type { Context } from "./context.ts";
 import { recreatedTopicError } from "./failures.ts";
@@ -33,21 +34,23 @@ const FAILURES_BEFORE_WARNING = 4;
 export class Input {
   readonly topic: string;
   readonly partition: number;
-  readonly queue: RecordQueue;
+  readonly queue: InputQueue;
   /** The last stable offset in the latest response, or null before the first. */
   endOffset: number | null = null;
   /** Set if the leader does not have `queue.fetchOffset`. The partition is then no longer fetched. */
   isOutOfRange = false;
+  /** Set from a pause until the next response, because records may have arrived meanwhile. */
+  isEndStale = false;
 
-  constructor({ topic, partition, offset }: FetchPosition) {
+  constructor({ topic, partition, offset }: FetchPosition, queue?: InputQueue) {
     this.topic = topic;
     this.partition = partition;
-    this.queue = new RecordQueue(offset);
+    this.queue = queue ?? new RecordQueue(offset);
   }
 
   /** Whether the partition may have records that were not taken yet. */
   get hasLag(): boolean {
-    return this.endOffset === null || this.queue.position < this.endOffset;
+    return this.endOffset === null || this.isEndStale || this.queue.position < this.endOffset;
   }
 }
 
@@ -66,7 +69,8 @@ export class Inputs {
     private readonly wake: () => void,
   ) {
     const waitsBriefly = () =>
-      this.paused.size > 0 || portableClock.monotonic() < this.addedMs + IDLE_WAIT_MS;
+      this.paused.size > 0 || portableClock.monotonic() < this.addedMs + IDLE_WAIT_MS ||
+      [...this.inputs.values()].some(({ queue, isEndStale }) => queue.hasSkipped || isEndStale);
     const share = () => this.partitionBytes;
     this.fetcher = new Fetcher({
       cluster,
@@ -94,8 +98,8 @@ export class Inputs {
     return this.fetcher.isRetrying;
   }
 
-  add(position: FetchPosition): Input {
-    const input = new Input(position);
+  add(position: FetchPosition, queue?: InputQueue): Input {
+    const input = new Input(position, queue);
     this.addedMs = portableClock.monotonic();
     this.inputs.set(partitionName(input.topic, input.partition), input);
     this.fetcher.seek(input, position.offset);
@@ -108,13 +112,23 @@ export class Inputs {
     if (this.paused.delete(input)) this.fetcher.resume(input);
   }
 
-  /** Like `RecordQueue.take`, and resumes the partition if its queue has capacity again. */
-  take(input: Input): InputRecord[] {
+  /** Like `InputQueue.take`, and resumes the partition if its queue has capacity again. */
+  take(input: Input): readonly InputRecord[] {
     const records = input.queue.take();
-    if (input.queue.bytes < this.partitionBytes && this.paused.delete(input)) {
-      this.fetcher.resume(input);
-    }
+    if (records.length > 0 && !input.isOutOfRange) this.planFetch(input);
     return records;
+  }
+
+  private planFetch(input: Input): void {
+    const { queue, queue: { fetchOffset } } = input;
+    if (queue.planFetch(this.partitionBytes)) {
+      if (queue.fetchOffset !== fetchOffset) this.fetcher.seek(input, queue.fetchOffset);
+      if (this.paused.delete(input)) this.fetcher.resume(input);
+    } else if (!this.paused.has(input)) {
+      input.isEndStale = true;
+      this.paused.add(input);
+      this.fetcher.pause(input);
+    }
   }
 
   /** Fetches until `close`. It retries outages, and rejects with any other error. */
@@ -140,13 +154,12 @@ export class Inputs {
     const decoded = await decodeFetch(fetched, batches, this.partitionBytes);
     if (!this.fetcher.advance(fetched, decoded.nextOffset)) return;
     const input = this.inputs.get(partitionName(topic, partition))!;
-    const hasChanged = decoded.nextOffset > offset || input.endOffset !== batches.lastStableOffset;
-    input.queue.push(decoded);
+    const hasChanged = input.isEndStale || decoded.nextOffset > offset ||
+      input.endOffset !== batches.lastStableOffset;
+    input.queue.push(decoded, this.partitionBytes);
     input.endOffset = batches.lastStableOffset;
-    if (input.queue.bytes >= this.partitionBytes) {
-      this.paused.add(input);
-      this.fetcher.pause(input);
-    }
+    input.isEndStale = false;
+    this.planFetch(input);
     if (hasChanged) this.wake();
   }
 

@@ -11,6 +11,7 @@ import { messageOf } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import type { TaskState } from "../model/stores.ts";
 import { createQueries } from "../processing/queries.ts";
+import { OrderPlan } from "../time/order_plan.ts";
 import { Committer } from "./committer.ts";
 import type { Context } from "./context.ts";
 import { Counters } from "./counters.ts";
@@ -19,12 +20,12 @@ import { GlobalTable } from "./global_table.ts";
 import { Inputs } from "./inputs.ts";
 import { MainLoop } from "./main_loop.ts";
 import { OutputBuffer } from "./output_buffer.ts";
+import { ProgressWatch } from "./progress_watch.ts";
 import { RepartitionPurge } from "./purge.ts";
 import { createQueryHost } from "./query_host.ts";
 import { Reporter } from "./reporter.ts";
 import { TaskScheduler } from "./scheduler.ts";
 import { Tasks } from "./tasks.ts";
-import { TimeOrder } from "./time_order.ts";
 import { watchTopics } from "./topic_watch.ts";
 import { abortable, delay, WorkSignal } from "./waiting.ts";
 import { AtLeastOnceWriter, ExactlyOnceWriter, type Writer } from "./writers.ts";
@@ -67,6 +68,7 @@ export class Instance {
   private readonly purge: RepartitionPurge;
   private readonly committer: Committer;
   private readonly tasks: Tasks;
+  private readonly progress: ProgressWatch;
   private readonly loop: MainLoop;
 
   constructor(private readonly options: InstanceOptions) {
@@ -76,12 +78,14 @@ export class Instance {
     const reporter = new Reporter(plan.applicationId, settings);
     const fail = (error: unknown) => this.fail(error);
     const context = this.context = { settings, layout, storage, codecs, reporter, wake, fail };
+    const order = new OrderPlan(plan.subtopologies);
     const membership = this.membership = new Membership({
       application: layout,
       connection: options.options,
       processId: storage.processId,
       address,
       sessionTimeoutMs: settings.sessionTimeoutMs,
+      isOrdering: () => order.isActive && order.topics.size > 0,
       localTasks: () => storage.localTasks(),
       logger: settings.logger,
       wake,
@@ -94,8 +98,6 @@ export class Instance {
       state.committedKeyValue(store.name),
     ]));
     const output = new OutputBuffer();
-    const order = new TimeOrder(plan.subtopologies);
-    const { watermarked } = order;
     const inputs = this.inputs = new Inputs(createClient(), context, wake);
     const writer = this.writer = settings.isExactlyOnce
       ? new ExactlyOnceWriter(createClient(), `${plan.applicationId}-${storage.processId}`)
@@ -104,9 +106,11 @@ export class Instance {
     const committer = this.committer = new Committer(writer, output, this.purge);
     const tasks = this.tasks = new Tasks(
       createClient(),
-      { context, inputs, output, watermarked, global: ({ name }) => readers.get(name)! },
+      { context, inputs, output, order, global: ({ name }) => readers.get(name)! },
       (id, start) => committer.resolveDoubt(id, start),
     );
+    const orders = () => tasks.running.flatMap(({ order }) => order ?? []);
+    this.progress = new ProgressWatch(createClient(), context, order, orders);
     this.loop = new MainLoop({
       ...{ context, membership, globals, tasks, order, writer, committer, work },
       scheduler: new TaskScheduler(output, order),
@@ -166,6 +170,7 @@ export class Instance {
     const intervalMs = Math.min(TOPIC_CHECK_MS_MAX, settings.sessionTimeoutMs / 3);
     const background = [
       this.inputs.run(),
+      this.progress.run(signal),
       watchTopics({ cluster: this.options.admin, layout, intervalMs, reporter }, signal),
       this.cleanUpPeriodically(signal),
     ];

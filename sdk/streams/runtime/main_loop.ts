@@ -1,6 +1,7 @@
 /** An instance's only loop that changes tasks: it processes, commits and rebalances, one at a time. */
 import { portableClock } from "../../runtime/clock.ts";
 import type { Assignment, Membership } from "../cluster/membership.ts";
+import type { OrderPlan } from "../time/order_plan.ts";
 import { messageOf } from "../model/errors.ts";
 import { CommitSchedule } from "./commit_schedule.ts";
 import type { Committer } from "./committer.ts";
@@ -10,7 +11,6 @@ import type { GlobalTable } from "./global_table.ts";
 import type { RunningTask } from "./running_task.ts";
 import type { TaskScheduler } from "./scheduler.ts";
 import type { Tasks } from "./tasks.ts";
-import type { TimeOrder } from "./time_order.ts";
 import { abortable, delay, type WorkSignal, yieldToIo } from "./waiting.ts";
 import type { Writer } from "./writers.ts";
 
@@ -26,7 +26,7 @@ export interface MainLoopParts {
   readonly membership: Membership;
   readonly globals: readonly GlobalTable[];
   readonly tasks: Tasks;
-  readonly order: TimeOrder;
+  readonly order: OrderPlan;
   readonly scheduler: TaskScheduler;
   readonly writer: Writer;
   readonly committer: Committer;
@@ -144,15 +144,12 @@ export class MainLoop {
   }
 
   private async commit(): Promise<void> {
-    const { committer, tasks, order, aborted } = this.parts;
+    const { committer, tasks, aborted } = this.parts;
     if (this.assignment === null) return;
     await this.flush();
     const { commits } = committer;
     const startMs = portableClock.monotonic();
-    // Input that arrives during the commit is no backlog, and must not hold other sources back.
-    const watermarks = order.watermarks(tasks);
-    const written = await committer.commit(tasks.running, this.assignment.group, aborted);
-    for (const task of tasks.running) task.setWatermarks(watermarks, written);
+    await committer.commit(tasks.running, this.assignment.group, aborted);
     if (committer.commits > commits) this.consecutiveFailures = 0;
     this.schedule.committed(startMs, portableClock.monotonic());
   }
@@ -174,6 +171,7 @@ export class MainLoop {
     try {
       this.assignment = await abortable(stopping, membership.join());
       this.hasJoined = true;
+      this.parts.order.isActive = this.assignment.isOrdered;
       await tasks.assign(this.assignment, stopping);
     } finally {
       this.isJoining = false;

@@ -11,6 +11,7 @@ import {
   writeHeaders,
 } from "../../../protocol/records/encoded_record.ts";
 import type { OutputRecord } from "../model/task.ts";
+import { writeStamp } from "../time/stamp.ts";
 
 /** The approximate memory that sending a record takes in addition to its bytes. */
 const OBJECT_BYTES = 256;
@@ -41,18 +42,41 @@ export class OutputBuffer {
     return this.writer.pos + this.topics.length * OBJECT_BYTES;
   }
 
-  add({ topic, timestamp, key, value, headers }: OutputRecord, partition = BY_KEY): void {
+  add(record: OutputRecord, partition = BY_KEY): void {
+    const lengthAt = this.begin(record, partition);
+    writeHeaders(this.writer, record.headers);
+    this.end(lengthAt);
+  }
+
+  /** Adds a record of an ordered repartition topic. `task` is the partition of its writer. */
+  addStamped(record: OutputRecord, task: number, orderTime: number): void {
+    const { writer } = this;
+    const lengthAt = this.begin(record, BY_KEY);
+    writer.varint(record.headers.length + 1);
+    for (const [name, value] of record.headers) {
+      writeBlob(writer, name);
+      writeBlob(writer, value);
+    }
+    writeStamp(writer, task, orderTime);
+    this.end(lengthAt);
+  }
+
+  /** Writes all but the headers, and returns the position of the length. */
+  private begin({ topic, timestamp, key, value }: OutputRecord, partition: number): number {
     const { writer } = this;
     this.topics.push(topic);
     writer.varint(partition);
     const lengthAt = writer.pos;
     writer.int32(0);
     writer.float64(timestamp);
-    const start = writer.pos;
     writeBlob(writer, key);
     writeBlob(writer, value);
-    writeHeaders(writer, headers);
-    writer.setInt32(lengthAt, writer.pos - start);
+    return lengthAt;
+  }
+
+  private end(lengthAt: number): void {
+    const start = lengthAt + Int32Array.BYTES_PER_ELEMENT + Float64Array.BYTES_PER_ELEMENT;
+    this.writer.setInt32(lengthAt, this.writer.pos - start);
   }
 
   /** The records refer to the buffer, and are valid until `clear`. */

@@ -7,20 +7,14 @@ import type { FetchedBatches, FetchPosition } from "../../../client/consumer/fet
 import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
 import { messageOf } from "../model/errors.ts";
+import { type DecodedFetch, type InputQueue, RECORDS_PER_TAKE } from "../model/input_queue.ts";
 import type { RawHeaders } from "../model/plan.ts";
 import type { InputRecord } from "../model/task.ts";
-
-const RECORDS_PER_TAKE = 256;
 
 /** A response is decompressed up to this multiple of its size limit. The rest is fetched again. */
 const EXPANSION_MAX = 4;
 
 const NO_HEADERS: RawHeaders = [];
-
-export interface DecodedFetch {
-  readonly batches: readonly DecodedBatch[];
-  readonly nextOffset: number;
-}
 
 /** `fetchBytes` is the partition's limit in the request. An error is permanent, because a retry gets the same bytes. */
 export async function decodeFetch(
@@ -41,7 +35,8 @@ export async function decodeFetch(
   }
 }
 
-export class RecordQueue {
+export class RecordQueue implements InputQueue {
+  readonly hasSkipped = false;
   /** The decompressed size of the batches. */
   bytes = 0;
   private readonly batches: DecodedBatch[] = [];
@@ -60,9 +55,12 @@ export class RecordQueue {
     return this.head === this.batches.length;
   }
 
-  /** All records before this offset have been taken. It moves past trailing markers and aborted batches. */
   get position(): number {
     return this.isEmpty ? this.fetchOffset : this.takenOffset;
+  }
+
+  planFetch(shareBytes: number): boolean {
+    return this.bytes < shareBytes;
   }
 
   push({ batches, nextOffset }: DecodedFetch): void {

@@ -14,7 +14,7 @@ const RETRY_BACKOFF_MS = 250;
 /** The other reasons come with an error. */
 const EXPLANATIONS: Partial<Record<DropReason, string>> = {
   late: "stream time has passed its window. Raise grace, check for timestamps in the future, or, " +
-    "if instances are catching up through a repartition topic, run only one until it has no lag",
+    "if an input partition receives older records after a pause, raise idleTimeout",
   nullKey: "the operator needs a key",
   nullValue: "the operator does not accept tombstones",
 };

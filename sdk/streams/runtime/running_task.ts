@@ -10,13 +10,15 @@ import { usesSchemaIds } from "../model/schema_ids.ts";
 import type { KeyValueReader, Positions, TaskState } from "../model/stores.ts";
 import type { InputRecord, Task } from "../model/task.ts";
 import { createTask } from "../processing/task.ts";
+import type { OrderPlan } from "../time/order_plan.ts";
+import type { SourceTime } from "../time/source_time.ts";
+import { TaskOrder } from "../time/task_order.ts";
 import type { Context } from "./context.ts";
 import { Counters } from "./counters.ts";
 import type { Input, Inputs } from "./inputs.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
 import { advanceOutputEnds, type OutputEnds } from "./output_ends.ts";
 import { changelogKey, type CommittedPoint } from "./start_point.ts";
-import { Watermark } from "./watermark.ts";
 
 const NO_HEADERS = [] as const;
 
@@ -25,8 +27,7 @@ export interface TaskEnvironment {
   readonly context: Context;
   readonly inputs: Inputs;
   readonly output: OutputBuffer;
-  /** The repartition topics whose readers wait for this instance's upstream tasks. */
-  readonly watermarked: ReadonlySet<string>;
+  readonly order: OrderPlan;
   readonly global: (store: StorePlan) => KeyValueReader;
 }
 
@@ -44,12 +45,14 @@ interface Source {
   committedOffset: number | undefined;
   checksKeys: boolean;
   checksKeyHeaders: boolean;
-  readonly watermark: Watermark | null;
+  readonly time: SourceTime | undefined;
 }
 
 export class RunningTask {
   /** The work since the last commit. */
   counters = new Counters();
+  /** Set if the task reads or writes an ordered repartition topic. */
+  readonly order: TaskOrder | undefined;
   private hasOutput = false;
   private outputEnds: OutputEnds;
   /** The task stops taking records when its state buffer and the shared output buffer have this size. */
@@ -66,6 +69,7 @@ export class RunningTask {
     const { context: { settings, reporter, codecs, wake }, inputs, output, global } = environment;
     const { partition } = layout;
     this.outputEnds = start.outputEnds;
+    this.order = this.createOrder(start);
     this.task = createTask({
       partition,
       sources: layout.sources,
@@ -77,15 +81,14 @@ export class RunningTask {
       codecs,
       global,
       wake,
-      emit: (record) => {
+      emit: (record, orderTime) => {
         this.hasOutput = true;
-        output.add(record);
+        const { isActive, topics } = environment.order;
+        if (isActive && topics.has(record.topic)) output.addStamped(record, partition, orderTime);
+        else output.add(record);
       },
       hasLag: (topic) => this.sourceOf(topic).input.hasLag,
-      watermark: (topic) => {
-        const { input, watermark } = this.sourceOf(topic);
-        return watermark?.at(input.queue.position) ?? Infinity;
-      },
+      order: this.order,
       isFull: () => state.bufferedBytes + output.bytes >= this.bytesMax,
       onDropped: (record) => {
         this.counters.dropped[record.reason]++;
@@ -93,19 +96,27 @@ export class RunningTask {
       },
       onSlow: reporter.slow,
     });
-    this.sources = layout.sources.map((plan) => {
+    this.sources = layout.sources.map((plan, index) => {
+      const time = this.order?.sources[index];
       const offset = start.offsets.get(plan.topic)!;
       const uncommitted = start.uncommitted.get(plan.topic);
       return {
         plan,
-        input: inputs.add({ topic: plan.topic, partition, offset }),
+        input: inputs.add({ topic: plan.topic, partition, offset }, time?.merge ?? undefined),
         cleanOffset: uncommitted?.isLatest ? null : offset,
         committedOffset: uncommitted === undefined ? offset : undefined,
         checksKeys: plan.isPartitionedByKey && plan.kind !== "repartition",
         checksKeyHeaders: layout.subtopology.stores.length > 0 && usesSchemaIds(codecs(plan).key),
-        watermark: environment.watermarked.has(plan.topic) ? new Watermark() : null,
+        time,
       };
     });
+  }
+
+  private createOrder(start: StartPoint): TaskOrder | undefined {
+    const { layout: task, environment: { order: plan, context: { layout } } } = this;
+    if (!plan.windows.has(task.subtopology)) return undefined;
+    const inputOf = (topic: string) => this.sourceOf(topic).input;
+    return new TaskOrder(start, { plan, layout, task, inputOf, now: () => portableClock.now() });
   }
 
   get streamTime(): number {
@@ -140,7 +151,7 @@ export class RunningTask {
   }
 
   get needsCommit(): boolean {
-    return this.hasOutput || this.state.bufferedBytes > 0 ||
+    return this.hasOutput || this.state.bufferedBytes > 0 || this.order?.needsCommit ||
       this.sources.some((source) => this.positionOf(source) !== source.cleanOffset);
   }
 
@@ -158,17 +169,8 @@ export class RunningTask {
     return this.sources.find(({ plan }) => plan.topic === topic)!;
   }
 
-  /** `timestamps` is by topic, and applies after the records up to `written`. Returns whether any has changed. */
-  setWatermarks(timestamps: ReadonlyMap<string, number>, written: Positions): boolean {
-    let hasChanged = false;
-    for (const { input: { topic, partition }, watermark } of this.sources) {
-      const offset = watermark === null ? 0 : written.get(partitionName(topic, partition)) ?? 0;
-      if (watermark?.set(timestamps.get(topic)!, offset)) hasChanged = true;
-    }
-    return hasChanged;
-  }
-
-  private positionOf({ input }: Source): number {
+  private positionOf({ input, time }: Source): number {
+    if (time?.merge) return time.merge.commitOffset(this.task.queued(input.topic));
     return this.task.nextOffset(input.topic) ?? input.queue.position;
   }
 
@@ -189,7 +191,8 @@ export class RunningTask {
   }
 
   private feed(source: Source): void {
-    const { input } = source;
+    const { input, time } = source;
+    time?.refresh();
     if (input.queue.isEmpty || this.task.queued(input.topic) > 0) return;
     const records = this.environment.inputs.take(input);
     if (source.checksKeys) source.checksKeys = this.checkKeys(input, records);
@@ -244,8 +247,8 @@ export class RunningTask {
     }));
   }
 
-  /** The metadata of the offsets, in a commit whose changes were written up to these positions. */
-  metadata(written: Positions): string {
+  /** The metadata of each of `offsets`, in a commit whose changes were written up to these positions. */
+  metadata(offsets: readonly PartitionOffset[], written: Positions): string[] {
     const changelogs: Record<string, number> = {};
     for (const { topic } of this.layout.subtopology.stores) {
       const name = partitionName(topic, this.layout.partition);
@@ -255,7 +258,11 @@ export class RunningTask {
       }
     }
     const outputs = this.outputEndsAfter(written);
-    return encodeStreamsCommit({ streamTime: this.task.streamTime, changelogs, outputs });
+    return this.sources.map(({ input, time }, i) => {
+      const order = time &&
+        this.order!.commitOf(time, offsets[i].offset, this.task.queued(input.topic));
+      return encodeStreamsCommit({ streamTime: this.task.streamTime, changelogs, outputs, order });
+    });
   }
 
   private outputEndsAfter(written: Positions): OutputEnds {
@@ -288,6 +295,7 @@ export class RunningTask {
     }
     this.outputEnds = this.outputEndsAfter(written);
     this.hasOutput = false;
+    if (this.order !== undefined) this.order.needsCommit = false;
     this.counters = new Counters();
   }
 

@@ -1,19 +1,23 @@
 /** Shares the CPU and the commit buffer among the running tasks. */
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
 import { portableClock } from "../../runtime/clock.ts";
-import type { Positions } from "../model/stores.ts";
+import type { OrderPlan } from "../time/order_plan.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
 import type { RunningTask } from "./running_task.ts";
-import type { LocalTasks, TimeOrder } from "./time_order.ts";
 import { SLICE_MS } from "./waiting.ts";
-import { UNKNOWN_TIMESTAMP } from "./watermark.ts";
 
 const TASK_SLICE_MS = 5;
 
 /** The tasks commit early once their output and their state buffers have this size. One record can exceed it. */
 const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
 
-const NOTHING_WRITTEN: Positions = new Map();
+const NO_TIMESTAMP = -1;
+
+interface LocalTasks {
+  readonly running: readonly RunningTask[];
+  /** The IDs of the sub-topologies that have a task which is not running yet. */
+  readonly restoring: ReadonlySet<string>;
+}
 
 export type SliceResult = "idle" | "busy" | "full";
 
@@ -23,7 +27,7 @@ export class TaskScheduler {
   /** The size of all state buffers, during a slice. */
   private stateBytes = 0;
 
-  constructor(private readonly output: OutputBuffer, private readonly order: TimeOrder) {}
+  constructor(private readonly output: OutputBuffer, private readonly order: OrderPlan) {}
 
   /** Runs the tasks in turn until none can continue, the time slice ends or the buffers are full. */
   runSlice(tasks: LocalTasks): SliceResult {
@@ -37,15 +41,15 @@ export class TaskScheduler {
       if (this.stateBytes + this.output.bytes >= BUFFERED_BYTES_MAX) return "full";
       if (portableClock.monotonic() >= deadlineMs) return "busy";
     }
-    return this.updateWatermarks(tasks) ? "busy" : "idle";
+    return "idle";
   }
 
   /** Each turn returns whether it made progress. */
   private turnsOf({ running, restoring }: LocalTasks): (() => boolean)[] {
-    const { merged } = this.order;
+    const merged = new Set(this.order.locallyMerged.map(({ id }) => id));
     const turns = running.map((task) => {
       // A task in a merge needs its own turn too, for its timers and the results of `mapAsync`.
-      const timestampMax = merged.has(task.layout.subtopology.id) ? UNKNOWN_TIMESTAMP : Infinity;
+      const timestampMax = merged.has(task.layout.subtopology.id) ? NO_TIMESTAMP : Infinity;
       return () => this.run(task, TASK_SLICE_MS, timestampMax);
     });
     for (const id of merged) {
@@ -80,16 +84,5 @@ export class TaskScheduler {
       head.timestamp = timestamp;
       heads.push(head);
     }
-  }
-
-  /** If no record is on its way to a topic, the watermarks need no commit. Returns whether any has changed. */
-  private updateWatermarks(tasks: LocalTasks): boolean {
-    const { order, output } = this;
-    if (order.watermarked.size === 0 || output.bytes > 0) return false;
-    // A timer's record in `mapAsync` may cause no commit, so the watermarks cannot wait for it.
-    if (tasks.running.some((task) => task.isWaiting && task.needsCommit)) return false;
-    const watermarks = order.watermarks(tasks);
-    return tasks.running.filter((task) => task.setWatermarks(watermarks, NOTHING_WRITTEN)).length >
-      0;
   }
 }

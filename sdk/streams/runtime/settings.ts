@@ -16,6 +16,7 @@ export interface Settings extends ProcessingSettings {
   readonly isExactlyOnce: boolean;
   readonly startsAtLatest: boolean;
   readonly commitIntervalMs: number;
+  readonly idleTimeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly logger: Logger;
 }
@@ -68,7 +69,7 @@ function guarded(logger: Logger): Logger {
 export function parseSettings(options: StartOptions, plan: TopologyPlan): Settings {
   requireKnownOptions("start()", options, START_OPTIONS);
   requireValid(options);
-  const { commitInterval = 100, sessionTimeout = "45s" } = options;
+  const { commitInterval = 100, idleTimeout = "1s", sessionTimeout = "45s" } = options;
   const sessionTimeoutMs = toMilliseconds("sessionTimeout", sessionTimeout, 1);
   if (sessionTimeoutMs > SESSION_TIMEOUT_MS_MAX) {
     throw new TypeError(
@@ -80,6 +81,7 @@ export function parseSettings(options: StartOptions, plan: TopologyPlan): Settin
     isExactlyOnce: options.guarantee !== "at-least-once",
     startsAtLatest: options.startAt === "latest",
     commitIntervalMs: toMilliseconds("commitInterval", commitInterval),
+    idleTimeoutMs: toMilliseconds("idleTimeout", idleTimeout),
     sessionTimeoutMs,
     logger: guarded(options.logger ?? DEFAULT_LOGGER),
   };

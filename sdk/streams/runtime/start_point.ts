@@ -9,6 +9,7 @@ import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.t
 import {
   decodeStreamsCommit,
   NO_STREAM_TIME,
+  type OrderCommit,
   topicKey,
 } from "../../../protocol/data/streams_commit.ts";
 import { requireNoGap } from "../cluster/history.ts";
@@ -22,6 +23,8 @@ export interface CommittedPoint {
   /** The offset that each changelog had reached at the commit, by `changelogKey`. It may omit any changelog. */
   readonly changelogEnds: ReadonlyMap<string, number>;
   readonly outputEnds: OutputEnds;
+  /** By topic. */
+  readonly orders: ReadonlyMap<string, OrderCommit | undefined>;
 }
 
 export function changelogKey({ topics }: Layout, topic: string): string {
@@ -48,6 +51,9 @@ export async function fetchCommitted(
     offsets: new Map(found.map(({ topic, offset }) => [topic, offset])),
     streamTime: Math.max(NO_STREAM_TIME, ...decoded.map(({ streamTime }) => streamTime)),
     changelogEnds: new Map(decoded.flatMap(({ changelogs = {} }) => Object.entries(changelogs))),
+    orders: new Map(
+      found.map(({ topic, metadata }) => [topic, decodeStreamsCommit(metadata)?.order]),
+    ),
     outputEnds: Object.assign({}, ...decoded.map(({ outputs }) => outputs)),
   };
 }

@@ -66,6 +66,7 @@ export class Tasks {
       state: running === null ? "restoring" : "running",
       lag: running?.lag ?? null,
       streamTime: running?.streamTime ?? -1,
+      heldBackBy: running?.order?.heldBackBy ?? null,
     }));
   }
 

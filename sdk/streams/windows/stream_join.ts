@@ -128,15 +128,16 @@ class StreamJoin implements Operator {
 
   #process(record: Message, own: Side, other: Side): void {
     const { timestamp } = record;
-    this.#streamTime = Math.max(this.#streamTime, timestamp);
+    const time = this.#context.closingTime(timestamp);
+    this.#streamTime = Math.max(this.#streamTime, time);
     if (record.key === null) {
       if (own.unmatched === undefined || record.value === null) this.#context.drop("nullKey");
       else this.#emit(own, record, null, timestamp);
       return;
     }
     if (record.value === null) return this.#context.drop("nullValue");
-    advanceRetention(own, timestamp);
-    if (timestamp === this.#streamTime && this.#checkTime < this.#openFrom(own)) {
+    advanceRetention(own, time);
+    if (time === this.#streamTime && this.#checkTime < this.#openFrom(own)) {
       this.#emitClosed(record.headers);
     }
     this.#join(record, own, other);
@@ -219,7 +220,8 @@ class StreamJoin implements Operator {
 
   #emitUnmatched(side: Side, { key, value, time }: WindowEntry, headers: RawHeaders): void {
     const record = message(this.#keyCodec.decode(key), side.codec.decode(value), time, headers);
-    this.#emit(side, record, null, time);
+    const closedMs = time + side.reachMs + this.#spec.window.graceMs + 1;
+    this.#context.forwardClosed(closedMs, () => this.#emit(side, record, null, time), record);
   }
 
   /**

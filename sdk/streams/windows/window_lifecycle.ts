@@ -78,7 +78,7 @@ export class WindowLifecycle {
   operator(aggregate: (record: Message, key: Uint8Array) => void): Operator {
     const input = (record: Message): void => {
       if (record.key === null) return this.#context.drop("nullKey");
-      this.#streamTime = Math.max(this.#streamTime, record.timestamp);
+      this.#streamTime = Math.max(this.#streamTime, this.#context.closingTime(record.timestamp));
       aggregate(record, this.codecs.key.encode(record.key));
       this.#closeWindows();
     };
@@ -140,16 +140,18 @@ export class WindowLifecycle {
   }
 
   #emitFinal(entry: WindowEntry): void {
+    if (this.#final === undefined) return;
     const headers = entry.time <= this.#headersThrough
       ? this.store.get(entry.key, entry.time, HEADERS_TAG)
       : undefined;
-    this.#final?.(message(
+    const result = message(
       this.codecs.key.decode(entry.key),
       this.codecs.value.decode(entry.value),
       entry.timestamp,
       headers === undefined ? NO_HEADERS : decodeHeaders(headers.value),
       windowOf(this.#windows, entry),
-    ));
+    );
+    this.#context.forwardClosed(entry.time + this.#closeDelayMs, this.#final, result);
   }
 
   *#due(closeTime: number): Generator<WindowEntry> {

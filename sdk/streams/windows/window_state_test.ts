@@ -107,6 +107,8 @@ class Host {
     this.#uncommitted = [];
     const context: Partial<OperatorContext> = {
       codecs: () => CODECS,
+      closingTime: (timestamp) => timestamp,
+      forwardClosed: (_, forward, result) => forward(result),
       window: ({ name }) => this.#counted(this.#state.window(name)),
       drop: (reason) => this.#uncommitted.push(reason),
     };

@@ -1,0 +1,144 @@
+/** Reads the progress of all instances from the cluster while a task needs watermarks (ADR 47). */
+import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { decodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
+import { portableClock } from "../../runtime/clock.ts";
+import type { OrderPlan } from "../time/order_plan.ts";
+import { ProgressHistory } from "../time/progress_history.ts";
+import { WRITERS_MAX } from "../time/stamp.ts";
+import type { TaskOrder } from "../time/task_order.ts";
+import {
+  type PartitionProgress,
+  type Progress,
+  Watermarks,
+  writerCount,
+} from "../time/watermarks.ts";
+import type { Context } from "./context.ts";
+import { delay } from "./waiting.ts";
+
+/** While records wait, progress is read once per commit interval, within these bounds. */
+const POLL_MS_MIN = 10;
+const POLL_MS_MAX = 100;
+
+/** Otherwise, only windows need it, and only at every so many intervals. */
+const INTERVALS_PER_WINDOW_POLL = 5;
+
+/** This is longer than a failover with the default `sessionTimeout`. */
+const HELD_WARNING_MS = 60_000;
+
+export class ProgressWatch {
+  private readonly history: ProgressHistory;
+  private readonly topics: readonly string[];
+  private readonly holds = new WeakMap<
+    TaskOrder,
+    { readonly time: number; readonly sinceMs: number }
+  >();
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly context: Context,
+    private readonly plan: OrderPlan,
+    private readonly orders: () => readonly TaskOrder[],
+  ) {
+    this.history = new ProgressHistory(plan, context.settings.idleTimeoutMs);
+    this.topics = [...plan.windows.keys()].flatMap(({ sources }) =>
+      sources.map(({ topic }) => topic)
+    );
+  }
+
+  /** Runs until the signal is aborted, or a permanent error. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { plan, context: { settings, reporter, layout, wake } } = this;
+    if (plan.topics.size === 0) return;
+    this.warnOfLimits();
+    const intervalMs = Math.min(Math.max(settings.commitIntervalMs, POLL_MS_MIN), POLL_MS_MAX);
+    for (let intervals = 0;; intervals++) {
+      await delay(signal, intervalMs);
+      const isWindowPoll = intervals % INTERVALS_PER_WINDOW_POLL === 0;
+      const isNeeded = this.orders().some((order) =>
+        order.isHeld || (isWindowPoll && order.hasWindows)
+      );
+      for (const order of this.orders()) this.warnOfHold(order);
+      if (!isNeeded || !plan.isActive) continue;
+      const startMs = portableClock.monotonic();
+      const progress = await reporter.retrying("read the watermarks", signal, () => this.read());
+      const watermarks = new Watermarks(
+        plan,
+        layout,
+        this.history.add(progress, startMs, portableClock.monotonic()),
+      );
+      for (const order of this.orders()) order.offer(watermarks);
+      wake();
+    }
+  }
+
+  private async read(): Promise<Progress> {
+    const { cluster, topics, context: { layout } } = this;
+    const partitionsOf = (topic: string) => [...Array(layout.topics.get(topic)!.partitions).keys()];
+    const hasFinals = [...this.plan.topics.values()].some(({ windows }) => windows.length > 0);
+    const stable = await Promise.all(
+      (hasFinals ? topics : []).map((topic) =>
+        listOffsets(cluster, topic, partitionsOf(topic), LATEST, "committed")
+      ),
+    );
+    const committed = await committedOffsets(cluster, layout.applicationId);
+    const readTopic = async (
+      topic: string,
+      index: number,
+    ): Promise<[string, PartitionProgress[]]> => {
+      const partitions = partitionsOf(topic);
+      const commits = partitions.map((partition) => committed.get(partitionName(topic, partition)));
+      const ends = await listOffsets(cluster, topic, partitions, LATEST, "uncommitted");
+      const unread = partitions.filter((i) => commits[i] === undefined && ends.get(i)! > 0);
+      const starts = unread.length === 0
+        ? null
+        : await listOffsets(cluster, topic, unread, EARLIEST, "uncommitted");
+      return [
+        topic,
+        commits.map((commit, i) => ({
+          stableOffset: stable[index]?.get(i) ?? Infinity,
+          position: commit?.offset ?? starts?.get(i) ?? 0,
+          commit: commit && decodeStreamsCommit(commit.metadata)?.order,
+          endOffset: ends.get(i)!,
+        })),
+      ];
+    };
+    return new Map(await Promise.all(topics.map(readTopic)));
+  }
+
+  private warnOfHold(order: TaskOrder): void {
+    const cause = order.heldBackBy;
+    const nowMs = portableClock.monotonic();
+    if (cause === null) return void this.holds.delete(order);
+    const { time, topic, partition } = cause;
+    if (this.holds.get(order)?.time !== time) this.holds.set(order, { time, sinceMs: nowMs });
+    if (
+      nowMs - this.holds.get(order)!.sinceMs < HELD_WARNING_MS + this.context.settings.idleTimeoutMs
+    ) return;
+    this.context.reporter.warn(
+      `held by ${topic}`,
+      () =>
+        `records are waiting for ${
+          partitionName(topic, partition)
+        }, whose event time has stayed at ` +
+        `${time}. Check that an instance processes it, and that its timestamps advance.`,
+    );
+  }
+
+  private warnOfLimits(): void {
+    const { plan, context: { reporter, layout } } = this;
+    for (const [topic, { sources }] of plan.topics) {
+      const warn = (reason: string) =>
+        reporter.warn(
+          `order ${topic}`,
+          () => `results after topic "${topic}" can depend on timing, because ${reason}`,
+        );
+      if (writerCount(layout, sources) > WRITERS_MAX) {
+        warn(`more than ${WRITERS_MAX} tasks write it. Use fewer input partitions.`);
+      } else if (plan.cyclic.has(topic)) {
+        warn("its records meet the input that they came from. Call keyBy() on both sides.");
+      }
+    }
+  }
+}
