@@ -29,3 +29,6 @@ export interface ConnectionOptions {
   readonly tls?: boolean | TlsOptions;
   readonly sasl?: SaslOptions;
 }
+
+/** How record batches are compressed. A topic's `max.message.bytes` applies after compression. */
+export type CompressionType = "none" | "gzip" | "snappy" | "lz4" | "zstd";

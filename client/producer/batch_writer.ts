@@ -91,6 +91,8 @@ export interface BatchWriterOptions {
   readonly topic: string;
   readonly identity: ProducerIdentity;
   readonly compression?: CompressionId;
+  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  readonly compressesOversized?: boolean;
   /** Makes the batches transactional, and sends each attempt. */
   readonly sendTransactional?: (batch: PartitionBatch) => Promise<PartitionResponse>;
 }
@@ -120,6 +122,14 @@ export class BatchWriter {
       const half = count >> 1;
       await this.write(partition, records.slice(0, half), outcome);
       return this.write(partition, records.slice(half), outcome);
+    }
+    if (TOO_LARGE.includes(error.code) && this.options.compressesOversized) {
+      const options = {
+        ...this.options,
+        compression: Compression.GZIP,
+        compressesOversized: false,
+      };
+      return new BatchWriter(options).write(partition, records, outcome);
     }
     const causes = new Map(
       result.recordErrors.map((each) => [each.batchIndex, each.batchIndexErrorMessage]),

@@ -26,6 +26,8 @@ const RECORD_OVERHEAD_BYTES = 7;
 export interface ProducerOptions {
   readonly topic: string;
   readonly compression?: CompressionId;
+  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  readonly compressesOversized?: boolean;
   /** Whether `start` requests that the topic be created, and waits for it (default: true). */
   readonly allowAutoTopicCreation?: boolean;
   /**
@@ -268,10 +270,16 @@ export class Producer implements AsyncDisposable {
 
   private async sendBatch(partition: number, batch: readonly PendingRecord[]): Promise<void> {
     this.throwIfFailed();
-    const { cluster, options: { topic, compression, onRejected } } = this;
+    const { cluster, options: { topic, compression, compressesOversized, onRejected } } = this;
     // The next sequence number is unknown after a batch whose outcome is unknown.
     if (this.identity!.isInvalid) this.identity = await this.identities.acquire();
-    const writer = new BatchWriter({ cluster, topic, compression, identity: this.identity! });
+    const writer = new BatchWriter({
+      cluster,
+      topic,
+      compression,
+      compressesOversized,
+      identity: this.identity!,
+    });
     await writer.write(partition, batch, {
       written: (records, baseOffset, logAppendTimeMs) => {
         this.onDelivery({ partition, baseOffset, count: records.length });

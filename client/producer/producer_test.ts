@@ -331,3 +331,17 @@ Deno.test("producer: partial batches are sent when the buffer is full", async ()
   await test.producer.flush();
   assertEquals(test.deliveries.length, 30);
 });
+
+Deno.test("producer: compressesOversized resends a record that is too large with gzip", async () => {
+  await using test = await startProducer({
+    compressesOversized: true,
+    outcome: (_, attempt) => attempt === 1 ? { errorCode: ErrorCode.MESSAGE_TOO_LARGE } : {},
+  });
+  for (const value of ["x".repeat(1_600_000), "y"]) await test.producer.send(record(value));
+  await test.producer.flush();
+  const sent = test.broker.requestsOf(Produce).map(({ topicData }) => {
+    const { compression, baseSequence } = new BatchView(topicData[0].partitionData[0].records!);
+    return [compression, baseSequence];
+  });
+  assertEquals(sent, [[Compression.NONE, 0], [Compression.GZIP, 0], [Compression.NONE, 1]]);
+});

@@ -43,6 +43,8 @@ export interface TransactionalProducerOptions {
   /** The uncompressed size of a batch with several records (`batch.size`, default: 1,000,000). */
   readonly batchBytesMax?: number;
   readonly compressionOf?: (topic: string) => CompressionId;
+  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  readonly compressesOversized?: boolean;
 }
 
 /**
@@ -155,6 +157,7 @@ export class TransactionalProducer {
       topic,
       identity: this.identity,
       compression: this.options.compressionOf?.(topic),
+      compressesOversized: this.options.compressesOversized,
       sendTransactional: (batch) => this.produceRequests.send(batch),
     });
     const written = (records: readonly R[], baseOffset: number) => {
