@@ -28,7 +28,7 @@ function connectionOf(input: string): HttpConnection {
     return Promise.resolve(packet.length || null);
   };
   const socket = { read } as Deno.TcpConn;
-  return new HttpConnection(socket, socket);
+  return new HttpConnection(socket, socket, 16 * 1024);
 }
 
 function scramTarget(
