@@ -1,4 +1,5 @@
 /** Event time across repartition topics: lagging, idle and wrong inputs (ADR 47). */
+import { setTimeout as sleep } from "node:timers/promises";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { until } from "../../../lib/testing/wait.ts";
 import { codec, Topology, tumbling } from "../../../sdk/streams/mod.ts";
@@ -11,7 +12,8 @@ import {
   type TextRecord,
 } from "../../support/streams/application_fixture.ts";
 
-const YEAR_MS = 365 * 86_400_000;
+/** Brokers reject timestamps more than an hour ahead. */
+const AHEAD_MS = 3_000_000;
 
 const records = (length: number, at: (i: number) => TextRecord) =>
   Array.from({ length }, (_, i) => at(i));
@@ -81,7 +83,9 @@ const CASES: Cases = {
     for (const topic of [f.input, customers]) await f.create(topic, { partitions: 3 });
     await f.send(records(2_000, (i) => [`row${i}`, `c${i}`, { timestamp: i }]), customers);
     await f.send(records(200, (i) => [`c${i * 10}`, "order", { timestamp: 3_600_000 + i }]));
-    const table = topology.stream(strings(customers)).keyBy("by-id", (id) => id, codec.string)
+    const table = topology.stream(strings(customers)).mapAsync((id) =>
+      id === "c0" ? sleep(500, id) : Promise.resolve(id)
+    ).keyBy("by-id", (id) => id, codec.string, codec.string)
       .toTable("customers");
     topology.stream(strings(f.input)).join(table, (order) => order).to(strings(f.output));
     const app = await f.start(topology);
@@ -105,16 +109,16 @@ const CASES: Cases = {
     await f.expectOutput("tea=7");
   },
 
-  async "records from next year do not block their partitions while another one is active"(f) {
+  async "records from the future do not block their partitions while another one is active"(f) {
     const { topology, prices } = await lookup(f);
-    const [now, nextYear] = [Date.now(), Date.now() + YEAR_MS];
-    await f.send([["tea", "7", { timestamp: now }], ["tea", "7", { timestamp: nextYear }]], prices);
-    await f.send([nextYear, now].map((timestamp) => [null, "tea", { timestamp, partition: 0 }]));
+    const [now, future] = [Date.now(), Date.now() + AHEAD_MS];
+    await f.send([["tea", "7", { timestamp: now }], ["tea", "7", { timestamp: future }]], prices);
+    await f.send([future, now].map((timestamp) => [null, "tea", { timestamp, partition: 0 }]));
     await f.create(f.output);
     await f.start(topology);
     while ((await f.records(f.output)).length < 2) {
       await f.send([[null, "other", { timestamp: Date.now(), partition: 1 }]]);
-      await new Promise((resolve) => setTimeout(resolve, 200));
+      await sleep(200);
     }
     await f.expectOutput("tea=7 tea=7");
   },
