@@ -1,16 +1,13 @@
 /** `group replay`: sends a share group's dead letters back to their original topics. */
-import { type ClusterClient, ConnectionError } from "../../client/cluster.ts";
-import { PartialReplayError, replayGroupId } from "../../client/dead_letters.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
+import { replayGroupId } from "../../client/dead_letters.ts";
 import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { KafkaError } from "../../protocol/errors.ts";
-import type { GroupReplayOptions, replayGroup } from "../../services/records/group_replay.ts";
+import { type GroupReplayed, replaySteps } from "../../client/replay/group_replay.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument, PROGRAM } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
-
-type ReplayStep = Awaited<ReturnType<typeof replayGroup>>;
 
 interface Totals {
   deadLetterTopic: string;
@@ -20,7 +17,7 @@ interface Totals {
 }
 
 /** Prints the problems of each step as it completes, because their number has no limit. */
-function addStep(totals: Totals, step: ReplayStep): void {
+function addStep(totals: Totals, step: GroupReplayed): void {
   totals.deadLetterTopic = step.topic;
   totals.refused += step.refused;
   for (const partition of step.blockedPartitions) totals.blockedPartitions.add(partition);
@@ -38,34 +35,15 @@ async function replayAll(
   topic: string | undefined,
   dryRun: boolean,
 ): Promise<Totals> {
-  // These modules load the record decoders, which no other group command needs.
-  const { replayGroup } = await import("../../services/records/group_replay.ts");
-  const { Masks } = await import("../../services/records/masks.ts");
   const yielder = new EventLoopYielder({ clock: client.clock, pacer: { yield: async () => {} } });
-  // Field masking applies to HTTP callers, not to Kafka clients.
-  const masksOf = (name: string) => new Masks([], name);
-  const options = { client, groupId, dryRun, masksOf, yielder, problemsMax: Infinity };
+  const options = { client, groupId, dryRun, request: { topic }, yielder, problemsMax: Infinity };
   const totals: Totals = {
     deadLetterTopic: "",
     records: new Map(),
     refused: 0,
     blockedPartitions: new Set(),
   };
-  try {
-    for (let request: GroupReplayOptions["request"] | null = { topic }; request !== null;) {
-      const step: ReplayStep = await replayGroup({ ...options, request });
-      addStep(totals, step);
-      request = step.next && { topic: step.topic, ...step.next };
-    }
-  } catch (error) {
-    if (!(error instanceof PartialReplayError)) throw error;
-    const { cause } = error;
-    if (!(cause instanceof KafkaError || cause instanceof ConnectionError)) throw cause;
-    throw new KafkaError(
-      cause instanceof KafkaError ? cause.errorName : "BROKER_NOT_AVAILABLE",
-      `${cause.message.replace(/\.$/, "")}. ${error.message}`,
-    );
-  }
+  for await (const step of replaySteps(options)) addStep(totals, step);
   return totals;
 }
 

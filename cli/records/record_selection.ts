@@ -5,7 +5,7 @@ import { LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { unreadableError } from "../../services/records/complete_read.ts";
-import { storedBatches } from "../../services/records/stored_records.ts";
+import { storedBatches } from "../../client/consumer/stored_records.ts";
 
 export interface ReadLimits {
   /** The maximum number of records, over all partitions. */

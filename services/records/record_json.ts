@@ -9,5 +9,4 @@ export type ContentJson = Content;
 export type RecordJson = Record;
 export type SchemaJson = NonNullable<Content["schema"]>;
 export type TimestampType = Record["timestampType"];
-export type TransactionState = NonNullable<Record["transaction"]>;
 export type { Encoding };

@@ -14,7 +14,7 @@ import {
 } from "./content.ts";
 import { MASK, type Masks } from "./masks.ts";
 import type { BatchJson, ContentJson, RecordJson, TimestampType } from "./record_json.ts";
-import type { StoredRecord } from "./stored_records.ts";
+import type { StoredRecord } from "../../client/consumer/stored_records.ts";
 
 /**
  * Decodes a payload with the schema that it references, or returns null if it cannot. Returns

@@ -8,7 +8,7 @@ import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { Masks } from "./masks.ts";
 import type { RecordJson } from "./record_json.ts";
 import { RecordView, type RecordViewOptions } from "./record_view.ts";
-import { storedBatches } from "./stored_records.ts";
+import { storedBatches } from "../../client/consumer/stored_records.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 

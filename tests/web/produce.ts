@@ -1,6 +1,6 @@
 /** The produce dialog and the record pane. Written bytes are verified over the Kafka protocol. */
 import { fetchBatches } from "../../client/consumer/fetch.ts";
-import { storedBatches } from "../../services/records/stored_records.ts";
+import { storedBatches } from "../../client/consumer/stored_records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
 import { produceRecords } from "../../../tests/support/topics.ts";
 import { RecordTail, type TailChunk } from "./record_tail.ts";
-import { storedBatches } from "../../records/stored_records.ts";
+import { storedBatches } from "../../../client/consumer/stored_records.ts";
 
 /** Starts a node with the topic `orders`. `write` produces the given number of records to it. */
 async function start() {

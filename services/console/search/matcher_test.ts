@@ -4,7 +4,7 @@ import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Masks } from "../../records/masks.ts";
-import type { StoredRecord } from "../../records/stored_records.ts";
+import type { StoredRecord } from "../../../client/consumer/stored_records.ts";
 import { ConditionError, parseCondition } from "../../records/scan/conditions.ts";
 import { type Filter, type Formats, Matcher } from "../../records/scan/matcher.ts";
 import { SearchWorker } from "./search_worker.ts";

@@ -2,7 +2,7 @@
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ResendRequest } from "../api/transfers.ts";
-import { offsetsJson, type ReplayOptions } from "../../records/dead_letter_replay.ts";
+import { offsetsJson, type ReplayOptions } from "../../../client/replay/dead_letter_replay.ts";
 import { createRecordView, topicMasks } from "../records/view_of.ts";
 import { Matcher } from "../../records/scan/matcher.ts";
 import { resolveRanges } from "../../records/scan/ranges.ts";

@@ -11,7 +11,11 @@ import type { Unreadable } from "../../console/api/records.ts";
 import { DISPLAY_BYTES_MAX, type Format } from "../content.ts";
 import { Masks } from "../masks.ts";
 import { RecordView } from "../record_view.ts";
-import { type BatchFilter, storedBatches, type StoredRecord } from "../stored_records.ts";
+import {
+  type BatchFilter,
+  storedBatches,
+  type StoredRecord,
+} from "../../../client/consumer/stored_records.ts";
 import { Matcher } from "./matcher.ts";
 import {
   mayHaveSchemaId,

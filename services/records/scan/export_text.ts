@@ -2,7 +2,7 @@
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
-import { partitionsOf } from "../start_offsets.ts";
+import { partitionsOf } from "../../../client/consumer/start_offsets.ts";
 import type { RangeRequest } from "./ranges.ts";
 import type { TopicScan } from "./topic_scan.ts";
 

@@ -2,7 +2,7 @@
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import type { RecordRange, SearchRequest } from "../../console/api/searches.ts";
-import { offsetsAt, partitionsOf } from "../start_offsets.ts";
+import { offsetsAt, partitionsOf } from "../../../client/consumer/start_offsets.ts";
 import type { PartitionRange } from "./partition_scan.ts";
 import { nextSelected, previousSelected, selectionOf } from "./selection.ts";
 

@@ -6,7 +6,7 @@ import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { produceRecords } from "../../../../tests/support/topics.ts";
 import { sharedSerdes } from "../../../registry/serdes.ts";
 import { CONSOLE } from "../../mount.ts";
-import { storedBatches } from "../../../records/stored_records.ts";
+import { storedBatches } from "../../../../client/consumer/stored_records.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 const PATH = "/topics/t/records";

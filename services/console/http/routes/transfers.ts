@@ -17,10 +17,11 @@ import { findTarget, requireWriteAccess } from "../../../../client/record_files/
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { getImports } from "../../records/imports.ts";
-import { DeadLetterReplay } from "../../../records/dead_letter_replay.ts";
+import { DeadLetterReplay } from "../../../../client/replay/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, topicMasks } from "../../records/view_of.ts";
-import { replayGroup } from "../../../records/group_replay.ts";
+import { replayMasks } from "../../../records/replay_masks.ts";
+import { replayGroup } from "../../../../client/replay/group_replay.ts";
 import { getClusterState } from "../../state/cluster_state.ts";
 import { replayFilter } from "../../search/replay_filter.ts";
 import { GroupParams } from "./groups.ts";
@@ -130,11 +131,11 @@ const resend = operation({
     { serviceHost, caller },
   ) {
     using cluster = createMaskingClient(serviceHost, caller);
-    const masks = topicMasks(serviceHost, caller, topic);
+    const masks = replayMasks(topicMasks(serviceHost, caller, topic));
     const filter = await replayFilter({ serviceHost, caller }, cluster, topic, body);
     const yielder = new EventLoopYielder(serviceHost);
     const options = { ...filter, client: cluster, topic, dryRun, masks, yielder };
-    return await new DeadLetterReplay(options).run();
+    return { ...await new DeadLetterReplay(options).run(), warnings: [] };
   },
 });
 
@@ -156,9 +157,12 @@ const replay = operation({
     { serviceHost, caller },
   ) {
     using client = createMaskingClient(serviceHost, caller);
-    const masksOf = (topic: string) => topicMasks(serviceHost, caller, topic);
+    const masksOf = (topic: string) => replayMasks(topicMasks(serviceHost, caller, topic));
     const yielder = new EventLoopYielder(serviceHost);
-    const run = () => replayGroup({ client, groupId, request, dryRun, masksOf, yielder });
+    const run = async () => ({
+      ...await replayGroup({ client, groupId, request, dryRun, masksOf, yielder }),
+      warnings: [],
+    });
     if (dryRun) return await run();
     const { replayingGroups } = getClusterState(serviceHost);
     if (replayingGroups.has(groupId)) {

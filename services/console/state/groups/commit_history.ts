@@ -9,8 +9,8 @@ import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { groupRecords } from "../../../../protocol/group_records/mod.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
-import { offsetsAt } from "../../../records/start_offsets.ts";
-import { storedBatches, type StoredRecord } from "../../../records/stored_records.ts";
+import { offsetsAt } from "../../../../client/consumer/start_offsets.ts";
+import { storedBatches, type StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { getClusterState } from "../cluster_state.ts";
 

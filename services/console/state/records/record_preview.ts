@@ -16,7 +16,7 @@ import type {
 } from "../../api/records.ts";
 import { ConsoleError } from "../../http/console_error.ts";
 import { ContentError } from "../../records/content_bytes.ts";
-import type { StoredRecord } from "../../../records/stored_records.ts";
+import type { StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { produceConfigs } from "./produce_configs.ts";

@@ -17,7 +17,7 @@ import {
   type RecordsQuery,
 } from "../../api/records.ts";
 import { DISPLAY_BYTES_MAX } from "../../../records/content.ts";
-import type { StoredRecord } from "../../../records/stored_records.ts";
+import type { StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { createMaskingClient, createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";

@@ -5,7 +5,7 @@ import { bytesEqual } from "../../../../lib/bytes.ts";
 import type { Record, RecordPart } from "../../api/records.ts";
 import { ConsoleError } from "../../http/console_error.ts";
 import type { DecodedRecord } from "../../../records/record_view.ts";
-import type { StoredRecord } from "../../../records/stored_records.ts";
+import type { StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { createRecordView, topicMasks } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { withRegistry } from "./record_schemas.ts";

@@ -6,7 +6,7 @@ import {
   fetchFromEitherTier,
   INTERACTIVE_WAIT_MS_MAX,
 } from "../../../../client/consumer/remote_fetch.ts";
-import { storedBatches, type StoredRecord } from "../../../records/stored_records.ts";
+import { storedBatches, type StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { createMaskingClient } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";

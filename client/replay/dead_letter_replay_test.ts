@@ -4,7 +4,6 @@ import { kafkaJs } from "../../tests/support/kafkajs.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { addTopic } from "../../tests/support/topics.ts";
 import { DeadLetterReplay } from "./dead_letter_replay.ts";
-import { Masks } from "./masks.ts";
 
 Deno.test("DeadLetterReplay: with stopsIfBlocked, the position does not pass the last stable offset", async () => {
   await using node = await TestBroker.start({ "transaction.state.log.num.partitions": "1" });
@@ -25,7 +24,6 @@ Deno.test("DeadLetterReplay: with stopsIfBlocked, the position does not pass the
     // A previous leader can report an end offset that is not stable on its successor yet.
     request: { from: { 0: "0" }, until: { 0: "1" } },
     dryRun: true,
-    masks: new Masks([], "dlq"),
     matches: () => true,
     stopsIfBlocked: true,
     yielder: new EventLoopYielder(serviceHost),

@@ -3,13 +3,13 @@
  * preferred over a copy: Apache Kafka's copy lacks the headers, and no copy shows whether the
  * record's transaction was aborted.
  */
-import type { ClusterClient } from "../../client/cluster.ts";
-import { partitionName } from "../../client/admin/group_offsets.ts";
-import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../client/consumer/remote_fetch.ts";
-import type { ShareOrigin } from "../../client/dead_letters.ts";
+import type { ClusterClient } from "../cluster.ts";
+import { partitionName } from "../admin/group_offsets.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../consumer/remote_fetch.ts";
+import type { ShareOrigin } from "../dead_letters.ts";
 import { asBuffer } from "../../lib/bytes.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { type StoredBatch, storedBatches, type StoredRecord } from "./stored_records.ts";
+import { type StoredBatch, storedBatches, type StoredRecord } from "../consumer/stored_records.ts";
 
 /**
  * Without a copy or a topic ID, only timestamps reveal a recreated topic. A source record can be this

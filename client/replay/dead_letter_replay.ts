@@ -3,9 +3,8 @@
  * limited number and returns the offsets to resume from. The end offsets are fixed at the start, so
  * records that fail again and return to the topic are not replayed twice.
  */
-import { ReadDeniedError } from "../host.ts";
-import { describeInherited } from "../../client/admin/derived_topics.ts";
-import type { ClusterClient } from "../../client/cluster.ts";
+import { describeInherited } from "../admin/derived_topics.ts";
+import type { ClusterClient } from "../cluster.ts";
 import {
   FAILURE_HEADERS,
   ORIGIN_HEADERS,
@@ -14,19 +13,16 @@ import {
   SHARE_HEADERS,
   type ShareOrigin,
   shareOrigin,
-} from "../../client/dead_letters.ts";
-import { requireWriteAccess } from "../../client/record_files/import/target.ts";
-import { Producer } from "../../client/producer/producer.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
+} from "../dead_letters.ts";
+import { requireWriteAccess } from "../record_files/import/target.ts";
+import { Producer } from "../producer/producer.ts";
+import { EARLIEST, LATEST, listOffsets } from "../consumer/reader.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import type { ResendRequest, Resent } from "../console/api/transfers.ts";
-import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../client/consumer/remote_fetch.ts";
-import type { Masks } from "./masks.ts";
-import { headerJson } from "./record_view.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../consumer/remote_fetch.ts";
 import { hasCopy, ShareSources, type SourceLookup } from "./share_sources.ts";
-import { partitionsOf } from "./start_offsets.ts";
-import { storedBatches, type StoredRecord } from "./stored_records.ts";
+import { partitionsOf } from "../consumer/start_offsets.ts";
+import { storedBatches, type StoredRecord } from "../consumer/stored_records.ts";
 import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { isEncrypted } from "../../protocol/derived_topic.ts";
 
@@ -43,12 +39,44 @@ const SKIPPED_ERRORS: readonly ErrorName[] = [
   "TOPIC_AUTHORIZATION_FAILED",
 ];
 
+/** Decimal offsets by partition. */
+type OffsetsJson = Record<string, string>;
+
+export interface ReplayRequest {
+  /** The destination (default: the topic in each record's headers). */
+  readonly to?: string;
+  /** The header that names the original topic (default: any of `ORIGIN_HEADERS`). */
+  readonly header?: string;
+  readonly from?: OffsetsJson;
+  readonly until?: OffsetsJson;
+  readonly keepHeaders?: boolean;
+}
+
+export interface Replayed {
+  readonly dryRun: boolean;
+  readonly topics: { topic: string; records: number }[];
+  readonly refused: number;
+  readonly problems: { partition: number; offset: string; message: string }[];
+  /** The range for the next request, or null if nothing remains. */
+  readonly next: { from: OffsetsJson; until: OffsetsJson } | null;
+}
+
+/** Keeps a replay from revealing masked fields. Masking applies to HTTP callers, not to Kafka clients. */
+export interface ReplayMasks {
+  /** Throws if no record may be written to the topic. */
+  requireTarget(topic: string): void;
+  /** Returns why the record may not be written to the topic, or null if it may. */
+  checkTarget(record: StoredRecord, topic: string): string | null;
+  /** Returns null if the header is masked. */
+  headerText(record: StoredRecord, name: string, value: Uint8Array): string | null;
+}
+
 export interface ReplayOptions {
   readonly client: ClusterClient;
   readonly topic: string;
-  readonly request: ResendRequest;
+  readonly request: ReplayRequest;
   readonly dryRun: boolean;
-  readonly masks: Masks;
+  readonly masks?: ReplayMasks;
   /** Selects the dead letters to replay. */
   readonly matches: (record: StoredRecord) => boolean | Promise<boolean>;
   /** Returns the first offset at or after `offset` that may be replayed (default: `offset`). */
@@ -71,11 +99,6 @@ export type Offsets = Map<number, number>;
 
 export const offsetsJson = (offsets: Offsets) =>
   Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, String(offset)]));
-
-function unmaskedTarget(topic: string): string {
-  return `Cannot replay to ${topic}: it does not mask the same fields (takhin.mask.fields). Choose ` +
-    "a topic that does, or use a role that takhin.mask.exempt.role exempts.";
-}
 
 export class DeadLetterReplay {
   /** The next offset to replay in each partition, once `run` has resolved. */
@@ -101,13 +124,11 @@ export class DeadLetterReplay {
   }
 
   /** Throws `KafkaError`. */
-  async run(): Promise<Resent> {
+  async run(): Promise<Replayed> {
     const { client, topic, request, dryRun, masks } = this.options;
     const partitions = await partitionsOf(client, topic);
-    if (request.to !== undefined && !masks.alsoApplyTo(request.to)) {
-      throw new ReadDeniedError(unmaskedTarget(request.to));
-    }
-    const offsetsOrDefault = (offsets: ResendRequest["from"], time: number) =>
+    if (request.to !== undefined) masks?.requireTarget(request.to);
+    const offsetsOrDefault = (offsets: OffsetsJson | undefined, time: number) =>
       offsets === undefined
         ? listOffsets(client, topic, partitions, time)
         : new Map(Object.entries(offsets).map(([key, at]) => [Number(key), Number(at)]));
@@ -124,7 +145,6 @@ export class DeadLetterReplay {
     const isDone = [...from].every(([partition, offset]) => offset >= (until.get(partition) ?? 0));
     return {
       dryRun,
-      warnings: [],
       topics: Array.from(this.counts, ([topic, records]) => ({ topic, records })),
       refused: this.rejectedCount,
       problems: this.problems,
@@ -205,16 +225,17 @@ export class DeadLetterReplay {
     if (this.problems.length < problemsMax) this.problems.push({ partition, offset, message });
   }
 
-  private originOf({ headers }: StoredRecord, masks: Masks): string | null {
-    const { to, header } = this.options.request;
+  private originOf(record: StoredRecord): string | null {
+    const { request: { to, header }, masks } = this.options;
     if (to !== undefined) return to;
     const names = header === undefined ? ORIGIN_HEADERS : [header.toLowerCase()];
-    const found = headers.findLast(([name]) => names.includes(lenient.decode(name).toLowerCase()));
+    const found = record.headers.findLast(([name]) =>
+      names.includes(lenient.decode(name).toLowerCase())
+    );
     if (!found?.[1]) return null;
+    if (masks === undefined) return lenient.decode(found[1]);
     // The response quotes the topic, so a masked header must not be used as one.
-    const options = { format: "text", bytesMax: Infinity, masks } as const;
-    const rendered = headerJson(lenient.decode(found[0]), found[1], options)!;
-    return rendered.masked ? null : rendered.data;
+    return masks.headerText(record, lenient.decode(found[0]), found[1]);
   }
 
   /** Resolves to `blocked` if the record was not replayed, but a later attempt may succeed. */
@@ -225,14 +246,14 @@ export class DeadLetterReplay {
       this.reject(partition, position.offset, message);
       return outcome;
     };
-    const masks = this.options.masks.forRecord(record);
-    const origin = this.originOf(record, masks);
+    const origin = this.originOf(record);
     if (origin === null) {
       const message =
         "No header identifies the original topic. Specify the header or a destination topic";
       return reject("blocked", message);
     }
-    if (!masks.alsoApplyTo(origin)) return reject("blocked", unmaskedTarget(origin));
+    const maskProblem = this.options.masks?.checkTarget(record, origin) ?? null;
+    if (maskProblem !== null) return reject("blocked", maskProblem);
     const producer = await this.producerFor(origin);
     if (producer instanceof KafkaError) {
       const isDenied = producer.errorName === "TOPIC_AUTHORIZATION_FAILED";

@@ -3,32 +3,43 @@
  * continues from there. The position is the start offset of a second share group on the dead-letter
  * topic: unlike a committed offset it never expires, and it is deleted with the topic.
  */
-import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../client/admin/group_configs.ts";
+import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../admin/dead_letter_topic.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { groupOffsets } from "../../client/admin/any_group.ts";
-import { partitionName } from "../../client/admin/group_offsets.ts";
-import { alterShareOffsets, shareOffsets } from "../../client/admin/share_groups.ts";
-import type { ClusterClient } from "../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
-import { replayGroupId, shareOrigin } from "../../client/dead_letters.ts";
+import { groupOffsets } from "../admin/any_group.ts";
+import { partitionName } from "../admin/group_offsets.ts";
+import { alterShareOffsets, shareOffsets } from "../admin/share_groups.ts";
+import { type ClusterClient, ConnectionError } from "../cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../consumer/reader.ts";
+import { PartialReplayError, replayGroupId, shareOrigin } from "../dead_letters.ts";
 import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
-import type { GroupReplayed, GroupReplayRequest } from "../console/api/transfers.ts";
 import {
   DeadLetterReplay,
   type Offsets,
   offsetsJson,
+  type Replayed,
+  type ReplayMasks,
   type ReplayOptions,
+  type ReplayRequest,
 } from "./dead_letter_replay.ts";
-import type { Masks } from "./masks.ts";
-import { partitionsOf } from "./start_offsets.ts";
+import { partitionsOf } from "../consumer/start_offsets.ts";
+
+export interface GroupReplayRequest extends Pick<ReplayRequest, "from" | "until"> {
+  /** The dead-letter topic (default: from the group's config). */
+  readonly topic?: string;
+}
+
+export interface GroupReplayed extends Replayed {
+  readonly topic: string;
+  readonly blockedPartitions: number[];
+}
 
 export interface GroupReplayOptions {
   readonly client: ClusterClient;
   readonly groupId: string;
   readonly request: GroupReplayRequest;
   readonly dryRun: boolean;
-  readonly masksOf: (topic: string) => Masks;
+  readonly masksOf?: (topic: string) => ReplayMasks;
   readonly yielder: EventLoopYielder;
   readonly problemsMax?: number;
 }
@@ -55,8 +66,9 @@ function progressError(groupId: string, outcome: string, error: unknown): unknow
 
 const NOTHING_REPLAYED = "This request replayed nothing";
 
-async function remainingRange(
-  { client, groupId, request }: GroupReplayOptions,
+/** Returns the offsets of the dead-letter topic that no replay has passed. */
+export async function remainingRange(
+  { client, groupId, request }: Pick<GroupReplayOptions, "client" | "groupId" | "request">,
   topic: string,
 ): Promise<{ from: Offsets; until: Offsets }> {
   const partitions = await partitionsOf(client, topic);
@@ -135,7 +147,7 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
     topic,
     request: { from: offsetsJson(from), until: offsetsJson(until) },
     dryRun,
-    masks: masksOf(topic),
+    masks: masksOf?.(topic),
     matches: ({ headers }) => shareOrigin(headers)?.group === groupId,
     stopsIfBlocked: true,
     checkTarget,
@@ -151,4 +163,23 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
     await storePosition(options, topic, replay.position, outcome);
   }
   return { ...result, topic, blockedPartitions: replay.blockedPartitions };
+}
+
+/** Replays the dead letters that exist at the start, and yields each step once its position is stored. */
+export async function* replaySteps(options: GroupReplayOptions): AsyncGenerator<GroupReplayed> {
+  try {
+    for (let request: GroupReplayRequest | null = options.request; request !== null;) {
+      const step: GroupReplayed = await replayGroup({ ...options, request });
+      yield step;
+      request = step.next && { topic: step.topic, ...step.next };
+    }
+  } catch (error) {
+    if (!(error instanceof PartialReplayError)) throw error;
+    const { cause } = error;
+    if (!(cause instanceof KafkaError || cause instanceof ConnectionError)) throw cause;
+    throw new KafkaError(
+      cause instanceof KafkaError ? cause.errorName : "BROKER_NOT_AVAILABLE",
+      `${cause.message.replace(/\.$/, "")}. ${error.message}`,
+    );
+  }
 }

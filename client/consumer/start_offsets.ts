@@ -1,6 +1,6 @@
 /** Resolves the offsets at which reading starts in a topic's partitions. */
-import type { ClusterClient } from "../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
+import type { ClusterClient } from "../cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "./reader.ts";
 
 export type From =
   | "newest"

@@ -1,6 +1,6 @@
 /** Parses the records of a Fetch response, together with their batch metadata. */
-import type { FetchedBatches } from "../../client/consumer/fetch.ts";
-import { TransactionOutcomes } from "../../client/consumer/transactions.ts";
+import type { FetchedBatches } from "./fetch.ts";
+import { TransactionOutcomes } from "./transactions.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { type BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import {
@@ -10,10 +10,11 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { batchesOf, type Record, recordsOf } from "../../protocol/records/read.ts";
 import { InvalidRecordError } from "../../protocol/records/record_cursor.ts";
-import type { TransactionState } from "./record_json.ts";
 
 /** A batch whose decompressed size exceeds this is reported as unreadable. */
 export const BATCH_BYTES_MAX = 16 * 1024 * 1024;
+
+type TransactionState = NonNullable<ReturnType<TransactionOutcomes["of"]>>;
 
 export interface StoredRecord extends Record {
   readonly batch: BatchView;
