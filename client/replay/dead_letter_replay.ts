@@ -326,6 +326,7 @@ export class DeadLetterReplay {
       if (stopsIfBlocked) await requireWriteAccess(client, topic);
       producer = new Producer(client, {
         topic,
+        compressesOversized: true,
         onRejected: (record, error) => {
           const { partition, offset } = this.sourcePositions.get(record)!;
           this.counts.set(topic, this.counts.get(topic)! - 1);

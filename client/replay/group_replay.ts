@@ -3,7 +3,7 @@
  * continues from there. The position is the start offset of a second share group on the dead-letter
  * topic: unlike a committed offset it never expires, and it is deleted with the topic.
  */
-import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../admin/dead_letter_topic.ts";
+import { DEAD_LETTER_TOPIC_CONFIG, findDeadLetterTopic } from "../admin/dead_letter_topic.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { groupOffsets } from "../admin/any_group.ts";
 import { partitionName } from "../admin/group_offsets.ts";
@@ -45,7 +45,7 @@ export interface GroupReplayOptions {
 }
 
 async function findTopic({ client, groupId, request }: GroupReplayOptions): Promise<string> {
-  const topic = request.topic ?? await deadLetterTopic(client, groupId);
+  const topic = request.topic ?? await findDeadLetterTopic(client, groupId);
   if (topic !== null) return topic;
   throw new KafkaError(
     "INVALID_REQUEST",

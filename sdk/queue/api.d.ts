@@ -13,8 +13,10 @@ export interface Codec<T> {
 export interface QueueOptions<T> extends ConnectionOptions {
   /** The share group of the workers (default: the topic's name). Each group receives every job. */
   readonly group?: string;
-  /** Default: JSON. */
+  /** Default: JSON. A `Date` arrives as its ISO string; values that would be lost, such as a `Map`, are rejected. */
   readonly codec?: Codec<T>;
+  /** Whether the default codec rejects a job with an integer that JavaScript would round (default), or reads it as a string. */
+  readonly largeNumbers?: "reject" | "string";
 }
 
 /** Config values by name. */
@@ -98,6 +100,63 @@ export interface StopOptions {
 export interface Worker {
   /** Stops fetching jobs, waits for the acquired ones to finish, and leaves the group. */
   stop(options?: StopOptions): Promise<void>;
+}
+
+/** A count is null if it is unknown, for example during an outage or without a permission. */
+export interface JobCounts {
+  /** Jobs that are neither accepted nor dead-lettered: the group's lag. */
+  readonly unfinished: number | null;
+  /** Jobs that have not been delivered yet. Like `active` and `retrying`, it is null on Apache Kafka. */
+  readonly waiting: number | null;
+  /** Jobs that a worker has locked. */
+  readonly active: number | null;
+  /** Jobs that wait for another attempt. */
+  readonly retrying: number | null;
+  /** Dead letters that have not been replayed. */
+  readonly deadLetters: number | null;
+}
+
+/** A job that was rejected or reached the delivery limit. The position is that of the job. */
+export interface DeadLetter<T> extends JobPosition {
+  readonly key: string | null;
+  readonly headers: Readonly<Record<string, string | null>>;
+  /** Undefined if `dataError` is set. */
+  readonly data: T | undefined;
+  /** Why `value` cannot be decoded. */
+  readonly dataError: string | null;
+  readonly value: Uint8Array | null;
+  /** The handler's last error. If the worker crashed, it has only the broker's message. */
+  readonly error: {
+    readonly message: string;
+    readonly name: string | null;
+    readonly stack: string | null;
+  };
+  readonly deliveryCount: number | null;
+  /** Unix time in milliseconds. */
+  readonly failedAt: number;
+}
+
+export interface ReplayOptions {
+  /** Only count the jobs (default: false). */
+  readonly dryRun?: boolean;
+  /** The deadline of the whole replay (default: 600,000). */
+  readonly timeoutMs?: number;
+}
+
+/** Why the record at this position of the dead-letter topic was not replayed. */
+export interface ReplayProblem {
+  readonly partition: number;
+  readonly offset: number;
+  readonly message: string;
+}
+
+export interface ReplayResult {
+  readonly replayed: number;
+  /** The dead letters that could not be replayed. `problems` has the first 100. */
+  readonly failed: number;
+  readonly problems: readonly ReplayProblem[];
+  /** Whether the replay stopped at a problem that you can fix, such as a missing permission. The next one resumes there. */
+  readonly isBlocked: boolean;
 }
 
 export class Queue<T = unknown> {

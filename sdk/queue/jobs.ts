@@ -3,22 +3,10 @@ import { isUint8Array } from "node:util/types";
 import type { AcquiredRecord } from "../../client/share/acquired_record.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
-import type { AddOptions, Codec, JobInfo, JobPosition } from "./api.d.ts";
+import type { AddOptions, JobInfo, JobPosition } from "./api.d.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true });
-
-export function jsonCodec<T>(): Codec<T> {
-  return {
-    encode(data) {
-      const text: string | undefined = JSON.stringify(data);
-      if (text === undefined) throw new TypeError(`A job's data must be JSON, not ${typeof data}`);
-      return encoder.encode(text);
-    },
-    decode: (value) => value === null ? null : JSON.parse(strictDecoder.decode(value)),
-  };
-}
 
 export function positionOf(topic: string, partition: number, offset: number): JobPosition {
   return { id: `${topic}:${partition}:${offset}`, topic, partition, offset };
@@ -46,7 +34,8 @@ export function recordOf(value: Uint8Array, options: AddOptions): RecordInput {
   throw new TypeError(`codec.encode() must return a Uint8Array, not ${typeof value}`);
 }
 
-const textOf = (bytes: Uint8Array | null) => bytes === null ? null : decoder.decode(bytes);
+export const textOf = (bytes: Uint8Array | null): string | null =>
+  bytes === null ? null : decoder.decode(bytes);
 
 export function jobInfoOf({ topic, partition, record, deliveryCount }: AcquiredRecord): JobInfo {
   return {

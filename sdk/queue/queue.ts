@@ -8,7 +8,8 @@ import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { keepingAlive } from "../runtime/clock.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
-import { jsonCodec, positionOf, recordOf } from "./jobs.ts";
+import { positionOf, recordOf } from "./jobs.ts";
+import { jsonCodec } from "./json_codec.ts";
 import { explainMissingTopic, isMissingTopic, setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
@@ -33,9 +34,17 @@ export class Queue<T = unknown> implements api.Queue<T> {
     if (typeof topic !== "string" || topic === "") {
       throw new TypeError("The first argument of new Queue() must be the name of a topic");
     }
-    requireKnownOptions("new Queue()", options, [...CONNECTION_OPTIONS, "group", "codec"]);
+    requireKnownOptions("new Queue()", options, [
+      ...CONNECTION_OPTIONS,
+      "group",
+      "codec",
+      "largeNumbers",
+    ]);
+    if (options.codec !== undefined && options.largeNumbers !== undefined) {
+      throw new TypeError("largeNumbers applies only to the default codec: remove it or codec");
+    }
     this.group = options.group ?? topic;
-    this.#codec = options.codec ?? jsonCodec();
+    this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
     this.#openCluster = clientFactory(options, "takhin-queue");
     this.#cluster = this.#openCluster();
   }

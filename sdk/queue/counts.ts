@@ -1,0 +1,92 @@
+/** Counts a queue's unfinished jobs. A count that lacks a partition is null, never a smaller number. */
+import { configValues, groupResource, readConfigs } from "../../client/admin/configs.ts";
+import { shareOffsets } from "../../client/admin/share_groups.ts";
+import { type InFlightRange, inFlightRecords } from "../../client/admin/share_in_flight.ts";
+import type { MonitoredCluster } from "../../client/availability.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
+import { partitionsOf } from "../../client/consumer/start_offsets.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import type { JobCounts } from "./api.d.ts";
+
+const OFFSET_RESET = "share.auto.offset.reset";
+
+export interface QueueName {
+  readonly topic: string;
+  readonly group: string;
+}
+
+const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0);
+
+/** A group has no lag in a partition until its first fetch has chosen the start offset. */
+async function countUnread(
+  cluster: ClusterClient,
+  { topic, group }: QueueName,
+  partitions: readonly number[],
+): Promise<number | null> {
+  if (partitions.length === 0) return 0;
+  const starts = await listOffsets(cluster, topic, partitions, EARLIEST);
+  const ends = await listOffsets(cluster, topic, partitions, LATEST);
+  const stored = sum(partitions.map((each) => ends.get(each)! - starts.get(each)!));
+  if (stored === 0) return 0;
+  const configs = await readConfigs(cluster, groupResource(group), { keys: [OFFSET_RESET] });
+  return configValues(configs)[OFFSET_RESET] === "earliest" ? stored : null;
+}
+
+function currentPartitions(cluster: ClusterClient, topic: string): Promise<readonly number[]> {
+  cluster.invalidateTopic(topic);
+  return partitionsOf(cluster, topic);
+}
+
+export async function countUnfinished(
+  cluster: ClusterClient,
+  queue: QueueName,
+): Promise<number | null> {
+  const partitions = await currentPartitions(cluster, queue.topic);
+  const unread = new Set(partitions);
+  let total = 0;
+  for (
+    const { topic, partition, startOffset, lag, errorCode } of await shareOffsets(
+      cluster,
+      queue.group,
+    )
+  ) {
+    if (topic !== queue.topic || (startOffset === null && errorCode === ErrorCode.NONE)) continue;
+    if (lag === null) return null;
+    total += lag;
+    unread.delete(partition);
+  }
+  const rest = await countUnread(cluster, queue, [...unread]);
+  return rest === null ? null : total + rest;
+}
+
+/** Returns null unless every leader reported all of its ranges. */
+export async function readInFlight(
+  monitored: MonitoredCluster,
+  { topic, group }: QueueName,
+): Promise<InFlightRange[] | null> {
+  const partitions = (await currentPartitions(monitored.cluster, topic)).map((partition) => ({
+    topic,
+    partition,
+  }));
+  const { ranges, unknown } = await inFlightRecords(monitored, group, partitions);
+  return unknown.length === 0 ? ranges : null;
+}
+
+export function toJobCounts(
+  unfinished: number | null,
+  ranges: readonly InFlightRange[] | null,
+  deadLetters: number | null,
+): JobCounts {
+  if (ranges === null) {
+    return { unfinished, waiting: null, active: null, retrying: null, deadLetters };
+  }
+  const [active, retrying, archiving] = ["acquired", "available", "archiving"].map((state) =>
+    sum(ranges.map((each) => each.state === state ? each.lastOffset - each.firstOffset + 1 : 0))
+  );
+  // The lag and the ranges are read at different times.
+  const waiting = unfinished === null
+    ? null
+    : Math.max(0, unfinished - active - retrying - archiving);
+  return { unfinished, waiting, active, retrying, deadLetters };
+}
