@@ -91,6 +91,8 @@ export class ClusterClient {
   private readonly handshakes = new Set<PeerConnection>();
   /** The broker that last responded to a request that any broker can serve. */
   private preferred: Address | null = null;
+  /** The last error that `withRetries` retried, with its monotonic time. It explains a timeout. */
+  lastRetry: { readonly error: Error; readonly atMs: number } | null = null;
   readonly clock: Clock;
   private readonly stalls: StallWatch | null;
 
@@ -284,6 +286,15 @@ export class ClusterClient {
     return this.sendTo(this.addresses.get(leader)!, api, body, versionMax);
   }
 
+  /** Opens the connection that `sendToLeader` will use, and throws like it. */
+  async connectToLeader(topic: string, partition: number): Promise<void> {
+    const [leader] = (await this.leaders(topic, [partition])).keys();
+    const address = this.addresses.get(leader)!;
+    if (this.isOpen(address)) return;
+    const opening = this.broker(address);
+    await (this.stalls?.watch(addressKey(address), 0, opening) ?? opening);
+  }
+
   /** Sends a request to a specific broker, using at most `versionMax`. */
   sendToNode<Q extends Fields, S extends Fields>(
     node: Node,
@@ -422,6 +433,7 @@ export class ClusterClient {
           ? attempt === ATTEMPTS_MAX
           : this.clock.monotonic() >= deadlineMs;
         if (!isRetriableError(error) || isExhausted || this.closed) throw error;
+        this.lastRetry = { error, atMs: this.clock.monotonic() };
         // The previous transaction's markers are still being written, and the routes are valid.
         if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
         const delayMs = deadlineMs === null

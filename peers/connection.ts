@@ -11,14 +11,12 @@ import { foreignResponse } from "../protocol/foreign_response.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { ConnectionClosedError, ConnectionError } from "./connection_error.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
+import { type Authenticate, type RenewableSocket, SaslSession } from "./sasl_session.ts";
 
 /** The maximum size of a response, in bytes. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
-
-/** After this fraction of the SASL session lifetime, the next request uses a new connection. */
-const SESSION_RENEWAL_RATIO = 0.8;
 
 const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
 
@@ -68,17 +66,23 @@ export class ClientConnection {
   private failure: Error | null = null;
   /** When data last arrived, on the monotonic clock. */
   lastReceivedMs = -Infinity;
-  /** A retired connection gets no new requests and closes after its last response. */
-  private isRetired = false;
+  /** Null unless the connection has a SASL session that expires. */
+  private readonly session: SaslSession | null = null;
 
   private constructor(
-    private readonly socket: SessionSocket,
+    private readonly socket: RenewableSocket,
     private readonly options: ConnectionOptions,
+    startMs: number,
   ) {
-    const { clock = systemClock } = options;
-    const { sessionMs } = socket;
-    if (sessionMs !== undefined) {
-      clock.schedule(sessionMs * SESSION_RENEWAL_RATIO, () => this.retire());
+    const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options;
+    const { sessionMs, authenticate } = socket;
+    if (sessionMs !== undefined && authenticate !== undefined) {
+      const reauthenticate = () => this.reauthenticate(authenticate);
+      this.session = new SaslSession(
+        { clock, requestTimeoutMs, reauthenticate },
+        startMs,
+        sessionMs,
+      );
     }
     this.readAll();
   }
@@ -87,6 +91,7 @@ export class ClientConnection {
   static async connect(options: ConnectionOptions): Promise<ClientConnection> {
     const { host, port, clock = systemClock, connect = Deno.connect } = options;
     const { connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS } = options;
+    const startMs = clock.monotonic();
     const timeout = new AbortController();
     const timer = clock.schedule(connectTimeoutMs, () => {
       timeout.abort(new Error(`timed out after ${connectTimeoutMs} ms`));
@@ -100,7 +105,7 @@ export class ClientConnection {
         throw new Error("no process is listening on that port");
       }
       socket.setNoDelay(true);
-      return new ClientConnection(socket, options);
+      return new ClientConnection(socket, options, startMs);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new ConnectionError(`cannot connect to ${host}:${port}: ${reason}`);
@@ -111,15 +116,24 @@ export class ClientConnection {
   }
 
   get isClosed(): boolean {
-    return this.failure !== null || this.isRetired;
+    return this.failure !== null;
   }
 
-  /**
-   * Drains the connection before the server expires its session. In-flight requests still complete.
-   */
-  private retire(): void {
-    this.isRetired = true;
-    if (this.pending.size === 0) this.close();
+  /** The timeout of the request that waits for the new session also limits this. */
+  private async reauthenticate(authenticate: Authenticate): Promise<number> {
+    if (this.failure !== null) throw this.failure;
+    try {
+      return await authenticate({
+        request: async (api, version, body) => {
+          const request = this.encodeRequest(api, version, body);
+          return decodeFrame(api, version, await this.exchange(request, Infinity, null));
+        },
+      });
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.fail(new Error(`SASL re-authentication failed: ${reason}`));
+      throw this.failure;
+    }
   }
 
   /**
@@ -143,7 +157,8 @@ export class ClientConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<void> {
-    return this.write(this.encodeRequest(api, version, body).bytes);
+    const { bytes } = this.encodeRequest(api, version, body);
+    return this.session?.send(() => this.write(bytes)) ?? this.write(bytes);
   }
 
   private encodeRequest<Q extends Fields>(
@@ -162,21 +177,26 @@ export class ClientConnection {
   private exchange(
     { bytes, correlationId }: { bytes: Uint8Array; correlationId: number },
     readTimeoutMs: number,
+    session = this.session,
   ): Promise<Uint8Array> {
     if (this.failure !== null) return Promise.reject(this.failure);
+    const settled = session === null ? null : Promise.withResolvers<void>();
     return new Promise((resolve, reject) => {
       const timer = this.startTimeouts(readTimeoutMs);
       this.pending.set(correlationId, {
         resolve(frame) {
           timer.cancel();
+          settled?.resolve();
           resolve(frame);
         },
         reject(error) {
           timer.cancel();
+          settled?.resolve();
           reject(error);
         },
       });
-      this.write(bytes).catch((error) => this.fail(error));
+      const written = session?.send(() => this.write(bytes), settled!.promise) ?? this.write(bytes);
+      written.catch((error) => this.fail(error));
     });
   }
 
@@ -262,7 +282,6 @@ export class ClientConnection {
     }
     this.pending.delete(correlationId);
     pending.resolve(frame);
-    if (this.isRetired && this.pending.size === 0) this.close();
   }
 
   private fail(error: Error): void {

@@ -6,6 +6,10 @@ export interface TlsOptions {
   /** The client's certificate chain and private key for mutual TLS, as PEM. */
   readonly cert?: string;
   readonly key?: string;
+  /** Decrypts `key`. */
+  readonly passphrase?: string;
+  /** The name that is sent with SNI, and that every broker's certificate must have (default: the broker's host). */
+  readonly servername?: string;
 }
 
 export type SaslOptions =
@@ -16,7 +20,7 @@ export type SaslOptions =
   }
   | {
     readonly mechanism: "OAUTHBEARER";
-    /** Returns a valid access token. It is called for each new connection. */
+    /** Returns a valid access token. It is called for each new connection and each re-authentication. */
     readonly token: () => string | Promise<string>;
   };
 

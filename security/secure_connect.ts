@@ -6,6 +6,7 @@ import type { Connect, SessionSocket, Socket } from "../lib/net/sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts";
 import { TlsError } from "../lib/tls/tls_settings.ts";
 import { closeSocket } from "../lib/tls/tls_stream.ts";
+import type { Authenticate } from "../peers/sasl_session.ts";
 import { authenticateClient, type SaslCredentials } from "./sasl/client_authentication.ts";
 import { kerberosExchange } from "./sasl/kerberos_client.ts";
 import { SocketTransport } from "./sasl/socket_transport.ts";
@@ -75,14 +76,15 @@ export function secureConnect(
         watchFirstRead(socket, (error) => report({ step: "tls", error }));
         return socket;
       }
-      const login = await credentials();
-      const sessionMs = await authenticateClient(
-        new SocketTransport(socket),
-        login,
-        random,
-        login.mechanism === "GSSAPI" ? kerberosExchange(login, hostname) : undefined,
-      );
-      return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
+      const authenticate: Authenticate = async (transport) => {
+        const login = await credentials();
+        const exchange = login.mechanism === "GSSAPI"
+          ? kerberosExchange(login, hostname)
+          : undefined;
+        return await authenticateClient(transport, login, random, exchange);
+      };
+      const sessionMs = await authenticate(new SocketTransport(socket));
+      return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs, authenticate });
     } catch (error) {
       const step = open === null || error instanceof TlsError ? "tls" : "authentication";
       report({ step, error: signal?.aborted ? signal.reason : error });

@@ -73,6 +73,8 @@ export interface BatchOutcome<R extends RecordInput> {
   rejected(record: R, error: KafkaError): void;
   /** Called with true before the records are sent, and with false if no attempt so far can have written them. */
   inDoubt?(records: readonly R[], isInDoubt: boolean): void;
+  /** Replaces the client's retry limit. It is called before each step of an attempt, and throws to end the attempts. */
+  checkAttempt?(records: readonly R[], topicId?: string): void;
 }
 
 export interface PartitionBatch {
@@ -176,7 +178,8 @@ export class BatchWriter {
     try {
       const response = await cluster.withRetries(async () => {
         attempts++;
-        const { topicId } = await cluster.topic(topic);
+        const topicId = await this.prepareAttempt(partition, records, outcome);
+        outcome.checkAttempt?.(records);
         attemptsInDoubt++;
         outcome.inDoubt?.(records, true);
         const result = await send({ topic, topicId, partition, batch }).catch((error) => {
@@ -186,14 +189,34 @@ export class BatchWriter {
         failed(result.errorCode);
         if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
         return result;
-      });
+      }, outcome.checkAttempt === undefined ? undefined : Infinity);
+      // A permanent error does not show whether an earlier attempt consumed the sequence numbers.
+      if (response.errorCode !== ErrorCode.NONE && attempts > 1 && attemptsInDoubt > 0) {
+        identity.isInvalid = true;
+      }
       // An abandoned attempt could still read the batch.
       if (attempts === 1) keepAsSpare(batch.buffer);
       return response;
     } catch (error) {
-      identity.isInvalid = true;
+      if (attemptsInDoubt > 0 || outcome.checkAttempt === undefined) identity.isInvalid = true;
       throw error;
     }
+  }
+
+  /** Returns the topic ID. */
+  private async prepareAttempt<R extends RecordInput>(
+    partition: number,
+    records: readonly R[],
+    outcome: BatchOutcome<R>,
+  ): Promise<string> {
+    const { cluster, topic } = this.options;
+    outcome.checkAttempt?.(records);
+    const { topicId } = await cluster.topic(topic);
+    if (outcome.checkAttempt === undefined) return topicId;
+    outcome.checkAttempt(records, topicId);
+    // A failure to connect must not put the records in doubt.
+    await cluster.connectToLeader(topic, partition);
+    return topicId;
   }
 
   private async send({ topic, topicId, partition, batch }: PartitionBatch) {

@@ -6,10 +6,16 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
-import { BatchWriter } from "./batch_writer.ts";
+import { type BatchOutcome, BatchWriter } from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
 import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.ts";
+import {
+  BatchCanceledError,
+  type SendTicket,
+  throwIfCanceled,
+  TopicRecreatedError,
+} from "./send_ticket.ts";
 
 /** A batch is full once its records have this many bytes, before compression (`batch.size`). */
 const BATCH_BYTES = 512 * 1024;
@@ -68,6 +74,7 @@ export interface Delivery {
 interface PendingRecord extends RecordInput {
   readonly original: RecordInput;
   readonly callback: SendCallback | null;
+  readonly ticket?: SendTicket;
   isComplete: boolean;
 }
 
@@ -94,6 +101,8 @@ export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): numb
 }
 
 export class Producer implements AsyncDisposable {
+  /** The ID that the topic had at `start`. */
+  topicId: string | null = null;
   private queues: readonly PartitionQueue[] = [];
   private readonly identities: ProducerIdentities;
   private identity: ProducerIdentity | null = null;
@@ -120,9 +129,10 @@ export class Producer implements AsyncDisposable {
       await cluster.metadata([topic], true);
       return await cluster.topic(topic);
     };
-    const { partitions } =
+    const { topicId, partitions } =
       await (allowAutoTopicCreation ? cluster.withRetries(findOrCreate) : cluster.topic(topic));
     this.identity = await this.identities.acquire();
+    this.topicId = topicId;
     this.queues = partitions.map(() => ({ batches: [], isDraining: false }));
     this.stickyPartition = Math.floor((random?.() ?? 0) * partitions.length);
   }
@@ -145,10 +155,16 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Queues a record without waiting, so the caller must call `waitForCapacity` whenever `isFull`. A failure is
-   * reported only to `callback`, and later batches are still sent.
+   * reported only to `callback`, and later batches are still sent. A record with a ticket is retried until it is
+   * canceled. Either all records of a producer have tickets, or none.
    */
-  enqueue(record: RecordInput, partition: number | undefined, callback: SendCallback): void {
-    this.append(record, partition, callback);
+  enqueue(
+    record: RecordInput,
+    partition: number | undefined,
+    callback: SendCallback,
+    ticket?: SendTicket,
+  ): void {
+    this.append(record, partition, callback, ticket);
   }
 
   get isFull(): boolean {
@@ -200,6 +216,7 @@ export class Producer implements AsyncDisposable {
     record: RecordInput,
     partition: number | undefined,
     callback: SendCallback | null,
+    ticket?: SendTicket,
   ): PartitionQueue {
     const { topic, batchRecordsMax = Infinity } = this.options;
     if (this.identity === null) throw new Error(`the producer for ${topic} is not running`);
@@ -218,7 +235,16 @@ export class Producer implements AsyncDisposable {
       queue.batches.push(batch);
     }
     const { records } = batch;
-    records.push({ key, value, headers, timestamp, original: record, callback, isComplete: false });
+    records.push({
+      key,
+      value,
+      headers,
+      timestamp,
+      original: record,
+      callback,
+      ticket,
+      isComplete: false,
+    });
     batch.bytes += bytes;
     this.bufferedBytes += bytes;
     if (batch.bytes >= BATCH_BYTES || records.length >= batchRecordsMax) batch.state = "full";
@@ -257,7 +283,8 @@ export class Producer implements AsyncDisposable {
       }
       this.notifyProgress();
       try {
-        await this.sendBatch(partition, records);
+        if (records[0].ticket === undefined) await this.sendBatch(partition, records);
+        else await this.sendUntilCanceled(partition, records);
       } catch (error) {
         this.fail(records, error instanceof Error ? error : new KafkaError("UNKNOWN_SERVER_ERROR"));
       }
@@ -268,7 +295,39 @@ export class Producer implements AsyncDisposable {
     this.drainingCount--;
   }
 
-  private async sendBatch(partition: number, batch: readonly PendingRecord[]): Promise<void> {
+  /** Builds the batch again without its canceled records. Each round removes at least one. */
+  private async sendUntilCanceled(
+    partition: number,
+    batch: readonly PendingRecord[],
+  ): Promise<void> {
+    const inDoubt = (records: readonly PendingRecord[], isInDoubt: boolean) => {
+      for (const { ticket } of records) ticket!.isInDoubt = isInDoubt;
+    };
+    const checkAttempt = (records: readonly PendingRecord[], topicId = this.topicId) => {
+      throwIfCanceled(records);
+      if (topicId === this.topicId) return;
+      inDoubt(records, false);
+      throw new TopicRecreatedError(`topic ${this.options.topic} was deleted and created again`);
+    };
+    for (;;) {
+      const wanted = batch.filter(({ isComplete, ticket }) => !isComplete && !ticket!.isCanceled);
+      if (wanted.length === 0) break;
+      try {
+        await this.sendBatch(partition, wanted, { inDoubt, checkAttempt });
+      } catch (error) {
+        if (!(error instanceof BatchCanceledError)) throw error;
+      }
+    }
+    if (batch.some(({ isComplete }) => !isComplete)) {
+      throw new BatchCanceledError("the record was canceled");
+    }
+  }
+
+  private async sendBatch(
+    partition: number,
+    batch: readonly PendingRecord[],
+    hooks?: Pick<BatchOutcome<PendingRecord>, "inDoubt" | "checkAttempt">,
+  ): Promise<void> {
     this.throwIfFailed();
     const { cluster, options: { topic, compression, compressesOversized, onRejected } } = this;
     // The next sequence number is unknown after a batch whose outcome is unknown.
@@ -281,6 +340,7 @@ export class Producer implements AsyncDisposable {
       identity: this.identity!,
     });
     await writer.write(partition, batch, {
+      ...hooks,
       written: (records, baseOffset, logAppendTimeMs) => {
         this.onDelivery({ partition, baseOffset, count: records.length });
         let offset = baseOffset;

@@ -1,7 +1,9 @@
 /** Creates Kafka clients from `ConnectionOptions`, on any of the supported runtimes. */
+import { createPrivateKey } from "node:crypto";
 import { ClusterClient, type ClusterOptions, parseAddress } from "../../client/cluster.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { systemRandom } from "../../lib/random.ts";
+import type { Authenticate } from "../../peers/sasl_session.ts";
 import {
   authenticateClient,
   type SaslCredentials,
@@ -30,7 +32,7 @@ function denoConnect(tls: TlsOptions | null): Connect {
     return await closingOnAbort(
       socket,
       options.signal,
-      secureAsClient(socket, options.hostname, settings),
+      secureAsClient(socket, tls.servername ?? options.hostname, settings),
     );
   };
 }
@@ -43,6 +45,7 @@ async function closingOnAbort<T>(
 ): Promise<T> {
   const aborted = Promise.withResolvers<never>();
   const abort = () => aborted.reject(signal!.reason);
+  if (signal?.aborted) abort();
   signal?.addEventListener("abort", abort);
   try {
     return await Promise.race([step, aborted.promise]);
@@ -70,23 +73,38 @@ async function credentialsOf(sasl: SaslOptions): Promise<SaslCredentials> {
 }
 
 function withSasl(connect: Connect, sasl: SaslOptions): Connect {
+  const authenticate: Authenticate = async (transport) =>
+    authenticateClient(transport, await credentialsOf(sasl), systemRandom);
   return async (options) => {
     const socket = await connect(options);
-    const authenticated = credentialsOf(sasl).then((credentials) =>
-      authenticateClient(new SocketTransport(socket), credentials, systemRandom)
-    );
+    const authenticated = authenticate(new SocketTransport(socket));
     const sessionMs = await closingOnAbort(socket, options.signal, authenticated);
-    return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
+    return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs, authenticate });
   };
 }
 
 function requireValidTls(tls: TlsOptions): void {
-  const names = ["ca", "cert", "key"] as const;
+  const names = ["ca", "cert", "key", "passphrase", "servername"] as const;
   requireKnownOptions("tls", tls, names);
   // Node.js takes an empty `ca` as unset, and would trust every public CA.
   for (const name of names) requireNotBlank(`tls.${name}`, tls[name]);
   if ((tls.cert === undefined) !== (tls.key === undefined)) {
     throw new TypeError("Mutual TLS requires both tls.cert and tls.key");
+  }
+  if (tls.passphrase !== undefined && tls.key === undefined) {
+    throw new TypeError("tls.passphrase requires tls.key");
+  }
+}
+
+/** Decrypting the key here reports an incorrect passphrase immediately, and works on every runtime. */
+function withDecryptedKey(tls: TlsOptions): TlsOptions {
+  const { key, passphrase } = tls;
+  if (passphrase === undefined || !String(key).includes("ENCRYPTED")) return tls;
+  try {
+    const decrypted = createPrivateKey({ key: key!, passphrase });
+    return { ...tls, key: decrypted.export({ type: "pkcs8", format: "pem" }) as string };
+  } catch (cause) {
+    throw new TypeError("Failed to decrypt tls.key: check tls.passphrase", { cause });
   }
 }
 
@@ -126,7 +144,9 @@ export function clientFactory(
   const tls = options.tls === true ? {} : requireNotBlank("tls", options.tls) || null;
   if (tls !== null) requireValidTls(tls);
   if (sasl !== undefined) requireValidSasl(sasl);
-  const transport = typeof Deno === "undefined" ? nodeConnect(tls) : denoConnect(tls);
+  const transport = (typeof Deno === "undefined" ? nodeConnect : denoConnect)(
+    tls && withDecryptedKey(tls),
+  );
   const connect = sasl === undefined ? transport : withSasl(transport, sasl);
   return (retries) =>
     new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect, ...retries });

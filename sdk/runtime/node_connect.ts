@@ -1,6 +1,6 @@
 /** TCP and TLS connections on Node.js and Bun. Deno must not use this TLS client (ADR 15). */
 import { connect as connectTcp, isIP, type Socket as Stream } from "node:net";
-import { connect as connectTls } from "node:tls";
+import { checkServerIdentity, connect as connectTls } from "node:tls";
 import type { Connect, Socket } from "../../lib/net/sockets.ts";
 import type { TlsOptions } from "../connection.d.ts";
 
@@ -51,10 +51,15 @@ class StreamSocket implements Socket {
 export function nodeConnect(tls: TlsOptions | null): Connect {
   return ({ hostname: host, port, signal }) =>
     new Promise((resolve, reject) => {
+      const name = tls?.servername ?? host;
       const stream = tls === null ? connectTcp({ host, port }) : connectTls({
         host,
         port,
-        ...isIP(host) === 0 ? { servername: host } : {},
+        // SNI does not allow IP addresses (RFC 6066).
+        ...isIP(name) === 0 ? { servername: name } : {},
+        ...name === host
+          ? {}
+          : { checkServerIdentity: (_, peer) => checkServerIdentity(name, peer) },
         ca: tls.ca,
         cert: tls.cert,
         key: tls.key,

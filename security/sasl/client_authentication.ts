@@ -6,18 +6,11 @@ import type { Random } from "../../lib/random.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import type { SaslTransport } from "../../peers/sasl_session.ts";
 import { type ClientExchange, clientExchange, type Credentials } from "./client_exchange.ts";
 import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 
-/** Sends requests over a connection, one at a time. */
-export interface SaslTransport {
-  request<Q extends Fields, S extends Fields>(
-    api: Api<Q, S>,
-    version: number,
-    body: Draft<Message<Q>>,
-  ): Promise<Decoded<Message<S>>>;
-}
+export type { SaslTransport };
 
 export interface SaslCredentials extends Credentials {
   /** `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI`; or `OAUTHBEARER`, with the token as password. */

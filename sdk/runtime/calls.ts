@@ -1,0 +1,67 @@
+/** Gives each public call of a library one deadline, counted from the call. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
+import { keepingAlive } from "./clock.ts";
+import { TimeoutError } from "./timeout_error.ts";
+
+/** The default deadline of a call that takes several administrative requests. */
+export const ADMIN_TIMEOUT_MS = 30_000;
+
+/**
+ * A timer that is this late shows that the event loop was blocked. The call then gets this much more time, once,
+ * because its response may be waiting to be read.
+ */
+const BLOCKED_LOOP_GRACE_MS = 1_000;
+
+/** Returns `value`. Throws `RangeError` unless it is undefined or a number of at least `min`. */
+export function requireTimeout<T extends number | undefined>(value: T, min = 1): T {
+  if (value === undefined || (typeof value === "number" && value >= min)) return value;
+  throw new RangeError(`Invalid timeoutMs ${value}: use a number of milliseconds, at least ${min}`);
+}
+
+export class Calls {
+  /** The functions that interrupt the pending calls. */
+  private readonly pending = new Set<(reason: string) => void>();
+  private idle: PromiseWithResolvers<void> | null = null;
+
+  constructor(private readonly clock: Clock) {}
+
+  /**
+   * Settles like `work`, unless the deadline or `close` comes first. It then rejects with the result of `abandon`,
+   * which must also stop the work.
+   */
+  limit<T>(timeoutMs: number, work: Promise<T>, abandon: (reason: string) => unknown): Promise<T> {
+    const { clock, pending } = this;
+    if (pending.size === 0) void keepingAlive((this.idle = Promise.withResolvers()).promise);
+    return new Promise((resolve, reject) => {
+      const settle = <V>(finish: (value: V) => void, value: V) => {
+        timer.cancel();
+        finish(value);
+        if (pending.delete(interrupt) && pending.size === 0) this.idle!.resolve();
+      };
+      const interrupt = (reason: string) => settle(reject, abandon(reason));
+      const expire = () => interrupt(`timed out after ${timeoutMs} ms`);
+      const dueMs = clock.monotonic() + timeoutMs;
+      let timer = clock.schedule(timeoutMs, () => {
+        if (clock.monotonic() < dueMs + BLOCKED_LOOP_GRACE_MS) expire();
+        else timer = clock.schedule(BLOCKED_LOOP_GRACE_MS, expire);
+      });
+      pending.add(interrupt);
+      work.then((value) => settle(resolve, value), (error) => settle(reject, error));
+    });
+  }
+
+  /** Like `limit`. It closes `cluster` at the deadline, so that no request is sent afterward. */
+  run<T>(name: string, timeoutMs: number, cluster: ClusterClient, work: Promise<T>): Promise<T> {
+    return this.limit(timeoutMs, work, (reason) => {
+      cluster.close();
+      return new TimeoutError(`${name} ${reason}`, "unknown", cluster.lastRetry?.error);
+    });
+  }
+
+  /** Waits for the pending calls, and interrupts those that remain after `timeoutMs`. */
+  async close(timeoutMs: number): Promise<void> {
+    if (this.pending.size > 0) await awaitWithTimeout(this.clock, timeoutMs, this.idle!.promise);
+    for (const interrupt of this.pending) interrupt("was interrupted by the timeout of close()");
+  }
+}
