@@ -40,6 +40,13 @@ function keepAsSpare(buffer: ArrayBufferLike): void {
 /** After these errors, the batch may succeed if it is split. */
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
 
+/** Every consumer reads gzip, but its window of 32 KiB misses repetitions that the other codecs find. */
+const OVERSIZED_CODECS: readonly CompressionId[] = [
+  Compression.GZIP,
+  Compression.ZSTD,
+  Compression.LZ4,
+];
+
 /** The broker's producer state differs from ours, so this producer ID can no longer be used. */
 const PRODUCER_STATE_ERRORS: readonly number[] = [
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -93,14 +100,17 @@ export interface BatchWriterOptions {
   readonly topic: string;
   readonly identity: ProducerIdentity;
   readonly compression?: CompressionId;
-  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  /** Whether a record that exceeds the topic's limit is sent again, compressed (default: false). */
   readonly compressesOversized?: boolean;
   /** Makes the batches transactional, and sends each attempt. */
   readonly sendTransactional?: (batch: PartitionBatch) => Promise<PartitionResponse>;
 }
 
 export class BatchWriter {
-  constructor(private readonly options: BatchWriterOptions) {}
+  constructor(
+    private readonly options: BatchWriterOptions,
+    private readonly fallbacks = options.compressesOversized ? OVERSIZED_CODECS : [],
+  ) {}
 
   /**
    * Only one batch per partition may be in flight. A thrown error applies to all records whose
@@ -125,13 +135,10 @@ export class BatchWriter {
       await this.write(partition, records.slice(0, half), outcome);
       return this.write(partition, records.slice(half), outcome);
     }
-    if (TOO_LARGE.includes(error.code) && this.options.compressesOversized) {
-      const options = {
-        ...this.options,
-        compression: Compression.GZIP,
-        compressesOversized: false,
-      };
-      return new BatchWriter(options).write(partition, records, outcome);
+    if (TOO_LARGE.includes(error.code) && this.fallbacks.length > 0) {
+      const [compression, ...fallbacks] = this.fallbacks;
+      const writer = new BatchWriter({ ...this.options, compression }, fallbacks);
+      return writer.write(partition, records, outcome);
     }
     const causes = new Map(
       result.recordErrors.map((each) => [each.batchIndex, each.batchIndexErrorMessage]),

@@ -32,7 +32,7 @@ const RECORD_OVERHEAD_BYTES = 7;
 export interface ProducerOptions {
   readonly topic: string;
   readonly compression?: CompressionId;
-  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  /** Whether a record that exceeds the topic's limit is sent again, compressed (default: false). */
   readonly compressesOversized?: boolean;
   /** Whether `start` requests that the topic be created, and waits for it (default: true). */
   readonly allowAutoTopicCreation?: boolean;

@@ -43,7 +43,7 @@ export interface TransactionalProducerOptions {
   /** The uncompressed size of a batch with several records (`batch.size`, default: 1,000,000). */
   readonly batchBytesMax?: number;
   readonly compressionOf?: (topic: string) => CompressionId;
-  /** Whether a record that exceeds the topic's limit is sent again with gzip (default: false). */
+  /** Whether a record that exceeds the topic's limit is sent again, compressed (default: false). */
   readonly compressesOversized?: boolean;
 }
 

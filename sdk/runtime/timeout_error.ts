@@ -1,4 +1,4 @@
-/** `connection.d.ts` has no classes, so each library's `api.d.ts` documents this one. */
+/** A call missed its deadline. Each library's `api.d.ts` documents this class. */
 export class TimeoutError extends Error {
   override name = "TimeoutError";
 

@@ -1,0 +1,44 @@
+/** The deadline of `start` and `reset`. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { Calls } from "../../runtime/calls.ts";
+import { portableClock } from "../../runtime/clock.ts";
+import type { Duration } from "../api.d.ts";
+import { toMilliseconds } from "../model/duration.ts";
+import { delay } from "../runtime/waiting.ts";
+
+const PROBE_INTERVAL_MS = 1_000;
+
+export class CallDeadline {
+  private readonly calls = new Calls(portableClock);
+  private readonly timeoutMs: number;
+
+  /** The default is Kafka's `default.api.timeout.ms`. */
+  constructor(private readonly name: string, timeout: Duration = "60s") {
+    this.timeoutMs = toMilliseconds("timeout", timeout, 1);
+  }
+
+  /** At the deadline, closes `cluster` and throws `TimeoutError`. */
+  limit<T>(cluster: ClusterClient, work: Promise<T>): Promise<T> {
+    return this.calls.run(this.name, this.timeoutMs, cluster, work);
+  }
+
+  /**
+   * A rebalance or a restoration can take any time, so this throws `TimeoutError` only if no broker responds for the
+   * whole timeout. It closes `cluster`.
+   */
+  async whileReachable(cluster: ClusterClient, work: Promise<void>): Promise<void> {
+    const done = new AbortController();
+    const probe = async () => {
+      for (;;) {
+        await delay(done.signal, PROBE_INTERVAL_MS);
+        await this.limit(cluster, cluster.withRetries(() => cluster.nodes(), Infinity));
+      }
+    };
+    try {
+      await Promise.race([work, probe()]);
+    } finally {
+      done.abort();
+      cluster.close();
+    }
+  }
+}
