@@ -50,6 +50,8 @@ export interface OutputRecord {
   readonly headers: RawHeaders;
 }
 
+export type KeyCheck = (record: InputRecord, key: unknown) => void;
+
 export interface TaskHost {
   readonly partition: number;
   readonly sources: readonly SourcePlan[];
@@ -66,6 +68,8 @@ export interface TaskHost {
   /** Whether a source's partition may have records that are not enqueued yet. The task then waits for them (KIP-695). */
   hasLag(topic: string): boolean;
   readonly order?: InputOrder;
+  /** By source index. Called for each valid record, with its decoded key. */
+  readonly keyChecks?: readonly (KeyCheck | undefined)[];
   /** Whether the host must commit before the task takes another record. */
   isFull(): boolean;
   onDropped(record: DroppedRecord): void;
