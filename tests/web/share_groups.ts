@@ -47,6 +47,27 @@ export const SHARE_GROUPS: Scenarios = {
     await button(page, "Replay dead letters…").click();
     await expectText(dialog, "No records to replay.");
     assertEquals(await readAll(client, "jobs", 4), ["job-0 trace=0"]);
+    const letter = await fixture.page("topics/dlq.jobs/messages?record=0-0");
+    await expectText(letter, "Cause of failure: Offset rejected by client.");
+  },
+
+  "groups: a share group names the record and the worker that block its window": async (
+    fixture,
+  ) => {
+    using client = opener(fixture)();
+    await addTopic(client, "reports");
+    await setGroupConfig(client, "printers", "share.partition.max.record.locks", "100");
+    for (const length of [100, 10]) {
+      await produceRecords(client, "reports", Array.from({ length }, (_, n) => job(n)), 0);
+    }
+    await using held = await acquire(opener(fixture), "printers", "reports", 100);
+    await Promise.all(
+      held.records.slice(1).map((each) => held.consumer.acknowledge(each, "accept")),
+    );
+    const page = await fixture.page("groups/printers");
+    await expectText(page, "reports-0, offset 0, held by worker");
+    await expectText(page, "The group has no dead-letter topic");
+    assertEquals(await accessibilityProblems(page), []);
   },
 
   "groups: a streams group shows its tasks and its topology": async (fixture) => {

@@ -138,6 +138,7 @@ export const ShareDetails = z.object({
   inFlightUnknown: z.array(TopicPartitions).meta({
     description: "Partitions whose leader did not report all of their in-flight records",
   }),
+  warnings: z.array(Notice).meta({ description: "Configs under which the group can lose records" }),
 }).meta({ id: "ShareDetails" });
 export type ShareDetails = z.infer<typeof ShareDetails>;
 

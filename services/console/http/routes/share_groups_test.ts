@@ -1,14 +1,17 @@
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { alterShareOffsets } from "../../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../../lib/testing/wait.ts";
 import {
   acquire,
   job,
   joinStreams,
   QUICK_GROUPS,
+  setGroupConfig,
 } from "../../../../tests/support/group_fixtures.ts";
 import { ScrapedMetrics } from "../../../../tests/support/scraped_metrics.ts";
 import { addTopic, produceRecords } from "../../../../tests/support/topics.ts";
+import type { Notice } from "../../api/common.ts";
 import type { Config } from "../../api/configs.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -144,4 +147,33 @@ Deno.test("streams groups: the details have tasks, the topology, lag, and why a 
   assertMatch((await get("/groups/early")).problems[0].message, /topic of the topology is missing/);
   const metrics = await ScrapedMetrics.from(api.node.broker.httpUrl!, "?group=app");
   assertEquals(Object.values(metrics.family("kafka_consumergroup_lag")), [2]);
+});
+
+Deno.test("share groups: a blocked window and failing dead letters are diagnosed until they are fixed", async () => {
+  await using api = await start();
+  using client = api.client();
+  const get = async () => (await api.request("GET", "/groups/workers")).body;
+  const problems = async (): Promise<Notice[]> => (await get()).partitions[0].problems;
+  await setGroupConfig(client, "workers", "share.partition.max.record.locks", "100");
+  for (const length of [95, 10]) {
+    await produceRecords(client, "jobs", Array.from({ length }, (_, n) => job(n)), 0);
+  }
+  await using held = await acquire(() => api.client(), "workers", "jobs", 100);
+  const { consumer, records: [first, ...others] } = held;
+  assertEquals(await problems(), []);
+  assertEquals((await get()).share.warnings[0].code, "discardsRecords");
+  await Promise.all(others.map((record) => consumer.acknowledge(record, "accept")));
+  assertEquals((await problems()).map(({ code, values }) => [code, values.offset]), [[
+    "windowBlocked",
+    "0",
+  ]]);
+
+  await setGroupConfig(client, "workers", "errors.deadletterqueue.topic.name", "dlq.jobs");
+  await consumer.acknowledge(first, "reject");
+  assertMatch((await problems())[0].remedy!, /^Create the topic dlq.jobs/);
+  await addTopic(client, "dlq.jobs", {
+    configs: { "errors.deadletterqueue.group.enable": "true" },
+  });
+  await waitUntil(async () => (await problems()).length === 0);
+  assertEquals((await get()).share.warnings[0].code, "deadLettersWithoutCopy");
 });

@@ -20,6 +20,7 @@ import { buildGroupRows } from "./group_rows.ts";
 import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
 import { type GroupProgress, lagTrend } from "./progress.ts";
 import { shareDetails } from "./share_details.ts";
+import { NO_WORKERS_REMEDY } from "./share_problems.ts";
 import { StallReasons } from "./stall_reasons.ts";
 import {
   type Offsets,
@@ -49,7 +50,7 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
 }
 
 function groupProblems(
-  { groupId, state, members }: GroupDescription,
+  { groupId, type, state, members }: GroupDescription,
   lag: number | null,
 ): Notice[] {
   if (state === "NotReady") {
@@ -73,8 +74,10 @@ function groupProblems(
   return [{
     code: "noMembers",
     message: "The group has lag but no active members.",
-    remedy: "Start its consumers, or delete the group if it is no longer needed. If a " +
-      "consumer crashes on a record, skip that record.",
+    remedy: type === "Share"
+      ? NO_WORKERS_REMEDY
+      : "Start its consumers, or delete the group if it is no longer needed. If a " +
+        "consumer crashes on a record, skip that record.",
     values: { state },
   }];
 }

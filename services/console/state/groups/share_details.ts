@@ -1,10 +1,10 @@
 /** The parts of a group's details that differ for a share group. */
-import { visibleDeadLetterTopic } from "../../../../client/admin/group_configs.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import type { GroupDescription } from "../../../../client/admin/groups.ts";
 import { shareOffsets } from "../../../../client/admin/share_groups.ts";
-import { inFlightRecords } from "../../../../client/admin/share_in_flight.ts";
-import type { Notice } from "../../api/common.ts";
+import { type InFlightRecords, inFlightRecords } from "../../../../client/admin/share_in_flight.ts";
+import { isReplayGroupId } from "../../../../client/dead_letters.ts";
+import { DEAD_LETTER_TOPIC } from "../../../../config/dead_letter_configs.ts";
 import type { Group, GroupPartition, ShareDetails } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
@@ -13,26 +13,24 @@ import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
 import { oldestRecord, secondsSince } from "./lag.ts";
 import { lagTrend } from "./progress.ts";
+import { diagnoseShareGroup, visibleShareConfigs } from "./share_diagnosis.ts";
 import { toShareTopics } from "./share_offsets.ts";
-
-export const NO_MEMBER: Notice = {
-  code: "noMember",
-  message: "This partition is not assigned to any member of the group.",
-  remedy:
-    "Check that the members subscribe to this topic. If the group no longer needs it, delete its offsets.",
-  values: {},
-};
+import { type ConfigValues, shareConfigWarnings } from "./share_problems.ts";
 
 const offsetText = (offset: number | null | undefined) => offset == null ? null : String(offset);
 
-function assignedPartitions({ members }: GroupDescription): Set<string> {
-  return new Set(
-    members.flatMap(({ assignment }) =>
-      [...assignment ?? []].flatMap(([topic, partitions]) =>
-        partitions.map((partition) => partitionName(topic, partition))
-      )
-    ),
-  );
+function shareJson({ ranges, unknown }: InFlightRecords, configs: ConfigValues): ShareDetails {
+  return {
+    deadLetterTopic: configs[DEAD_LETTER_TOPIC] || null,
+    isDeadLetterTopicKnown: DEAD_LETTER_TOPIC in configs,
+    inFlight: ranges.map((range) => ({
+      ...range,
+      firstOffset: String(range.firstOffset),
+      lastOffset: String(range.lastOffset),
+    })),
+    inFlightUnknown: unknown,
+    warnings: shareConfigWarnings(configs),
+  };
 }
 
 export async function shareDetails(
@@ -47,18 +45,17 @@ export async function shareDetails(
   const visible = await fromCoordinator(context, groupId, () => shareOffsets(cluster, groupId));
   const names = new Set(visible.map(({ topic }) => topic));
   const { monitor } = state.nodes;
-  const [committed, offsets, inFlight, deadLetters] = await Promise.all([
+  const [committed, offsets, inFlight, configs] = await Promise.all([
     toShareTopics(state.nodes, new Map([[groupId, visible]]), "all"),
     topicOffsets(state.nodes, [...names].flatMap((name) => serviceHost.topics.get(name) ?? [])),
     inFlightRecords({ cluster, monitor }, groupId, visible),
-    visibleDeadLetterTopic(cluster, groupId),
+    visibleShareConfigs(context, groupId),
   ]);
   const { rows: [row] } = await buildGroupRows(
     serviceHost,
     [{ groupId, type, protocolType, state: group.state, coordinator }],
     { committed, members: new Map([[groupId, members.length]]), offsets },
   );
-  const assigned = assignedPartitions(group);
   const started = new Set(
     visible.filter(({ startOffset }) => startOffset !== null)
       .map(({ topic, partition }) => partitionName(topic, partition)),
@@ -86,18 +83,14 @@ export async function shareDetails(
           ? null
           : lagTrend(state.trends.observe(`${groupId}/${name}`, lag), lagSeconds),
         memberId: null,
-        problems: lag && members.length > 0 && !assigned.has(name) ? [NO_MEMBER] : [],
+        problems: [],
       };
     });
   });
-  const ranges = inFlight.ranges.map((range) => ({
-    ...range,
-    firstOffset: String(range.firstOffset),
-    lastOffset: String(range.lastOffset),
-  }));
+  const share = shareJson(inFlight, configs);
   return {
     row,
-    partitions,
-    share: { ...deadLetters, inFlight: ranges, inFlightUnknown: inFlight.unknown },
+    partitions: await diagnoseShareGroup(context, { group, configs, inFlight, partitions }),
+    share: isReplayGroupId(groupId) ? { ...share, warnings: [] } : share,
   };
 }

@@ -8,7 +8,6 @@ import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { describeProducers } from "../topics/producers.ts";
 import type { Progress } from "./progress.ts";
-import { NO_MEMBER } from "./share_details.ts";
 
 /** The default of the consumer's `max.partition.fetch.bytes`. */
 const PARTITION_FETCH_BYTES_DEFAULT = 1024 * 1024;
@@ -107,6 +106,14 @@ function openTransaction(producer: TopicProducer | undefined, nowMs: number): No
     },
   };
 }
+
+export const NO_MEMBER: Notice = {
+  code: "noMember",
+  message: "This partition is not assigned to any member of the group.",
+  remedy:
+    "Check that the members subscribe to this topic. If the group no longer needs it, delete its offsets.",
+  values: {},
+};
 
 const NO_PROGRESS: Notice = {
   code: "noProgress",

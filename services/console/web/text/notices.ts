@@ -3,6 +3,7 @@ import type { Notice } from "../../api/common.ts";
 import { useSettings } from "../settings.ts";
 import { CHINESE_ISSUES } from "./issues.ts";
 import { CHINESE_PLANS } from "./plans.ts";
+import { CHINESE_SHARE_PROBLEMS } from "./share_problems.ts";
 
 export type Translation = (
   values: Notice["values"],
@@ -23,6 +24,7 @@ function causeOf(english: string): string {
 const CHINESE: Readonly<Record<string, Translation>> = {
   ...CHINESE_ISSUES,
   ...CHINESE_PLANS,
+  ...CHINESE_SHARE_PROBLEMS,
   recovering: () => ({
     message: "Broker 上次未正常关闭，正在恢复日志。",
     remedy: "请等待恢复完成。",

@@ -41,7 +41,8 @@ const useText = texts({
   topology: "Topology",
   settings: "Configuration",
   notFound: (id: string) => `Consumer group ${id} not found`,
-  notFoundHint: "An empty group is deleted automatically when its offsets expire.",
+  notFoundHint: "An empty group is deleted automatically when its offsets expire. " +
+    "A queue has no group until its first worker starts.",
 }, {
   groups: "消费组",
   memberCount: (n: number) => `${n} 个成员`,
@@ -57,7 +58,7 @@ const useText = texts({
   topology: "拓扑",
   settings: "配置",
   notFound: (id: string) => `消费组 ${id} 不存在`,
-  notFoundHint: "没有成员的消费组会在位移过期后自动删除。",
+  notFoundHint: "没有成员的消费组会在位移过期后自动删除。队列的第一个消费者启动后才会创建消费组。",
 });
 
 const POLL_INTERVAL_MS = 2_000;

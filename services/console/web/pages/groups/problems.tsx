@@ -22,6 +22,8 @@ const useText = texts({
   viewTransactions: "View transactions",
   viewTopology: "View topology",
   deleteOffsets: "Delete offsets…",
+  heldBy: (client: string, host: string) => `, held by ${client} on ${host}`,
+  editConfigs: "Open configuration",
 }, {
   partitions: (partitions: string) => `分区：${partitions}`,
   position: (name: string, offset: string) => `${name}，位移 ${offset}`,
@@ -33,6 +35,8 @@ const useText = texts({
   viewTransactions: "查看事务",
   viewTopology: "查看拓扑",
   deleteOffsets: "删除位移…",
+  heldBy: (client: string, host: string) => `，由 ${host} 上的 ${client} 持有`,
+  editConfigs: "打开配置",
 });
 
 /** At most this many partitions are named in one line. */
@@ -61,7 +65,7 @@ function causeOf({ code, message, values }: Notice): string {
   return code === "openTransaction" ? `${code} ${values.whose}` : message;
 }
 
-function problemsOf({ problems, partitions }: GroupDetails): ProblemCause[] {
+function problemsOf({ problems, partitions, share }: GroupDetails): ProblemCause[] {
   const byCause = new Map<string, ProblemCause>();
   for (const partition of partitions) {
     for (const notice of partition.problems) {
@@ -75,7 +79,8 @@ function problemsOf({ problems, partitions }: GroupDetails): ProblemCause[] {
     notice,
     partitions: notice.code === "noMembers" ? waiting : [],
   }));
-  return [...ofGroup, ...byCause.values()];
+  const warnings = (share?.warnings ?? []).map((notice) => ({ notice, partitions: [] }));
+  return [...ofGroup, ...byCause.values(), ...warnings];
 }
 
 function FixRow({ label, children }: { readonly label?: string; readonly children: ReactNode }) {
@@ -186,6 +191,41 @@ function TopologyFix({ group }: ProblemCauseProps) {
   );
 }
 
+function InFlightFixes({ group, notice, partitions }: ProblemCauseProps) {
+  const text = useText();
+  const canRead = useHasRole("read");
+  const row = (each: GroupPartition) => {
+    const offset = String(each.problems.find(({ code }) => code === notice.code)!.values.offset);
+    const range = group.share?.inFlight.find(({ topic, partition, firstOffset }) =>
+      topic === each.topic && partition === each.partition && firstOffset === offset
+    );
+    const member = group.memberDetails.find(({ memberId }) => memberId === range?.memberId);
+    const holder = member ? text.heldBy(member.clientId, member.host) : "";
+    const link = nextRecordLink({ ...each, nextRecord: offset });
+    return (
+      <FixRow key={nameOf(each)} label={text.position(nameOf(each), offset) + holder}>
+        {canRead && <LinkButton small href={link}>{text.viewRecord}</LinkButton>}
+      </FixRow>
+    );
+  };
+  return <FixRows items={partitions} row={row} />;
+}
+
+function AffectedPartitions({ partitions }: ProblemCauseProps) {
+  const list = usePartitionList();
+  return <div className="fix">{list(partitions)}</div>;
+}
+
+function ConfigFix({ group }: ProblemCauseProps) {
+  const text = useText();
+  const link = linkTo(["groups", group.groupId, "settings"]);
+  return (
+    <FixRow>
+      <LinkButton small href={link}>{text.editConfigs}</LinkButton>
+    </FixRow>
+  );
+}
+
 /** Keyed by notice code. */
 const FIXES: Readonly<Partial<Record<string, (props: ProblemCauseProps) => ReactNode>>> = {
   openTransaction: TransactionFix,
@@ -194,6 +234,14 @@ const FIXES: Readonly<Partial<Record<string, (props: ProblemCauseProps) => React
   largeBatch: RecordFixes,
   noMember: UnassignedFixes,
   topologyNotReady: TopologyFix,
+  windowBlocked: InFlightFixes,
+  windowFull: InFlightFixes,
+  recordsFailing: InFlightFixes,
+  slowRecord: InFlightFixes,
+  notFetching: AffectedPartitions,
+  deadLettersFailing: AffectedPartitions,
+  discardsRecords: ConfigFix,
+  deadLettersWithoutCopy: ConfigFix,
 };
 
 export function GroupProblems({ group, onFix }: Pick<ProblemCauseProps, "group" | "onFix">) {

@@ -15,11 +15,13 @@ import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 const useText = texts({
   headers: "Headers",
   original: "Open original record",
+  failure: "Cause of failure: ",
   showAll: "Show all",
   truncated: (size: string) => `Only the start is shown. The full size is ${size}.`,
 }, {
   headers: "消息头",
   original: "查看原消息",
+  failure: "失败原因：",
   showAll: "显示全部",
   truncated: (size: string) => `仅显示开头部分，共 ${size}。`,
 });
@@ -34,6 +36,10 @@ const TIMESTAMP_HEADER = /^(?:kafka_dlt-original|x-original|retry_topic-\w+)-tim
 const RETRY_HEADER = /^retry_topic-/;
 /** Followed by `partition` and `offset` in the other headers of the same dead letter. */
 const ORIGIN_TOPIC_HEADER = /^(kafka_dlt-original-|x-original-|__\w+\.errors\.)topic$/;
+/** The error messages of share groups, Kafka Connect, Kafka Streams and Spring. */
+const ERROR_HEADER = /^(?:__\w+\.errors\.(?:exception\.)?|(?:kafka_dlt|x)-exception-)message$/;
+/** The list of headers shows the rest. */
+const ERROR_CHARACTERS_MAX = 300;
 
 function integerOf({ name, value }: Header): { type: string; text: string } | null {
   if (value?.encoding !== "hex" || value.size > INTEGER_BYTES_MAX || value.size === 0) return null;
@@ -77,6 +83,20 @@ function HeaderValue({ name, value }: { readonly name: string; readonly value: C
         <LongText text={value.data} />
       </div>
     </>
+  );
+}
+
+/** Shows why a dead letter's record failed, and nothing for other records. */
+export function FailureCause({ record }: { readonly record: Record }) {
+  const text = useText();
+  const value = record.headers.findLast(({ name }) => ERROR_HEADER.test(name))?.value;
+  if (!value?.data || value.masked || value.encoding === "hex") return null;
+  return (
+    <Callout>
+      <strong>{text.failure}</strong>
+      {value.data.slice(0, ERROR_CHARACTERS_MAX)}
+      {value.data.length > ERROR_CHARACTERS_MAX && "…"}
+    </Callout>
   );
 }
 

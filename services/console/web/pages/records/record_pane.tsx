@@ -12,7 +12,7 @@ import { copyText } from "../../ui/copy.ts";
 import { Callout, ErrorNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import type { Formats } from "./filter.ts";
-import { Headers } from "./record_headers.tsx";
+import { FailureCause, Headers } from "./record_headers.tsx";
 import { Part } from "./record_part.tsx";
 import type { Draft } from "./produce_dialog.tsx";
 
@@ -182,6 +182,7 @@ export function RecordPane(props: RecordPaneProps) {
                 {text.copyLink}
               </Button>
             </div>
+            <FailureCause record={record} />
             <Metadata record={record} />
             <Part key={`key ${id} ${formats.keyAs}`} record={record} part="key" formats={formats} />
             {record.headers.length > 0 && <Headers key={id} record={record} />}

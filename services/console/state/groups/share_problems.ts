@@ -1,0 +1,176 @@
+/** Explains why a share group is stuck, or may lose records. A fact that is unknown causes no notice. */
+import {
+  DEAD_LETTER_CONSENT,
+  DEAD_LETTER_COPY,
+  DEAD_LETTER_TOPIC,
+} from "../../../../config/dead_letter_configs.ts";
+import type { ReportedRange } from "../../../../protocol/share_report.ts";
+import type { Notice } from "../../api/common.ts";
+import { STALLED_SECONDS } from "../../api/groups.ts";
+
+const LOCKS_MAX = "share.partition.max.record.locks";
+const BACKOFF = "takhin.share.retry.backoff.ms";
+const DELIVERY_LIMIT = "share.delivery.count.limit";
+export const ISOLATION_LEVEL = "share.isolation.level";
+
+export const DIAGNOSED_CONFIGS: readonly string[] = [
+  LOCKS_MAX,
+  BACKOFF,
+  DELIVERY_LIMIT,
+  ISOLATION_LEVEL,
+  DEAD_LETTER_TOPIC,
+  DEAD_LETTER_COPY,
+];
+
+/** A single failure is routine. */
+const FAILED_DELIVERIES_MIN = 2;
+
+/** Empty if the caller may not describe them. */
+export type ConfigValues = Readonly<Partial<Record<string, string>>>;
+
+export interface SharePartitionFacts {
+  readonly lag: number;
+  /** The finished records after the first unfinished one. */
+  readonly finished: number;
+  readonly ranges: readonly ReportedRange[];
+  /** False if the leader omitted later ranges, or did not respond. */
+  readonly hasAllRanges: boolean;
+  /** Whether the first unfinished offset has not changed for `STALLED_SECONDS`. */
+  readonly isStalled: boolean;
+  /** Whether a read_committed group has received every record before an open transaction. */
+  readonly isAtOpenTransaction: boolean;
+}
+
+export const recordCount = (ranges: readonly ReportedRange[]): number =>
+  ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
+
+export const NO_WORKERS_REMEDY =
+  "Start its workers, or delete the group if it is no longer needed. If they are " +
+  "running, check their logs for connection and authorization errors.";
+
+const HUNG_HANDLER_REMEDY =
+  "Restart the worker if its handler hangs, and limit the time per record " +
+  "(jobTimeoutMs in takhin/queue).";
+
+function windowProblem(
+  { lag, finished, ranges, isStalled }: SharePartitionFacts,
+  configs: ConfigValues,
+): Notice | null {
+  const limit = Number(configs[LOCKS_MAX] ?? Infinity);
+  const inFlight = recordCount(ranges);
+  if (inFlight === 0 || lag <= inFlight) return null;
+  // Finished records occupy the window only without a backoff. A window of mostly running records is just busy.
+  if (configs[BACKOFF] === "0" && finished + inFlight >= limit && finished > inFlight) {
+    if (ranges[0].state !== "acquired") return null;
+    return {
+      code: "windowBlocked",
+      message:
+        `An unfinished record blocks the in-flight window of ${limit} records, so no new ones are delivered.`,
+      remedy:
+        `${HUNG_HANDLER_REMEDY} With ${BACKOFF} set on the group, later records pass a slow one.`,
+      values: { limit, offset: String(ranges[0].firstOffset) },
+    };
+  }
+  const retrying = recordCount(ranges.filter(({ state }) => state === "available"));
+  if (inFlight < limit || (!isStalled && retrying * 2 < inFlight)) return null;
+  return {
+    code: "windowFull",
+    message:
+      `All ${limit} records of the in-flight window are unfinished, so no new ones are delivered.`,
+    remedy: `Fix the cause of their failures or delays, or raise the group's ${LOCKS_MAX}.`,
+    values: { limit, offset: String(ranges[0].firstOffset) },
+  };
+}
+
+function failureProblem({ ranges }: SharePartitionFacts): Notice | null {
+  const failing = ranges.find(({ state, deliveryCount }) =>
+    state !== "archiving" && deliveryCount - Number(state === "acquired") >= FAILED_DELIVERIES_MIN
+  );
+  if (failing === undefined) return null;
+  return {
+    code: "recordsFailing",
+    message: "Records have failed repeatedly, and are being retried.",
+    remedy: "Check the workers' logs for handler errors, crashes and expired locks.",
+    values: { offset: String(failing.firstOffset) },
+  };
+}
+
+function stallProblem(
+  { ranges: [oldest], hasAllRanges, isStalled, isAtOpenTransaction }: SharePartitionFacts,
+): Notice | null {
+  if (!isStalled) return null;
+  const [seconds, duration] = [STALLED_SECONDS, `more than ${STALLED_SECONDS / 60} minutes`];
+  if (oldest?.state === "acquired") {
+    return {
+      code: "slowRecord",
+      message: `A worker holds a record that has been unfinished for ${duration}.`,
+      remedy: HUNG_HANDLER_REMEDY,
+      values: { seconds, offset: String(oldest.firstOffset) },
+    };
+  }
+  const isDeliverable = oldest === undefined
+    ? hasAllRanges && !isAtOpenTransaction
+    : oldest.state === "available" && oldest.deadline === null;
+  if (!isDeliverable) return null;
+  return {
+    code: "notFetching",
+    message: `Records have waited for ${duration}, but the assigned workers do not fetch them.`,
+    remedy: "Add workers or raise their concurrency if they are busy. Otherwise, check their logs.",
+    values: { seconds },
+  };
+}
+
+/** For a partition that has lag and is assigned to a member. */
+export function sharePartitionProblems(
+  facts: SharePartitionFacts,
+  configs: ConfigValues,
+): Notice[] {
+  return [windowProblem(facts, configs) ?? stallProblem(facts), failureProblem(facts)].filter((
+    each,
+  ) => each !== null);
+}
+
+/** `topicConfigs` is null if the dead-letter topic does not exist. */
+export function deadLettersFailing(
+  topic: string | undefined,
+  topicConfigs: ConfigValues | null,
+): Notice {
+  const setting = topicConfigs === null || topicConfigs[DEAD_LETTER_CONSENT] === "false"
+    ? `${DEAD_LETTER_CONSENT}=true`
+    : topicConfigs["cleanup.policy"]?.includes("compact")
+    ? "cleanup.policy=delete"
+    : null;
+  const code = "deadLettersFailing";
+  const message =
+    "Dead letters are not being written. Their records stay in flight until they are.";
+  if (topic === undefined || setting === null) {
+    const remedy =
+      "Check the dead-letter topic's ISR, ACLs and encryption. The partition leader's log has the cause.";
+    return { code, message, remedy, values: {} };
+  }
+  const [cause, remedy] = topicConfigs === null
+    ? ["missingTopic", `Create the topic ${topic} with ${setting}.`]
+    : ["topicConfig", `Set ${setting} on the topic ${topic}.`];
+  return { code, message, remedy, values: { cause, topic, setting } };
+}
+
+export function shareConfigWarnings(configs: ConfigValues): Notice[] {
+  if (configs[DEAD_LETTER_TOPIC] === "") {
+    const limit = Number(configs[DELIVERY_LIMIT]);
+    return [{
+      code: "discardsRecords",
+      message:
+        `The group has no dead-letter topic, so it discards a record that is rejected or fails ${limit} times.`,
+      remedy: `Call setup() in takhin/queue, or set the group's ${DEAD_LETTER_TOPIC}.`,
+      values: { limit },
+    }];
+  }
+  if (configs[DEAD_LETTER_COPY] !== "false") return [];
+  return [{
+    code: "deadLettersWithoutCopy",
+    message:
+      "Dead letters have no copy of their record, so they cannot be replayed once retention deletes it.",
+    remedy: `Set ${DEAD_LETTER_COPY}=true on the group.`,
+    values: {},
+  }];
+}

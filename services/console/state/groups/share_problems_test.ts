@@ -1,0 +1,50 @@
+import { assertEquals } from "../../../../lib/testing/assert.ts";
+import type { ReportedRange } from "../../../../protocol/share_report.ts";
+import {
+  shareConfigWarnings,
+  type SharePartitionFacts,
+  sharePartitionProblems,
+} from "./share_problems.ts";
+
+function inFlight(state: ReportedRange["state"], count: number, deliveryCount = 1) {
+  const range = { firstOffset: 0, lastOffset: count - 1, memberId: null, deadline: 1 };
+  return { ranges: [{ ...range, state, deliveryCount }] };
+}
+
+const WAITING = {
+  lag: 500,
+  finished: 0,
+  ranges: [],
+  hasAllRanges: true,
+  isStalled: false,
+  isAtOpenTransaction: false,
+};
+
+Deno.test("sharePartitionProblems() distinguishes a stuck partition from a busy one", () => {
+  const cases: [Partial<SharePartitionFacts>, backoffMs: number, codes: string[]][] = [
+    [{}, 0, []],
+    [inFlight("acquired", 100), 0, []],
+    [{ ...inFlight("acquired", 1), finished: 98 }, 0, []],
+    [{ ...inFlight("acquired", 1), finished: 99 }, 0, ["windowBlocked"]],
+    [{ ...inFlight("acquired", 1), finished: 99 }, 1, []],
+    [{ ...inFlight("acquired", 1), finished: 99, lag: 1 }, 0, []],
+    [inFlight("available", 100, 2), 1, ["windowFull", "recordsFailing"]],
+    [inFlight("acquired", 1, 2), 1, []],
+    [{ ...inFlight("acquired", 1), isStalled: true }, 1, ["slowRecord"]],
+    [{ ...inFlight("available", 1), isStalled: true }, 1, []],
+    [{ isStalled: true }, 1, ["notFetching"]],
+    [{ isStalled: true, hasAllRanges: false }, 1, []],
+    [{ isStalled: true, isAtOpenTransaction: true }, 1, []],
+  ];
+  for (const [facts, backoffMs, codes] of cases) {
+    const problems = sharePartitionProblems({ ...WAITING, ...facts }, {
+      "share.partition.max.record.locks": "100",
+      "takhin.share.retry.backoff.ms": String(backoffMs),
+    });
+    assertEquals(problems.map(({ code }) => code), codes, JSON.stringify(facts));
+  }
+});
+
+Deno.test("shareConfigWarnings() reports nothing if the configs are hidden", () => {
+  assertEquals(shareConfigWarnings({}), []);
+});
