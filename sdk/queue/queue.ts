@@ -1,20 +1,21 @@
 /** A topic and a share group, used as a job queue. `api.d.ts` documents the members. */
-import { setImmediate } from "node:timers";
 import type { ClusterClient } from "../../client/cluster.ts";
-import { Producer, type RecordMetadata } from "../../client/producer/producer.ts";
-import { SerialQueue } from "../../lib/async/serial_queue.ts";
-import type { RecordInput } from "../../protocol/records/builder.ts";
+import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
-import { keepingAlive } from "../runtime/clock.ts";
+import { portableClock } from "../runtime/clock.ts";
+import { parseCompression } from "../runtime/compression.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
+import { JobSender } from "./job_sender.ts";
 import { positionOf, recordOf } from "./jobs.ts";
 import { jsonCodec } from "./json_codec.ts";
-import { explainMissingTopic, isMissingTopic, setUpQueue } from "./setup.ts";
+import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
-/** A worker receives the whole batch for each job that it acquires, so batches are small. */
-const BATCH_RECORDS_MAX = 100;
+const CLOSE_TIMEOUT_MS = 30_000;
+
+/** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
+const CLOSE_FLUSH_MS_MIN = 500;
 
 export class Queue<T = unknown> implements api.Queue<T> {
   readonly group: string;
@@ -22,10 +23,9 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #openCluster: () => ClusterClient;
   readonly #cluster: ClusterClient;
   readonly #workers = new Set<api.Worker>();
-  readonly #calls = new Set<Promise<unknown>>();
-  #producer: Promise<Producer> | null = null;
-  /** Only the first waiting job polls the producer's buffer. Waking all of them for each batch takes quadratic time. */
-  readonly #admissions = new SerialQueue();
+  readonly #calls = new Calls(portableClock);
+  readonly #sender: JobSender;
+  readonly #timeoutMs: number | undefined;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
   #isClosed = false;
@@ -38,6 +38,8 @@ export class Queue<T = unknown> implements api.Queue<T> {
       ...CONNECTION_OPTIONS,
       "group",
       "codec",
+      "compression",
+      "timeoutMs",
       "largeNumbers",
     ]);
     if (options.codec !== undefined && options.largeNumbers !== undefined) {
@@ -47,17 +49,21 @@ export class Queue<T = unknown> implements api.Queue<T> {
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
     this.#openCluster = clientFactory(options, "takhin-queue");
     this.#cluster = this.#openCluster();
+    this.#timeoutMs = requireTimeout(options.timeoutMs);
+    const compression = parseCompression(options.compression);
+    this.#sender = new JobSender(this.#cluster, this.#calls, topic, compression);
   }
 
-  setup(options: api.SetupOptions = {}): Promise<void> {
-    return this.#track(async () => {
-      await setUpQueue(this.#cluster, this, options);
-      this.#resetProducer();
-    });
+  async setup(options: api.SetupOptions = {}): Promise<void> {
+    await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options));
+    this.#sender.invalidate();
   }
 
-  add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
-    return this.#track(() => this.#send(recordOf(this.#codec.encode(data), options)));
+  async add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
+    this.#requireOpen();
+    const record = recordOf(this.#codec.encode(data), options);
+    const { partition, offset } = await this.#sender.send(record, this.#timeoutMs);
+    return positionOf(this.topic, partition, offset);
   }
 
   work(handler: api.Handler<T>, options: api.WorkerOptions<T> = {}): api.Worker {
@@ -81,67 +87,32 @@ export class Queue<T = unknown> implements api.Queue<T> {
 
   async close(options: api.StopOptions = {}): Promise<void> {
     requireKnownOptions("close()", options, ["timeoutMs"]);
+    const timeoutMs = options.timeoutMs ?? CLOSE_TIMEOUT_MS;
+    const dueMs = portableClock.monotonic() + Math.max(timeoutMs, CLOSE_FLUSH_MS_MIN);
     this.#isClosing = true;
     await Promise.all(Array.from(this.#workers, (worker) => worker.stop(options)));
     this.#isClosed = true;
-    // Each call reports its own failure to its caller.
-    await Promise.allSettled(this.#calls);
+    await this.#calls.close(dueMs - portableClock.monotonic());
     this.#cluster.close();
   }
 
-  async #track<R>(run: () => Promise<R>): Promise<R> {
+  #requireOpen(): void {
     if (this.#isClosed) throw new Error(`Queue ${this.topic} is closed`);
-    const call = keepingAlive(run());
-    this.#calls.add(call);
+  }
+
+  /** Each call has a dedicated client, which is closed at its deadline. */
+  async #administer<R>(name: string, run: (cluster: ClusterClient) => Promise<R>): Promise<R> {
+    this.#requireOpen();
+    const cluster = this.#openCluster();
     try {
-      return await call;
+      return await this.#calls.run(
+        name,
+        this.#timeoutMs ?? ADMIN_TIMEOUT_MS,
+        cluster,
+        run(cluster),
+      );
     } finally {
-      this.#calls.delete(call);
+      cluster.close();
     }
-  }
-
-  async #send(record: RecordInput): Promise<api.JobPosition> {
-    const started = this.#producer ??= this.#startProducer().catch((error) => {
-      this.#producer = null;
-      throw error;
-    });
-    try {
-      const { partition, offset } = await this.#produce(await started, record);
-      return positionOf(this.topic, partition, offset);
-    } catch (error) {
-      if (this.#producer === started && isMissingTopic(error)) this.#resetProducer();
-      throw explainMissingTopic(error, this.topic);
-    }
-  }
-
-  /** The topic may have been created again, with other partitions. The old producer still sends its jobs. */
-  #resetProducer(): void {
-    this.#producer = null;
-    this.#cluster.invalidateTopic(this.topic);
-  }
-
-  async #produce(producer: Producer, record: RecordInput): Promise<RecordMetadata> {
-    const sent = Promise.withResolvers<RecordMetadata | Error>();
-    await this.#admissions.run(async () => {
-      await producer.waitForCapacity();
-      producer.enqueue(record, undefined, sent.resolve);
-    });
-    const result = await sent.promise;
-    if (result instanceof Error) throw result;
-    return result;
-  }
-
-  /** The topic is not created automatically, because its group would then start at the end and skip this job. */
-  async #startProducer(): Promise<Producer> {
-    const producer = new Producer(this.#cluster, {
-      topic: this.topic,
-      allowAutoTopicCreation: false,
-      linger: () => new Promise((resolve) => setImmediate(resolve)),
-      batchRecordsMax: BATCH_RECORDS_MAX,
-      random: Math.random,
-    });
-    await this.#cluster.withRetries(() => this.#cluster.topic(this.topic));
-    await producer.start();
-    return producer;
   }
 }

@@ -13,10 +13,10 @@ export const ADMIN_TIMEOUT_MS = 30_000;
  */
 const BLOCKED_LOOP_GRACE_MS = 1_000;
 
-/** Returns `value`. Throws `RangeError` unless it is undefined or a number of at least `min`. */
-export function requireTimeout<T extends number | undefined>(value: T, min = 1): T {
-  if (value === undefined || (typeof value === "number" && value >= min)) return value;
-  throw new RangeError(`Invalid timeoutMs ${value}: use a number of milliseconds, at least ${min}`);
+/** Returns `value`. Throws `RangeError` unless it is undefined or a positive number. */
+export function requireTimeout<T extends number | undefined>(value: T): T {
+  if (value === undefined || (typeof value === "number" && value > 0)) return value;
+  throw new RangeError(`Invalid timeoutMs ${value}: use a positive number of milliseconds`);
 }
 
 export class Calls {

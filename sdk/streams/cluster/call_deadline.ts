@@ -8,18 +8,29 @@ import { delay } from "../runtime/waiting.ts";
 
 const PROBE_INTERVAL_MS = 1_000;
 
+/** Kafka's `default.api.timeout.ms`. */
+const TIMEOUT_MS = 60_000;
+
+/** A cluster that does not respond at all probably has a wrong address, so by default the call fails sooner. */
+const FIRST_RESPONSE_TIMEOUT_MS = 10_000;
+
 export class CallDeadline {
   private readonly calls = new Calls(portableClock);
-  private readonly timeoutMs: number;
+  private readonly timeoutMs: number | undefined;
 
-  /** The default is Kafka's `default.api.timeout.ms`. */
-  constructor(private readonly name: string, timeout: Duration = "60s") {
-    this.timeoutMs = toMilliseconds("timeout", timeout, 1);
+  constructor(private readonly name: string, timeout?: Duration) {
+    this.timeoutMs = timeout === undefined ? undefined : toMilliseconds("timeout", timeout, 1);
   }
 
   /** At the deadline, closes `cluster` and throws `TimeoutError`. */
-  limit<T>(cluster: ClusterClient, work: Promise<T>): Promise<T> {
-    return this.calls.run(this.name, this.timeoutMs, cluster, work);
+  run<T>(cluster: ClusterClient, work: () => Promise<T>): Promise<T> {
+    const retryMs = this.timeoutMs === undefined ? undefined : Infinity;
+    const response = cluster.withRetries(() => cluster.nodes(), retryMs);
+    return this.limit(cluster, this.limit(cluster, response, FIRST_RESPONSE_TIMEOUT_MS).then(work));
+  }
+
+  private limit<T>(cluster: ClusterClient, work: Promise<T>, defaultMs = TIMEOUT_MS): Promise<T> {
+    return this.calls.run(this.name, this.timeoutMs ?? defaultMs, cluster, work);
   }
 
   /**
