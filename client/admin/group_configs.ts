@@ -9,10 +9,8 @@ import {
   listConfigResources,
   readConfigs,
 } from "./configs.ts";
+import { deadLetterTopic } from "./dead_letter_topic.ts";
 import { requireAll } from "./requests.ts";
-
-/** KIP-1191. */
-export const DEAD_LETTER_TOPIC_CONFIG = "errors.deadletterqueue.topic.name";
 
 export interface GroupConfig {
   readonly name: string;
@@ -54,15 +52,6 @@ export async function allGroupOverrides(
   const groups = await listConfigResources(cluster, ["group"]);
   const described = requireAll(await describeConfigs(cluster, groups));
   return new Map(described.map(({ name, configs }) => [name, configValues(configs, "group")]));
-}
-
-/** Returns a share group's dead-letter topic, or null if it has none. Throws `KafkaError`. */
-export async function deadLetterTopic(
-  cluster: ClusterClient,
-  groupId: string,
-): Promise<string | null> {
-  const [config] = await groupConfigs(cluster, groupId, [DEAD_LETTER_TOPIC_CONFIG]);
-  return config?.value || null;
 }
 
 /** Like `deadLetterTopic`, for callers that may lack DescribeConfigs on the group. */
