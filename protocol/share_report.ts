@@ -19,11 +19,16 @@ export interface ReportedRange {
   readonly deadline: number | null;
 }
 
+/** The number of in-flight records in each state. */
+export type InFlightCounts = Record<ReportedRange["state"], number>;
+
 export interface SharePartitionReport {
   readonly partition: number;
   /** Null while the share-partition is loading. */
   readonly startOffset: number | null;
   readonly ranges: readonly ReportedRange[];
+  /** It includes the omitted ranges. Absent while the share-partition is loading, and from older brokers. */
+  readonly counts?: InFlightCounts;
   /** False if the share-partition is loading, or if later ranges were omitted because of a limit. */
   readonly isComplete: boolean;
 }

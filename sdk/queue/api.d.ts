@@ -139,7 +139,7 @@ export interface DeadLetter<T> extends JobPosition {
 export interface ReplayOptions {
   /** Only count the jobs (default: false). */
   readonly dryRun?: boolean;
-  /** The deadline of the whole replay (default: 600,000). */
+  /** The deadline of the whole replay (default: the queue's `timeoutMs`, or 600,000). */
   readonly timeoutMs?: number;
 }
 
@@ -173,6 +173,15 @@ export class Queue<T = unknown> {
   add(data: T, options?: AddOptions): Promise<JobPosition>;
   /** Starts a worker, which keeps the process alive until it is stopped. */
   work(handler: Handler<T>, options?: WorkerOptions<T>): Worker;
+  /** Resolves within the queue's `timeoutMs` (default: 5,000), with the counts that are known by then. */
+  counts(): Promise<JobCounts>;
+  /** Lists the dead letters that have not been replayed, oldest first in each partition of their topic. */
+  deadLetters(): AsyncIterable<DeadLetter<T>>;
+  /**
+   * Adds the group's dead letters to their queues again, as new jobs. It continues where the last replay ended, also
+   * one of `takhin group replay` or the console. Concurrent or interrupted replays can add a job twice.
+   */
+  replay(options?: ReplayOptions): Promise<ReplayResult>;
   /** Stops this queue's workers, waits for the pending calls, and disconnects. */
   close(options?: StopOptions): Promise<void>;
 }

@@ -33,16 +33,11 @@ async function countUnread(
   return configValues(configs)[OFFSET_RESET] === "earliest" ? stored : null;
 }
 
-function currentPartitions(cluster: ClusterClient, topic: string): Promise<readonly number[]> {
-  cluster.invalidateTopic(topic);
-  return partitionsOf(cluster, topic);
-}
-
 export async function countUnfinished(
   cluster: ClusterClient,
   queue: QueueName,
 ): Promise<number | null> {
-  const partitions = await currentPartitions(cluster, queue.topic);
+  const partitions = await partitionsOf(cluster, queue.topic);
   const unread = new Set(partitions);
   let total = 0;
   for (
@@ -65,7 +60,7 @@ export async function readInFlight(
   monitored: MonitoredCluster,
   { topic, group }: QueueName,
 ): Promise<InFlightRange[] | null> {
-  const partitions = (await currentPartitions(monitored.cluster, topic)).map((partition) => ({
+  const partitions = (await partitionsOf(monitored.cluster, topic)).map((partition) => ({
     topic,
     partition,
   }));

@@ -31,7 +31,6 @@ export async function unreplayedRanges(
 ): Promise<LetterRange[]> {
   const topic = await findDeadLetterTopic(client, groupId);
   if (topic === null) return [];
-  client.invalidateTopic(topic);
   const metadata = await client.topic(topic).catch(nullOn("UNKNOWN_TOPIC_OR_PARTITION"));
   if (metadata === null) return [];
   const { topicId } = metadata;

@@ -9,6 +9,7 @@ import type * as api from "./api.d.ts";
 import { JobSender } from "./job_sender.ts";
 import { positionOf, recordOf } from "./jobs.ts";
 import { jsonCodec } from "./json_codec.ts";
+import { QueueAdmin } from "./queue_admin.ts";
 import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
@@ -25,6 +26,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #workers = new Set<api.Worker>();
   readonly #calls = new Calls(portableClock);
   readonly #sender: JobSender;
+  readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
@@ -52,6 +54,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     this.#timeoutMs = requireTimeout(options.timeoutMs);
     const compression = parseCompression(options.compression);
     this.#sender = new JobSender(this.#cluster, this.#calls, topic, compression);
+    this.#admin = new QueueAdmin(this, this.#openCluster, this.#administer.bind(this));
   }
 
   async setup(options: api.SetupOptions = {}): Promise<void> {
@@ -85,6 +88,18 @@ export class Queue<T = unknown> implements api.Queue<T> {
     return worker;
   }
 
+  counts(): Promise<api.JobCounts> {
+    return this.#admin.counts(this.#timeoutMs);
+  }
+
+  deadLetters(): AsyncIterable<api.DeadLetter<T>> {
+    return this.#admin.deadLetters(this.#codec);
+  }
+
+  replay(options: api.ReplayOptions = {}): Promise<api.ReplayResult> {
+    return this.#admin.replay(options, this.#timeoutMs);
+  }
+
   async close(options: api.StopOptions = {}): Promise<void> {
     requireKnownOptions("close()", options, ["timeoutMs"]);
     const timeoutMs = options.timeoutMs ?? CLOSE_TIMEOUT_MS;
@@ -101,16 +116,15 @@ export class Queue<T = unknown> implements api.Queue<T> {
   }
 
   /** Each call has a dedicated client, which is closed at its deadline. */
-  async #administer<R>(name: string, run: (cluster: ClusterClient) => Promise<R>): Promise<R> {
+  async #administer<R>(
+    name: string,
+    run: (cluster: ClusterClient) => Promise<R>,
+    timeoutMs = this.#timeoutMs ?? ADMIN_TIMEOUT_MS,
+  ): Promise<R> {
     this.#requireOpen();
     const cluster = this.#openCluster();
     try {
-      return await this.#calls.run(
-        name,
-        this.#timeoutMs ?? ADMIN_TIMEOUT_MS,
-        cluster,
-        run(cluster),
-      );
+      return await this.#calls.run(name, timeoutMs, cluster, run(cluster));
     } finally {
       cluster.close();
     }
