@@ -1,5 +1,6 @@
 /** Reads a share group's in-flight records from the partition leaders. Only Takhin reports them. */
 import {
+  type InFlightCounts,
   type ReportedRange,
   SHARE_REPORT_KEY,
   type SharePartitionReport,
@@ -21,9 +22,13 @@ export interface InFlightRecords {
    * lags by one acknowledgement.
    */
   readonly startOffsets: ReadonlyMap<string, number>;
+  /** By `partitionName`. A partition is absent if its counts are unknown. */
+  readonly counts: ReadonlyMap<string, InFlightCounts>;
   /** The partitions whose leader did not report all of their ranges. */
   readonly unknown: { topic: string; partitions: number[] }[];
 }
+
+const NONE_IN_FLIGHT: InFlightCounts = { acquired: 0, available: 0, archiving: 0 };
 
 /** The entries of one broker's report, by `partitionName`. */
 type BrokerReport = Map<string, SharePartitionReport[]>;
@@ -54,7 +59,9 @@ export async function inFlightRecords(
   partitions: readonly TopicPartition[],
 ): Promise<InFlightRecords> {
   const names = [...new Set(partitions.map(({ topic }) => topic))];
-  if (names.length === 0) return { ranges: [], startOffsets: new Map(), unknown: [] };
+  if (names.length === 0) {
+    return { ranges: [], startOffsets: new Map(), counts: new Map(), unknown: [] };
+  }
   const { brokers, topics } = await cluster.metadata(names);
   const leaders = new Map(
     topics.flatMap(({ name, partitions }) =>
@@ -71,12 +78,15 @@ export async function inFlightRecords(
   }));
   const ranges: InFlightRange[] = [];
   const startOffsets = new Map<string, number>();
+  const counts = new Map<string, InFlightCounts>();
   const incomplete: TopicPartition[] = [];
   for (const { topic, partition } of partitions) {
     const name = partitionName(topic, partition);
     const report = reports.get(leaders.get(name)) ?? null;
     const entries = report?.get(name) ?? [];
     if (report === null || entries[0]?.isComplete === false) incomplete.push({ topic, partition });
+    const counted = entries.length === 0 ? NONE_IN_FLIGHT : entries[0].counts;
+    if (report !== null && counted !== undefined) counts.set(name, counted);
     for (const entry of entries) {
       if (entry.startOffset !== null) startOffsets.set(name, entry.startOffset);
       for (const range of entry.ranges) ranges.push({ topic, partition, ...range });
@@ -85,5 +95,5 @@ export async function inFlightRecords(
   const unknown = [...Map.groupBy(incomplete, ({ topic }) => topic)].map(([topic, each]) => (
     { topic, partitions: ascending(each.map(({ partition }) => partition)) }
   ));
-  return { ranges, startOffsets, unknown };
+  return { ranges, startOffsets, counts, unknown };
 }
