@@ -1,8 +1,9 @@
 import { assertThrows } from "../../lib/testing/assert.ts";
+import { certificate } from "../../lib/testing/certificates.ts";
 import { clientFactory } from "./clients.ts";
 
 const VALID = {
-  tls: { ca: "a", cert: "b", key: "c" },
+  tls: { ca: "a", cert: "b", key: "c", passphrase: "d", servername: "e" },
   sasl: { mechanism: "PLAIN", username: "u", password: "p" },
 } as const;
 
@@ -18,4 +19,13 @@ Deno.test("clientFactory() rejects every blank or unknown TLS and SASL option", 
       }
     }
   }
+});
+
+Deno.test("clientFactory() accepts only the passphrase that decrypts the key", () => {
+  const { pem: cert, privateKey } = certificate({ name: "client" });
+  const encryption = { cipher: "aes-256-cbc", passphrase: "secret" };
+  const key = privateKey.export({ type: "pkcs8", format: "pem", ...encryption }) as string;
+  const create = (passphrase: string) => clientFactory({ tls: { cert, key, passphrase } }, "test");
+  create("secret");
+  assertThrows(() => create("other"), TypeError, "check tls.passphrase");
 });
