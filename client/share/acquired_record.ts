@@ -25,6 +25,8 @@ export interface AcquiredRecord extends SharePartition {
   readonly lockDeadlineMs: number;
   /** Whether the record is locked, as far as the consumer knows, and not yet accepted, released or rejected. */
   readonly isHeld: boolean;
+  /** See `ShareConsumer.setExempt`. */
+  readonly isExempt: boolean;
 }
 
 export function recordName({ topic, partition, record }: AcquiredRecord): string {

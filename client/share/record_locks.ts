@@ -4,8 +4,9 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { Deadline } from "../../lib/async/deadline.ts";
-import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
+import { RENEW_EXEMPT } from "../../protocol/share_exemption.ts";
 import type { OffsetRange } from "./acquired_batches.ts";
 import {
   ACKNOWLEDGE_TYPES,
@@ -53,6 +54,8 @@ export class Lock implements AcquiredRecord {
   loss: Error | null = null;
   /** Set while an automatic renewal is pending, and after one has failed. */
   skipsRenewal = false;
+  /** Whether its renewals request that the delivery is not counted. */
+  isExempt = false;
 
   constructor(
     readonly owner: RecordLocks,
@@ -74,6 +77,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly result: PromiseWithResolvers<void> | null;
   /** Set once it has failed together with others. It is then sent alone, to get its own result. */
   isIsolated: boolean;
+  /** Whether a renewal was sent as `RENEW_EXEMPT`. */
+  isExempt?: boolean;
 }
 
 /** The acknowledgements of one request, by partition key and in offset order. */
@@ -99,6 +104,8 @@ export class RecordLocks {
   private nextCheckMs = Infinity;
   /** The lock duration that the leader reported last. */
   durationMs = 0;
+  /** False once the leader has rejected `RENEW_EXEMPT`. */
+  supportsExemption = true;
 
   constructor(private readonly options: RecordLocksOptions) {
     this.timer = new Deadline(options.clock, () => this.checkDeadlines());
@@ -223,6 +230,8 @@ export class RecordLocks {
       if (!lock.isHeld) continue;
       const { offset } = lock.record;
       this.lose(lock, invalidState("the consumer was closed"));
+      // A release would count the delivery, and the end of the session does not.
+      if (lock.isExempt && this.supportsExemption) continue;
       if (lock.lockDeadlineMs <= this.options.clock.monotonic()) continue;
       this.skip(lock, { firstOffset: offset, lastOffset: offset }, "release");
     }
@@ -241,7 +250,10 @@ export class RecordLocks {
   take(renewals: boolean): Acknowledgements {
     this.dropLost();
     const candidates = renewals ? [...this.renewals.values()] : this.queue.splice(0);
-    if (renewals) this.renewals.clear();
+    if (renewals) {
+      this.renewals.clear();
+      for (const each of candidates) each.isExempt = this.supportsExemption && each.lock!.isExempt;
+    }
     const taken = Map.groupBy(candidates, ({ partition }) => partitionKey(partition));
     for (const [key, all] of taken) {
       const isolated = all.find((each) => each.isIsolated);
@@ -256,6 +268,11 @@ export class RecordLocks {
 
   /** Applies the result of one partition's acknowledgements, which were sent at `requestedMs`. */
   complete(sent: readonly Acknowledgement[], error: Error | null, requestedMs: number): void {
+    if (codeOf(error) === ErrorCode.INVALID_REQUEST && sent.some((each) => each.isExempt)) {
+      this.supportsExemption = false;
+      for (const each of sent) this.isolate(each);
+      return;
+    }
     const isDisabled = error !== null && isRenewalDisabled(error);
     for (const each of sent) {
       const { lock, type } = each;
@@ -297,9 +314,9 @@ export class RecordLocks {
 /** Encodes one partition's acknowledgements, and joins adjacent ones of the same type. */
 export function acknowledgementBatches(sorted: readonly Acknowledgement[]) {
   const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = [];
-  for (const { firstOffset, lastOffset, type } of sorted) {
+  for (const { firstOffset, lastOffset, type, isExempt } of sorted) {
     const last = batches.at(-1);
-    const code = ACKNOWLEDGE_TYPES[type];
+    const code = isExempt ? RENEW_EXEMPT : ACKNOWLEDGE_TYPES[type];
     if (last?.lastOffset === firstOffset - 1 && last.acknowledgeTypes[0] === code) {
       last.lastOffset = lastOffset;
     } else batches.push({ firstOffset, lastOffset, acknowledgeTypes: [code] });

@@ -50,6 +50,8 @@ export interface ShareConsumerOptions {
    * uses up an attempt, so a record could reach its delivery limit without ever being returned.
    */
   readonly fetchesInTurn?: boolean;
+  /** Called with the records of each fetch, before `receive` returns them. */
+  readonly onAcquired?: (records: readonly AcquiredRecord[]) => void;
   /** Called once for a record whose lock is lost before it is accepted, released or rejected. */
   readonly onLockLost?: (record: AcquiredRecord, error: LockLostError) => void;
   /** Called for each retriable error in the background. `receive` throws the other errors. */
@@ -167,11 +169,34 @@ export class ShareConsumer implements AsyncDisposable {
   acknowledge(record: AcquiredRecord, type: AcknowledgeType): Promise<void> {
     const lock = record as Lock;
     const result = lock.owner.acknowledge(lock, type);
-    if (typeof this.call?.recordsMax === "function") {
-      this.received.notify();
-      this.wakeSessions();
-    }
+    this.checkDemand();
     return result;
+  }
+
+  /** Evaluates the `recordsMax` function of the waiting call again. */
+  checkDemand(): void {
+    if (typeof this.call?.recordsMax !== "function") return;
+    this.received.notify();
+    this.wakeSessions();
+  }
+
+  /**
+   * Renews a lock. While it is exempt, its loss does not use up a delivery attempt, if the leader supports that
+   * (ADR 48). Rejects like `acknowledge`.
+   */
+  setExempt(record: AcquiredRecord, isExempt: boolean): Promise<void> {
+    (record as Lock).isExempt = isExempt;
+    return this.acknowledge(record, "renew");
+  }
+
+  /** The acquired records that `receive` has not returned yet. */
+  get buffered(): readonly AcquiredRecord[] {
+    return this.buffer;
+  }
+
+  /** Resolves once the fetches in flight have ended. */
+  async awaitFetches(): Promise<void> {
+    await Promise.all(Array.from(this.sessions.values(), ({ fetched }) => fetched));
   }
 
   /** Puts back records that the caller cannot use yet. The next `receive` returns them first. */
@@ -327,6 +352,7 @@ export class ShareConsumer implements AsyncDisposable {
       onFetched: (records) => {
         if (this.sessions.delete(key)) this.sessions.set(key, session);
         this.buffer = this.buffer.concat(records);
+        this.options.onAcquired?.(records);
         this.received.notify();
       },
       onStaleRoute: () => this.markRoutesStale(),

@@ -123,6 +123,8 @@ export class ShareSession {
   private state: "running" | "closing" | "aborted" = "running";
   private readonly stopped: Promise<void>;
   isFetching = false;
+  /** Resolves when the latest fetch has ended. */
+  fetched: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: ShareSessionOptions) {
     this.clock = options.clock;
@@ -188,7 +190,7 @@ export class ShareSession {
       (nowMs < demand.deadlineMs || demand.call !== this.servedCall);
     // A fetch would add the partitions that it acknowledges to the session.
     if (isWanted && [...acknowledgements.keys()].every((key) => this.assigned.has(key))) {
-      return this.fetch(demand, acknowledgements);
+      return this.fetched = this.fetch(demand, acknowledgements);
     }
     const needsKeepalive = !this.locks.isEmpty && nowMs >= this.requestedMs + KEEPALIVE_MS;
     if (acknowledgements.size === 0 && !needsKeepalive) return null;
@@ -356,6 +358,8 @@ export class ShareSession {
     this.epoch = OPEN_EPOCH;
     this.registered = new Map();
     this.locks.loseAll(cause);
+    // The leader may have been upgraded.
+    this.locks.supportsExemption = true;
   }
 
   /** Sends the queued acknowledgements, releases the other records, and closes the session. */

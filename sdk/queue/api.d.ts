@@ -22,7 +22,7 @@ export interface QueueOptions<T> extends ConnectionOptions {
 /** Config values by name. */
 export type Configs = Readonly<Record<string, string | number | boolean>>;
 
-/** An omitted option leaves its config unchanged. */
+/** An omitted option leaves its config unchanged, or sets its default if the group has no value. */
 export interface SetupOptions {
   /** Applies only if the topic is created (default: the broker's `num.partitions`). */
   readonly partitions?: number;
@@ -34,13 +34,13 @@ export interface SetupOptions {
   readonly deliveryLimit?: number;
   /** How long the job of an unresponsive worker stays locked: 15 to 60 seconds (default: 30). */
   readonly lockDurationMs?: number;
-  /** The delay before the first retry. It doubles with each further one. Requires Takhin. */
+  /** The delay before the first retry. It doubles with each further one (default: 1,000). Setting it requires Takhin. */
   readonly backoffMs?: number;
   /** The longest delay before a retry (default: 300,000). Requires Takhin. */
   readonly backoffMaxMs?: number;
   /**
    * The topic that receives rejected jobs, and jobs that reach the delivery limit. Its name must start with
-   * `dlq.` unless the broker sets another prefix. Apache Kafka 4.3 does not support it.
+   * `dlq.` unless the broker sets another prefix (default: `dlq.` and the group's name). Another name requires Takhin.
    */
   readonly deadLetterTopic?: string;
   /** Other configs of the group, such as `share.isolation.level`. They override the options above. */
@@ -69,11 +69,13 @@ export interface JobInfo extends JobPosition {
   readonly timestamp: number;
   /** 1 for the first attempt. */
   readonly deliveryCount: number;
+  /** Set in `onError` for a failed attempt: whether the job is known to go to the dead-letter topic. */
+  readonly isLastAttempt?: boolean;
 }
 
 export interface Job<T> extends JobInfo {
   readonly data: T;
-  /** Aborted with a `LockLostError` if the lock is lost. Another worker may then run the job. */
+  /** Aborted with a `LockLostError` if the lock is lost, or with a `JobTimeoutError`. Another worker may then run the job. */
   readonly signal: AbortSignal;
 }
 
@@ -83,6 +85,8 @@ export type Handler<T> = (job: Job<T>) => unknown;
 export interface WorkerOptions<T> {
   /** How many jobs run concurrently (default: 1). */
   readonly concurrency?: number;
+  /** An attempt fails if its handler runs longer than this. May be `Infinity` (default: 900,000). */
+  readonly jobTimeoutMs?: number;
   /** Called once the broker has stored that a job was accepted. */
   readonly onCompleted?: (job: Job<T>) => void;
   /**
@@ -186,8 +190,13 @@ export class Queue<T = unknown> {
   close(options?: StopOptions): Promise<void>;
 }
 
-/** Throw it from a handler if a retry cannot succeed. The job goes to the dead-letter topic, if there is one. */
+/** Throw it from a handler if a retry cannot succeed. The job goes to the dead-letter topic. */
 export class RejectError extends Error {}
+
+/** The handler ran longer than `jobTimeoutMs`, so the attempt has failed. */
+export class JobTimeoutError extends Error {
+  private constructor();
+}
 
 /** The job's lock expired or its connection was lost, so the broker may deliver the job again. */
 export class LockLostError extends Error {

@@ -19,7 +19,7 @@ type OnError = NonNullable<WorkerOptions<unknown>["onError"]>;
 const logError: OnError = (error, job) =>
   console.error(job === undefined ? "Queue worker:" : `Job ${job.id}:`, error);
 
-function errorOf(thrown: unknown): Error {
+export function errorOf(thrown: unknown): Error {
   if (thrown instanceof Error || isNativeError(thrown)) return thrown;
   return new Error(typeof thrown === "string" ? thrown : inspect(thrown), { cause: thrown });
 }

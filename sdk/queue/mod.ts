@@ -1,7 +1,7 @@
 /** The entry point of `takhin/queue`. `api.d.ts` has its documentation and its published types. */
 export { AcknowledgementError, LockLostError } from "../../client/share/acquired_record.ts";
 export { Queue } from "./queue.ts";
-export { RejectError } from "./worker.ts";
+export { JobTimeoutError, RejectError } from "./attempt.ts";
 export type {
   AddOptions,
   Codec,

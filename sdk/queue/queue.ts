@@ -74,7 +74,12 @@ export class Queue<T = unknown> implements api.Queue<T> {
     if (typeof handler !== "function") {
       throw new TypeError("The first argument of work() must be a function");
     }
-    requireKnownOptions("work()", options, ["concurrency", "onCompleted", "onError"]);
+    requireKnownOptions("work()", options, [
+      "concurrency",
+      "jobTimeoutMs",
+      "onCompleted",
+      "onError",
+    ]);
     const worker: api.Worker = new QueueWorker({
       ...options,
       openCluster: this.#openCluster,

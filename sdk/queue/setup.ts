@@ -7,6 +7,7 @@ import {
   groupResource,
   topicResource,
 } from "../../client/admin/configs.ts";
+import { defaultDeadLetterTopic } from "../../client/admin/dead_letter_topic.ts";
 import { failedTo, viaBroker } from "../../client/admin/requests.ts";
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
 import {
@@ -14,14 +15,36 @@ import {
   inheritConfigs,
   withSupportedConfigs,
 } from "../../client/admin/derived_topics.ts";
-import type { ClusterClient } from "../../client/cluster.ts";
-import { derivedConfigs } from "../../protocol/derived_topic.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
+import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
+import {
+  BACKOFF,
+  BACKOFF_MAX,
+  BACKOFF_MS_DEFAULT,
+  DEAD_LETTER_COPY,
+  DEAD_LETTER_TOPIC,
+  DELIVERY_LIMIT,
+  type GroupConfigs,
+  OFFSET_RESET,
+  type QueueName,
+  readGroupConfigs,
+} from "./policy.ts";
+import { withoutConflicts } from "./shared_group.ts";
 
-const OFFSET_RESET = "share.auto.offset.reset";
 const DEAD_LETTER_CONSENT = { "errors.deadletterqueue.group.enable": "true" };
+
+/** A dead letter stays until an operator deletes it. */
+const DEAD_LETTER_RETENTION = {
+  "cleanup.policy": "delete",
+  "retention.ms": "-1",
+  "retention.bytes": "-1",
+};
+
+/** The broker writes dead letters uncompressed, so one can be far larger than the queue's size limit. */
+const DEAD_LETTER_BYTES = 16 * 1024 * 1024;
 
 const SETUP_OPTIONS = [
   "deliveryLimit",
@@ -42,12 +65,12 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
   const { deadLetterTopic } = options;
   const configs = Object.entries({
     [OFFSET_RESET]: "earliest",
-    "share.delivery.count.limit": options.deliveryLimit,
+    [DELIVERY_LIMIT]: options.deliveryLimit,
     "share.record.lock.duration.ms": options.lockDurationMs,
-    "takhin.share.retry.backoff.ms": options.backoffMs,
-    "takhin.share.retry.backoff.max.ms": options.backoffMaxMs,
-    "errors.deadletterqueue.topic.name": deadLetterTopic,
-    "errors.deadletterqueue.copy.record.enable": deadLetterTopic === undefined ? undefined : true,
+    [BACKOFF]: options.backoffMs,
+    [BACKOFF_MAX]: options.backoffMaxMs,
+    [DEAD_LETTER_TOPIC]: deadLetterTopic,
+    [DEAD_LETTER_COPY]: deadLetterTopic === undefined ? undefined : true,
     ...options.groupConfigs,
   }).filter(([, value]) => value !== undefined);
   return Object.fromEntries(configs.map(([name, value]) => [name, String(value)]));
@@ -86,18 +109,25 @@ function setConfigs(
 }
 
 /**
- * Brokers apply a config some time after the controller has stored it. A leader that has not applied this one
+ * Brokers apply a config some time after the controller has stored it. A leader that has not applied them
  * would start the group at the end of the topic, and skip the existing jobs.
  */
-function awaitOffsetReset(cluster: ClusterClient, group: string, expected: string): Promise<void> {
+function awaitConfigs(
+  cluster: ClusterClient,
+  group: string,
+  keys: readonly string[],
+  offsetReset?: string,
+): Promise<void> {
   const resources = [groupResource(group)];
   return cluster.withRetries(async () => {
     for (const node of await cluster.nodes()) {
       const [{ error, configs }] = await describeConfigs(viaBroker(cluster, node), resources, {
-        keys: [OFFSET_RESET],
+        keys,
       });
       if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
-      if (configValues(configs)[OFFSET_RESET] === expected) continue;
+      const isReset = offsetReset === undefined ||
+        configValues(configs)[OFFSET_RESET] === offsetReset;
+      if (isReset && configs.every(({ source }) => source === "group")) continue;
       const message = `Broker ${node.id} has not applied the configs of group ${group} yet`;
       throw new KafkaError("REQUEST_TIMED_OUT", message);
     }
@@ -109,7 +139,8 @@ async function setUpDeadLetters(
   cluster: ClusterClient,
   name: string,
   source: string,
-  { replicationFactor, topicConfigs: sourceConfigs = {} }: SetupOptions,
+  { replicationFactor, topicConfigs: sourceConfigs = {}, deadLetterTopic }: SetupOptions,
+  isForBroker: boolean,
 ): Promise<void> {
   const requested = entriesOf(sourceConfigs)
     .map(([name, value]) => [name, value.trim().toLowerCase()]);
@@ -117,30 +148,118 @@ async function setUpDeadLetters(
     await describeInherited(cluster, source, { mayBeMissing: true }),
     { name: source, overrides: Object.fromEntries(requested) },
   ];
+  const derived = { ...derivedConfigs("dead-letters", sources) };
+  if (isForBroker && deadLetterTopic === undefined) {
+    derived[SIZE_LIMIT] = String(Math.max(DEAD_LETTER_BYTES, Number(derived[SIZE_LIMIT] ?? 0)));
+  }
   const isCreated = await withSupportedConfigs(
-    { ...DEAD_LETTER_CONSENT, ...derivedConfigs("dead-letters", sources) },
+    { ...isForBroker && DEAD_LETTER_CONSENT, ...DEAD_LETTER_RETENTION, ...derived },
     (topicConfigs) =>
       createIfMissing(cluster, name, { partitions: 1, replicationFactor, topicConfigs }),
   );
   if (isCreated) return;
-  await setConfigs(cluster, topicResource(name), DEAD_LETTER_CONSENT);
+  if (isForBroker) await setConfigs(cluster, topicResource(name), DEAD_LETTER_CONSENT);
   await inheritConfigs(cluster, "dead-letters", sources, name);
+}
+
+/** Returns the error of a change that the broker denies or rejects, and throws any other. */
+async function rejectionOf(change: Promise<void>): Promise<KafkaError | null> {
+  try {
+    await change;
+    return null;
+  } catch (error) {
+    if (error instanceof KafkaError && !isRetriableError(error)) return error;
+    throw error;
+  }
+}
+
+/** Adds the delivery in which a worker writes the dead letter, unless the limit is at the broker's maximum. */
+async function reserveDelivery(
+  cluster: ClusterClient,
+  group: string,
+  attempts: number,
+): Promise<void> {
+  try {
+    await setConfigs(cluster, groupResource(group), { [DELIVERY_LIMIT]: attempts + 1 });
+  } catch (error) {
+    if (codeOf(error) !== ErrorCode.INVALID_CONFIG) throw error;
+  }
+}
+
+/** Reads the configs immediately before the change, so that it does not undo a concurrent `setup()`. */
+async function setMissing(cluster: ClusterClient, group: string, defaults: Configs): Promise<void> {
+  const current = await readGroupConfigs(cluster, group);
+  const missing = entriesOf(defaults)
+    .filter(([name]) => current !== null && name in current.values && !(name in current.overrides));
+  if (missing.length === 0) return;
+  const configs = Object.fromEntries(missing);
+  await setConfigs(cluster, groupResource(group), configs);
+  await awaitConfigs(cluster, group, Object.keys(configs));
+}
+
+/**
+ * Gives a group the defaults that it lacks. A principal that may not do so can still use the queue, so this
+ * returns a warning instead of throwing.
+ */
+export async function applyDefaults(
+  cluster: ClusterClient,
+  { topic, group }: QueueName,
+  { values, overrides }: GroupConfigs,
+  options: SetupOptions = {},
+): Promise<string | null> {
+  const isForBroker = DEAD_LETTER_TOPIC in values;
+  const name = defaultDeadLetterTopic(group);
+  const setUpGroup = async () => {
+    if (!isForBroker && DELIVERY_LIMIT in values && !(DELIVERY_LIMIT in overrides)) {
+      await reserveDelivery(cluster, group, Number(values[DELIVERY_LIMIT]));
+    }
+    await setMissing(cluster, group, { [OFFSET_RESET]: "earliest", [BACKOFF]: BACKOFF_MS_DEFAULT });
+  };
+  const setUpLetters = async () => {
+    if (!(DEAD_LETTER_TOPIC in overrides)) {
+      await setUpDeadLetters(cluster, name, topic, options, isForBroker);
+    }
+    await setMissing(cluster, group, { [DEAD_LETTER_TOPIC]: name, [DEAD_LETTER_COPY]: true });
+  };
+  const groupError = await rejectionOf(setUpGroup());
+  const error = await rejectionOf(setUpLetters()) ?? groupError;
+  if (error === null) return null;
+  return `Queue ${topic} lacks its default backoff or dead-letter topic, so failed jobs can block it. Call ` +
+    `setup() with a deadLetterTopic, or with Create and Write permission on topic ${name}. ${error.message}`;
 }
 
 /** The topic is created last, so that a running worker cannot fetch from it with the old configs. */
 export async function setUpQueue(
   cluster: ClusterClient,
-  { topic, group }: { readonly topic: string; readonly group: string },
+  queue: QueueName,
   options: SetupOptions,
 ): Promise<void> {
   requireKnownOptions("setup()", options, SETUP_OPTIONS);
-  const { deadLetterTopic } = options;
-  if (deadLetterTopic !== undefined) {
-    await setUpDeadLetters(cluster, deadLetterTopic, topic, options);
+  const { topic, group } = queue;
+  // Without permission to read the configs, a later step fails and names it.
+  const current = await readGroupConfigs(cluster, group) ?? { values: {}, overrides: {} };
+  const lacksDeadLetters = OFFSET_RESET in current.values && !(DEAD_LETTER_TOPIC in current.values);
+  const isImplied = lacksDeadLetters && options.deadLetterTopic === defaultDeadLetterTopic(group);
+  const requested = groupConfigsOf(
+    isImplied ? { ...options, deadLetterTopic: undefined } : options,
+  );
+  const configs = await withoutConflicts(cluster, queue, current, requested, options.groupConfigs);
+  if (options.deadLetterTopic !== undefined && DEAD_LETTER_TOPIC in configs) {
+    await setUpDeadLetters(cluster, options.deadLetterTopic, topic, options, true);
   }
-  const configs = groupConfigsOf(options);
+  if (lacksDeadLetters && DELIVERY_LIMIT in configs) {
+    const attempts = Number(configs[DELIVERY_LIMIT]);
+    // Lowering the limit even briefly could discard a job.
+    if (Number(current.overrides[DELIVERY_LIMIT]) === attempts + 1) delete configs[DELIVERY_LIMIT];
+  }
   await setConfigs(cluster, groupResource(group), configs);
-  await awaitOffsetReset(cluster, group, configs[OFFSET_RESET]);
+  if (lacksDeadLetters && DELIVERY_LIMIT in configs) {
+    await reserveDelivery(cluster, group, Number(configs[DELIVERY_LIMIT]));
+  }
+  await awaitConfigs(cluster, group, Object.keys(configs), configs[OFFSET_RESET]);
+  const overrides = { ...current.overrides, ...configs };
+  const warning = await applyDefaults(cluster, queue, { ...current, overrides }, options);
+  if (warning !== null) console.warn(warning);
   await createIfMissing(cluster, topic, options);
 }
 

@@ -1,25 +1,51 @@
-/** Runs a handler for the records of a share consumer, and acknowledges each with the handler's result. */
-import type { ClusterClient } from "../../client/cluster.ts";
+/** Runs a handler for the records of a share consumer, and acknowledges each with the handler's result (ADR 48). */
+import { setImmediate } from "node:timers/promises";
+import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
 import type {
   AcknowledgeType,
   AcquiredRecord,
   LockLostError,
 } from "../../client/share/acquired_record.ts";
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
+import { Wakeup } from "../../client/share/wakeup.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import { keepingAlive, portableClock } from "../runtime/clock.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { keepingAlive, portableClock as clock } from "../runtime/clock.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
-import type { Codec, Handler, Job, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
-import { ErrorReports } from "./error_reports.ts";
+import type { Codec, Handler, Job, JobInfo, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
+import { Attempt, RejectError } from "./attempt.ts";
+import { errorOf, ErrorReports } from "./error_reports.ts";
+import { Failures } from "./failures.ts";
+import { History, type Outcome } from "./history.ts";
+import { type IsolatedWorker, Isolation, type Ticket } from "./isolation.ts";
 import { jobInfoOf } from "./jobs.ts";
 import { explainMissingTopic } from "./setup.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
+const JOB_TIMEOUT_MS = 900_000;
 const CONCURRENCY_MAX = 10_000;
+const PREPARE_BACKOFF_MS = 250;
 
-export class RejectError extends Error {
-  override name = "RejectError";
-}
+/** How long each of the two steps of closing waits for the broker, depending on the time that `stop()` has left. */
+const CLOSE_MS_MIN = 450;
+const CLOSE_MS_MAX = 5000;
+
+/** If a job has waited this long to start, handlers are blocking the event loop. */
+const BLOCKED_MS = 100;
+
+/** How long a job's start waits for an unresponsive broker to confirm the requests of other jobs. */
+const CONFIRM_MS_MAX = 2000;
+
+/**
+ * Without exemptions, a crash is charged to every acquired job. So this many jobs are fetched one by one, at
+ * startup and after an unexplained redelivery.
+ */
+const SINGLE_FETCHES = 32;
+
+const EXHAUSTED =
+  "The job used up its attempts. In the last one, its worker crashed, stopped or lost the lock.";
+
+const isolation = new Isolation(clock);
 
 export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly openCluster: () => ClusterClient;
@@ -30,45 +56,109 @@ export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly onStopped: () => void;
 }
 
-export class QueueWorker<T> implements Worker {
+interface Delivery {
+  readonly record: AcquiredRecord;
+  readonly attempt: Attempt;
+  readonly previous: Outcome | null;
+  /** A `Job` once it is decoded. */
+  job: JobInfo;
+  ticket: Ticket | null;
+  isStarted: boolean;
+}
+
+export class QueueWorker<T> implements Worker, IsolatedWorker {
+  private readonly cluster: ClusterClient;
   private readonly consumer: ShareConsumer;
   private readonly errors: ErrorReports;
-  /** A job occupies its slot until its handler returns, even after its lock is lost. */
-  private readonly running = new Map<AcquiredRecord, AbortController>();
-  /** Jobs that are running or waiting for the result of their acknowledgement. */
-  private readonly unfinished = new Set<Promise<void>>();
+  private readonly failures: Failures;
+  private readonly history = new History(clock);
+  private readonly deliveries = new Map<AcquiredRecord, Delivery>();
+  /** A job occupies its slot until its handler returns or times out, even after its lock is lost. */
+  private readonly slots = new Set<Delivery>();
+  private readonly unfinished = new Set<Promise<unknown>>();
+  private readonly acknowledgements = new Set<Promise<unknown>>();
+  /** The requests that protect jobs from a crash. No handler starts before they are confirmed. */
+  private readonly safeguards = new Set<Promise<unknown>>();
+  private readonly sleepers = new Set<Wakeup>();
+  private readonly starts = new SerialQueue();
   private readonly dispatched: Promise<void>;
   private readonly stopped = Promise.withResolvers<void>();
+  private renewedMs = -Infinity;
+  private singleFetches = SINGLE_FETCHES;
+  private isPrepared = false;
+  private isStopping = false;
   private isClosed = false;
 
   constructor(private readonly options: QueueWorkerOptions<T>) {
-    const { openCluster, topic, group, concurrency = 1, onError } = options;
+    const { openCluster, topic, group, concurrency = 1, jobTimeoutMs = JOB_TIMEOUT_MS, onError } =
+      options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > CONCURRENCY_MAX) {
       throw new RangeError(
         `Invalid concurrency ${concurrency}: use an integer from 1 to ${CONCURRENCY_MAX}`,
       );
     }
-    this.errors = new ErrorReports(portableClock, onError);
+    if (typeof jobTimeoutMs !== "number" || !(jobTimeoutMs > 0)) {
+      throw new RangeError(
+        `Invalid jobTimeoutMs ${jobTimeoutMs}: use a positive number, or Infinity`,
+      );
+    }
+    this.errors = new ErrorReports(clock, onError);
+    this.cluster = openCluster();
+    this.failures = new Failures(this.cluster, { topic, group }, this.errors);
     this.consumer = new ShareConsumer({
       openCluster,
       groupId: group,
       topics: [topic],
-      clock: portableClock,
+      clock,
       renewsLocks: true,
+      onAcquired: (records) => this.onAcquired(records),
       onLockLost: (record, error) => this.onLockLost(record, error),
-      onRetry: (error) =>
-        this.errors.reportIfPersistent(explainMissingTopic(error, topic) as Error),
+      onRetry: (error) => this.report(error),
     });
+    isolation.workers.add(this);
     this.dispatched = keepingAlive(this.dispatch(concurrency));
   }
 
+  private report(error: Error): void {
+    if (!isRetriableError(error)) this.errors.reportUnlessRepeated(error);
+    else this.errors.reportIfPersistent(explainMissingTopic(error, this.options.topic) as Error);
+  }
+
+  /** Returns false, and early, if the worker is stopping. */
+  private async sleep(delayMs: number): Promise<boolean> {
+    const wakeup = new Wakeup(clock);
+    this.sleepers.add(wakeup);
+    if (!this.isStopping) await wakeup.wait(delayMs);
+    this.sleepers.delete(wakeup);
+    return !this.isStopping;
+  }
+
+  private async prepare(): Promise<void> {
+    do {
+      try {
+        await this.failures.prepare();
+        this.isPrepared = !this.isStopping;
+      } catch (error) {
+        if (!this.isStopping) this.report(error as Error);
+      }
+    } while (!this.isPrepared && await this.sleep(PREPARE_BACKOFF_MS));
+  }
+
   private async dispatch(concurrency: number): Promise<void> {
-    const recordsMax = () => concurrency - this.running.size;
-    while (!this.isClosed) {
+    const recordsMax = () => {
+      const free = isolation.isOpen ? concurrency - this.slots.size : 0;
+      const isCareful = this.singleFetches > 0 && this.failures.policy?.reservesDelivery;
+      return isCareful ? Math.min(free, 1) : free;
+    };
+    await this.prepare();
+    while (this.isPrepared && !this.isClosed) {
       try {
         const records = await this.consumer.receive({ recordsMax, waitMs: Infinity });
         // Without a deadline, only a drained or closed consumer returns no records.
         if (records.length === 0) return;
+        if (records.some(({ deliveryCount }) => deliveryCount > 1)) await this.failures.refresh();
+        // Suspects come last, so that the other jobs finish before them.
+        records.sort((a, b) => Number(a.isExempt) - Number(b.isExempt));
         for (const record of records) this.start(record);
       } catch (error) {
         this.errors.reportUnlessRepeated(error as Error);
@@ -76,55 +166,175 @@ export class QueueWorker<T> implements Worker {
     }
   }
 
-  private start(record: AcquiredRecord): void {
-    if (!record.isHeld) return;
-    const abort = new AbortController();
-    this.running.set(record, abort);
-    const finished = this.process(record, abort.signal).then(() => {
-      this.unfinished.delete(finished);
-    });
-    this.unfinished.add(finished);
+  private onAcquired(records: readonly AcquiredRecord[]): void {
+    for (const record of records) {
+      if (this.history.isAtRisk(record, this.failures.policy)) this.exempt(record);
+    }
   }
 
   private onLockLost(record: AcquiredRecord, error: LockLostError): void {
-    this.running.get(record)?.abort(error);
+    const delivery = this.deliveries.get(record);
+    delivery?.attempt.loseLock(error);
+    if (delivery?.isStarted === false) delivery.ticket?.leave();
     this.errors.report(error, jobInfoOf(record));
   }
 
-  private decode({ record }: AcquiredRecord): T {
+  /** Never rejects: the consumer reports a lost lock, and a group may have disabled renewals. */
+  private async renew(record: AcquiredRecord, isExempt = record.isExempt): Promise<void> {
+    if (record.isHeld) await Promise.allSettled([this.consumer.setExempt(record, isExempt)]);
+  }
+
+  private exempt(record: AcquiredRecord): void {
+    if (!record.isExempt) track(this.safeguards, this.renew(record, true));
+  }
+
+  async quiesce(): Promise<void> {
+    await confirm([this.consumer.awaitFetches()]);
+    for (const record of this.consumer.buffered) this.exempt(record);
+    await confirm([...this.safeguards, ...this.acknowledgements]);
+  }
+
+  resume(): void {
+    this.consumer.checkDemand();
+  }
+
+  private start(record: AcquiredRecord): void {
+    if (!record.isHeld) return;
+    const previous = this.history.take(record);
+    const isUnexplained = record.deliveryCount > 1 && previous === null;
+    this.singleFetches = isUnexplained ? SINGLE_FETCHES : Math.max(0, this.singleFetches - 1);
+    const job = jobInfoOf(record);
+    const delivery: Delivery = {
+      record,
+      attempt: new Attempt(),
+      previous,
+      job,
+      ticket: null,
+      isStarted: false,
+    };
+    this.deliveries.set(record, delivery);
+    this.slots.add(delivery);
+    track(this.unfinished, this.process(delivery));
+  }
+
+  /** Waits until the handler may start. */
+  private async admit(delivery: Delivery): Promise<void> {
+    const { record, previous } = delivery;
+    const isAtRisk = this.history.isAtRisk(record, this.failures.policy);
+    // A job whose previous attempt threw here is no suspect. It stays exempt, and becomes one after a crash.
+    const isSuspect = isAtRisk && previous === null;
+    const staysExempt = (isAtRisk && !isSuspect) || this.failures.wouldDiscard(record);
+    if (isAtRisk || !isolation.isOpen) this.exempt(record);
+    delivery.ticket = isolation.enter(isSuspect);
+    await delivery.ticket.admitted;
+    if (record.isExempt && !staysExempt && !this.isClosed) await this.renew(record, false);
+    const admittedMs = clock.monotonic();
+    await this.starts.run(async () => {
+      await setImmediate();
+      if (this.safeguards.size > 0) await confirm(this.safeguards);
+      if (clock.monotonic() - Math.max(admittedMs, this.renewedMs) < BLOCKED_MS) return;
+      // The next handler may block too, so results are stored and locks renewed first.
+      const renewals = Array.from(this.deliveries.keys(), (each) => this.renew(each));
+      await confirm([...renewals, ...this.acknowledgements]);
+      this.renewedMs = clock.monotonic();
+    });
+  }
+
+  private decode({ record, job, attempt }: Delivery): Job<T> {
     try {
-      return this.options.codec.decode(record.value);
+      return {
+        ...job,
+        data: this.options.codec.decode(record.record.value),
+        get signal() {
+          return attempt.handlerSignal;
+        },
+      };
     } catch (cause) {
       throw new RejectError(`Failed to decode the job: ${cause}`, { cause });
     }
   }
 
   /** Never rejects. */
-  private async process(record: AcquiredRecord, signal: AbortSignal): Promise<void> {
-    const { handler, onCompleted } = this.options;
-    const info = jobInfoOf(record);
-    let job: Job<T> | undefined;
-    let type: AcknowledgeType = "accept";
+  private async process(delivery: Delivery): Promise<void> {
+    const { handler, jobTimeoutMs = JOB_TIMEOUT_MS } = this.options;
+    const { record, attempt, previous } = delivery;
     try {
-      job = { ...info, data: this.decode(record), signal };
-      await handler(job);
+      if (previous === "succeeded") delivery.job = this.decode(delivery);
+      else {
+        if (this.failures.isExhausted(record)) throw new Error(EXHAUSTED);
+        await this.admit(delivery);
+        if (!record.isHeld || this.isClosed) return this.vacate(delivery);
+        delivery.isStarted = true;
+        const job = delivery.job = this.decode(delivery);
+        await attempt.run(() => handler(job), clock, jobTimeoutMs);
+      }
+      await this.complete(delivery);
     } catch (error) {
-      type = error instanceof RejectError ? "reject" : "release";
-      const isAbort = signal.aborted &&
-        (error === signal.reason || (error as Error | null)?.cause === signal.reason);
-      if (!isAbort) this.errors.report(error, job ?? info);
+      await this.fail(delivery, error);
+    } finally {
+      this.deliveries.delete(record);
     }
-    // This also makes the consumer check for a free slot, so it is called even if the lock is lost.
-    const acknowledged = this.consumer.acknowledge(record, type);
-    // The call above may have found that the lock expired, which aborts a job only while it is listed.
-    this.running.delete(record);
+  }
+
+  /** Never rejects. */
+  private async complete(delivery: Delivery): Promise<void> {
+    const { record, attempt, job } = delivery;
+    const { mayBeIncomplete } = attempt;
+    if (!await this.acknowledge(delivery, "accept")) {
+      if (!mayBeIncomplete) this.history.add(record, "succeeded");
+      return;
+    }
     try {
-      await acknowledged;
-      if (type === "accept") await onCompleted?.(job!);
+      await this.options.onCompleted?.(job as Job<T>);
     } catch (error) {
+      this.errors.report(error, job);
+    }
+  }
+
+  private async fail(delivery: Delivery, thrown: unknown): Promise<void> {
+    const { record, attempt, job, isStarted } = delivery;
+    const error = errorOf(thrown);
+    const isLastAttempt = error instanceof RejectError ||
+      record.deliveryCount >= (this.failures.policy?.attempts ?? Infinity);
+    if (!attempt.isLockLoss(thrown)) this.errors.report(error, { ...job, isLastAttempt });
+    // A handler that has blocked beyond its lock stays a suspect.
+    const isInTime = record.isHeld && clock.monotonic() < record.lockDeadlineMs;
+    if (isStarted && isInTime && !isLastAttempt) this.history.add(record, "failed");
+    const settling = Promise.withResolvers<void>();
+    track(isStarted ? this.acknowledgements : this.safeguards, settling.promise);
+    const type = await this.failures.settle({
+      record,
+      error,
+      exempt: () => this.renew(record, true),
+      hold: (delayMs) => {
+        settling.resolve();
+        this.vacate(delivery);
+        return this.sleep(delayMs);
+      },
+    });
+    if (type === null) this.vacate(delivery);
+    else await this.acknowledge(delivery, type);
+    settling.resolve();
+  }
+
+  private vacate(delivery: Delivery): void {
+    this.slots.delete(delivery);
+    delivery.ticket?.leave();
+    this.consumer.checkDemand();
+  }
+
+  /** Returns whether the broker has confirmed it. */
+  private async acknowledge(delivery: Delivery, type: AcknowledgeType): Promise<boolean> {
+    const { record, attempt, job } = delivery;
+    const confirmed = this.consumer.acknowledge(record, type).then(() => true, (error) => {
       // A lost lock was already reported.
-      if (!signal.aborted) this.errors.report(error, job ?? info);
-    }
+      if (attempt.lockLoss === null) this.errors.report(error, job);
+      return false;
+    });
+    const isAtRisk = this.history.isAtRisk(record, this.failures.policy);
+    track(isAtRisk ? this.safeguards : this.acknowledgements, confirmed);
+    this.vacate(delivery);
+    return await confirmed;
   }
 
   /** Of several calls, the earliest timeout applies. */
@@ -134,13 +344,40 @@ export class QueueWorker<T> implements Worker {
   }
 
   private async shutDown(timeoutMs: number): Promise<void> {
+    const deadlineMs = clock.monotonic() + timeoutMs;
+    const closeMs = () =>
+      Math.min(CLOSE_MS_MAX, Math.max(CLOSE_MS_MIN, deadlineMs - clock.monotonic()));
+    this.isStopping = true;
+    for (const sleeper of this.sleepers) sleeper.notify();
     this.consumer.drain();
     const finished = this.dispatched.then(() => Promise.all(this.unfinished));
     const { promise: stopped, resolve } = this.stopped;
-    await awaitWithTimeout(portableClock, timeoutMs, Promise.race([finished, stopped]));
+    if (this.isPrepared) {
+      await awaitWithTimeout(clock, timeoutMs, Promise.race([finished, stopped]));
+    }
     this.isClosed = true;
     resolve();
-    await this.consumer.close();
+    for (const record of [...this.deliveries.keys(), ...this.consumer.buffered]) {
+      this.exempt(record);
+    }
+    await awaitWithTimeout(clock, closeMs(), Promise.all(this.safeguards));
+    await this.consumer.close(closeMs());
+    this.cluster.close();
+    isolation.workers.delete(this);
+    for (const { attempt, ticket } of this.deliveries.values()) {
+      attempt.abandon();
+      ticket?.leave();
+    }
     this.options.onStopped();
   }
+}
+
+/** Keeps a promise, which must not reject, in the set until it resolves. */
+function track(pending: Set<Promise<unknown>>, promise: Promise<unknown>): void {
+  pending.add(promise);
+  void promise.then(() => pending.delete(promise));
+}
+
+function confirm(requests: Iterable<Promise<unknown>>): Promise<unknown> {
+  return awaitWithTimeout(clock, CONFIRM_MS_MAX, Promise.all(requests));
 }

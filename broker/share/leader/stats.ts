@@ -2,6 +2,7 @@
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
+  isRenewal,
 } from "../../../coordinator/share/partition/acknowledgements.ts";
 import { CounterStore } from "../../../metrics/counter_store.ts";
 import { LatencyHistogram } from "../../../metrics/durations.ts";
@@ -35,7 +36,9 @@ export class ShareStats {
   recordAcknowledged(batches: readonly AcknowledgementBatch[]): void {
     for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
       const count = types.length === 1 ? lastOffset - firstOffset + 1 : 1;
-      for (const type of types) this.acknowledged[type] += count;
+      for (const type of types) {
+        this.acknowledged[isRenewal(type) ? AcknowledgeType.RENEW : type] += count;
+      }
     }
   }
 }

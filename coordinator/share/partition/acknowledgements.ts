@@ -1,8 +1,13 @@
 /** Validates acknowledgements, with Kafka's error codes and messages. */
 import { KafkaError } from "../../../protocol/errors.ts";
+import { RENEW_EXEMPT } from "../../../protocol/share_exemption.ts";
 import { type LockOwner, type OffsetRange, type Run, runIndexAt } from "./runs.ts";
 
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
+
+export function isRenewal(type: number): boolean {
+  return type === AcknowledgeType.RENEW || type === RENEW_EXEMPT;
+}
 
 export interface AcknowledgementBatch extends OffsetRange {
   /** One type for all offsets, or one for each. */
@@ -16,12 +21,13 @@ export interface AcknowledgedRange extends OffsetRange {
 
 /** Whether the batches are valid regardless of any state. As in Kafka, two may share an offset. */
 export function isWellFormed(batches: readonly AcknowledgementBatch[], mayRenew: boolean): boolean {
-  const typeMax = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   let previousOffset = -1;
   for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
     if (firstOffset > lastOffset || firstOffset < previousOffset) return false;
     if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1) return false;
-    for (const type of types) if (type < 0 || type > typeMax) return false;
+    for (const type of types) {
+      if (isRenewal(type) ? !mayRenew : type < 0 || type > AcknowledgeType.REJECT) return false;
+    }
     previousOffset = lastOffset;
   }
   return true;
@@ -62,7 +68,7 @@ export function checkAcknowledgements(
     if (firstOffset === ranges.at(-1)?.lastOffset) throw notAcquiredError(true);
     const added = ranges.length;
     addRanges(batch, firstOffset, ranges);
-    if (!isRenewEnabled && ranges.slice(added).some(({ type }) => type === AcknowledgeType.RENEW)) {
+    if (!isRenewEnabled && ranges.slice(added).some(({ type }) => isRenewal(type))) {
       throw invalidState("Renewing acquisition locks is not enabled for the group.");
     }
   }

@@ -5,6 +5,7 @@
  * An acknowledgement takes effect when its write is committed. The end of a lock takes effect
  * immediately, and is written until a write succeeds. At most one write is in flight.
  */
+import { RENEW_EXEMPT } from "../../../protocol/share_exemption.ts";
 import type { DeadLetterCause, DeadLetterRange } from "../dead_letter_sink.ts";
 import { DeliveryState, type StateBatch } from "../persister.ts";
 import {
@@ -12,6 +13,7 @@ import {
   type AcknowledgementBatch,
   AcknowledgeType,
   checkAcknowledgements,
+  isRenewal,
 } from "./acknowledgements.ts";
 import { type AcquireLimits, type LogBatches, planAcquisition } from "./acquisition.ts";
 import {
@@ -175,7 +177,8 @@ export class RecordStates {
     );
     let needsWrite = false;
     this.runs = updateRanges(this.runs, ranges, (run, range) => {
-      if (range.type === AcknowledgeType.RENEW) run.deadlineMs = nowMs + lockDurationMs;
+      run.isExempt = range.type === RENEW_EXEMPT;
+      if (isRenewal(range.type)) run.deadlineMs = nowMs + lockDurationMs;
       else {
         run.pendingState = acknowledgedState(run, range, conditions);
         this.markChanged(run);
@@ -226,6 +229,7 @@ export class RecordStates {
   }
 
   private endLock(run: Run, conditions: Conditions): void {
+    if (run.isExempt) return undoDelivery(run);
     enter(run, releasedState(run, conditions), conditions);
     this.markChanged(run);
   }
@@ -360,6 +364,15 @@ function acknowledgedState(
   if (type === AcknowledgeType.ACCEPT) return ACKNOWLEDGED;
   if (type === AcknowledgeType.RELEASE) return releasedState(run, conditions);
   return type === AcknowledgeType.REJECT ? failedState(run, "rejected", conditions) : ARCHIVED;
+}
+
+/** An acquisition is never stored, so undoing it needs no write. */
+function undoDelivery(run: Run): void {
+  run.state = AVAILABLE;
+  run.deliveryCount--;
+  run.owner = null;
+  run.deadlineMs = NO_DEADLINE;
+  run.isExempt = false;
 }
 
 /** Moves an Acquired run to another state. */

@@ -44,6 +44,8 @@ export class Run {
   writeId = NO_WRITE;
   /** Set if the state or the pending state is Archiving. */
   cause: DeadLetterCause | null = null;
+  /** Whether the delivery is not counted if the lock ends without an acknowledgement. */
+  isExempt = false;
 
   constructor(
     public firstOffset: number,
@@ -69,6 +71,7 @@ export class Run {
     head.deadlineMs = this.deadlineMs;
     head.pendingState = this.pendingState;
     head.writeId = this.writeId;
+    head.isExempt = this.isExempt;
     head.cause = this.cause;
     this.firstOffset = offset;
     if (this.batch !== null) this.batch.isSplit = true;
@@ -79,7 +82,8 @@ export class Run {
     return this.state === next.state && this.deliveryCount === next.deliveryCount &&
       this.owner === next.owner && this.deadlineMs === next.deadlineMs &&
       this.pendingState === next.pendingState && this.writeId === next.writeId &&
-      this.cause === next.cause && (this.batch === next.batch || isFinal(this.state));
+      this.cause === next.cause && this.isExempt === next.isExempt &&
+      (this.batch === next.batch || isFinal(this.state));
   }
 }
 

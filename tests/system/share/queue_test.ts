@@ -82,7 +82,7 @@ Deno.test("queue: a busy worker leaves the other jobs to another worker, and sto
   assertEquals([busy.errors, other.errors], [[], []]);
 });
 
-Deno.test("queue: stop() aborts and releases a job after its timeout", async () => {
+Deno.test("queue: stop() aborts a job after its timeout, without using up an attempt", async () => {
   await using node = await TestBroker.start(SMALL);
   await using queue = queueOn<string>(node);
   await queue.setup();
@@ -94,7 +94,7 @@ Deno.test("queue: stop() aborts and releases a job after its timeout", async () 
   assertEquals([first.errors, first.completed], [[first.started[0].signal.reason], []]);
   const second = observe(queue, () => {});
   await waitUntil(() => second.completed.length === 1);
-  assertEquals(attempts(second.completed), ["slow#2"]);
+  assertEquals(attempts(second.completed), ["slow#1"]);
 });
 
 Deno.test("queue: only one add() at a time polls a full buffer, so that the cost stays linear", async () => {

@@ -1,0 +1,138 @@
+/** Decides how a failed job is acknowledged, and supplies the backoff and dead letter that the broker does not (ADR 48). */
+import type { ClusterClient } from "../../client/cluster.ts";
+import type { AcknowledgeType, AcquiredRecord } from "../../client/share/acquired_record.ts";
+import { backoffMs } from "../../lib/async/backoff.ts";
+import { RejectError } from "./attempt.ts";
+import type { ErrorReports } from "./error_reports.ts";
+import { LetterWriter } from "./letter_writer.ts";
+import {
+  BACKOFF_MS_DEFAULT,
+  type Policy,
+  policyOf,
+  type QueueName,
+  readGroupConfigs,
+} from "./policy.ts";
+import { applyDefaults } from "./setup.ts";
+
+const BACKOFF_MS_MAX = 300_000;
+const WRITE_BACKOFF_MS_MAX = 10_000;
+
+/** A failure reads the group's configs again if they are older than this. */
+const POLICY_AGE_MS_MAX = 1000;
+
+export interface FailedJob {
+  readonly record: AcquiredRecord;
+  readonly error: Error;
+  /** Frees the job's slot and keeps its lock for this long. Returns false early if the worker stops. */
+  hold(delayMs: number): Promise<boolean>;
+  /** Keeps the broker from discarding the job if the worker exits. */
+  exempt(): Promise<void>;
+}
+
+export class Failures {
+  /** Null if the principal may not read the group's configs. The broker alone then handles failures. */
+  policy: Policy | null = null;
+  private loadedMs = -Infinity;
+  private loading: Promise<void> | null = null;
+  private readonly letters: LetterWriter;
+  private readonly warnings = new Set<string>();
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly queue: QueueName,
+    private readonly errors: ErrorReports,
+  ) {
+    this.letters = new LetterWriter(cluster, queue);
+  }
+
+  /** Must succeed before the first fetch. It throws while the topic is missing, because `setup()` creates that last. */
+  async prepare(): Promise<void> {
+    const { cluster, queue } = this;
+    await cluster.topic(queue.topic);
+    const configs = await readGroupConfigs(cluster, queue.group);
+    const warning = configs !== null
+      ? await applyDefaults(cluster, queue, configs)
+      : `Queue ${queue.topic} cannot verify that failed jobs are kept, or add errors to dead letters. ` +
+        `Grant its workers DescribeConfigs on group ${queue.group}.`;
+    if (warning !== null) this.warnOnce("defaults", warning);
+    await this.load();
+  }
+
+  private warnOnce(subject: "defaults" | "letters", message: string): void {
+    if (!this.warnings.has(subject)) console.warn(message);
+    this.warnings.add(subject);
+  }
+
+  private async load(): Promise<void> {
+    const configs = await readGroupConfigs(this.cluster, this.queue.group);
+    this.policy = configs && policyOf(this.queue, configs);
+    this.loadedMs = this.cluster.clock.monotonic();
+  }
+
+  /** Never rejects. The previous policy applies if the configs are unavailable. */
+  async refresh(): Promise<void> {
+    if (this.cluster.clock.monotonic() - this.loadedMs < POLICY_AGE_MS_MAX) return;
+    await (this.loading ??= this.load()
+      .catch((error) => this.errors.reportIfPersistent(error))
+      .finally(() => this.loading = null));
+  }
+
+  /** Whether the job has no attempt left, and was delivered only for its dead letter. */
+  isExhausted({ deliveryCount }: AcquiredRecord): boolean {
+    return this.policy !== null && this.policy.reservesDelivery &&
+      deliveryCount > this.policy.attempts;
+  }
+
+  /** Whether the broker would drop the job without a dead letter if this delivery ended in a crash. */
+  wouldDiscard({ deliveryCount }: AcquiredRecord): boolean {
+    const { policy } = this;
+    return policy !== null && !policy.hasBrokerLetters && deliveryCount >= policy.attempts;
+  }
+
+  /** Returns null if the job must stay unacknowledged. Never rejects. */
+  async settle(job: FailedJob): Promise<AcknowledgeType | null> {
+    const { record, error } = job;
+    const type = error instanceof RejectError ? "reject" : "release";
+    for (let retries = 0; record.isHeld; retries++) {
+      await this.refresh();
+      const { policy } = this;
+      if (policy === null || record.lockDeadlineMs <= this.cluster.clock.monotonic()) return type;
+      if (type === "release" && record.deliveryCount < policy.attempts) {
+        const delayMs = backoffMs(record.deliveryCount - 1, BACKOFF_MS_DEFAULT, BACKOFF_MS_MAX);
+        if (!policy.hasBrokerBackoff) await job.hold(delayMs);
+        return type;
+      }
+      if (policy.deadLetterTopic === null || !record.isHeld) return type;
+      // After a rejection, the broker would write a second dead letter.
+      if (await this.writeLetter(job, policy)) return policy.hasBrokerLetters ? "accept" : "reject";
+      if (policy.hasBrokerLetters) return type;
+      await job.exempt();
+      if (!await job.hold(backoffMs(retries, BACKOFF_MS_DEFAULT, WRITE_BACKOFF_MS_MAX))) break;
+    }
+    return null;
+  }
+
+  private async writeLetter({ record, error }: FailedJob, policy: Policy): Promise<boolean> {
+    const topic = policy.deadLetterTopic!;
+    try {
+      await this.letters.write(topic, record, error);
+      return true;
+    } catch (cause) {
+      if (!record.isHeld) return false;
+      const message =
+        `Failed to write to the dead-letter topic ${topic} (${cause}). It must exist, and ` +
+        `workers need Write on it, and DescribeConfigs on it and on ${this.queue.topic}.`;
+      if (policy.hasBrokerLetters) {
+        this.warnOnce(
+          "letters",
+          `${message} The broker writes the dead letter without the handler's error.`,
+        );
+      } else {
+        this.errors.reportUnlessRepeated(
+          new Error(`${message} Failed jobs stay in the queue.`, { cause }),
+        );
+      }
+      return false;
+    }
+  }
+}

@@ -1,0 +1,65 @@
+/** Derives from a group's configs what the broker does with a failed job, and what the worker must do (ADR 48). */
+import { configValues, describeConfigs, groupResource } from "../../client/admin/configs.ts";
+import { defaultDeadLetterTopic } from "../../client/admin/dead_letter_topic.ts";
+import { failedTo } from "../../client/admin/requests.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
+
+export const OFFSET_RESET = "share.auto.offset.reset";
+export const DELIVERY_LIMIT = "share.delivery.count.limit";
+export const BACKOFF = "takhin.share.retry.backoff.ms";
+export const BACKOFF_MAX = "takhin.share.retry.backoff.max.ms";
+export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
+export const DEAD_LETTER_COPY = "errors.deadletterqueue.copy.record.enable";
+
+export const BACKOFF_MS_DEFAULT = 1000;
+export const ATTEMPTS_DEFAULT = 5;
+
+export interface QueueName {
+  readonly topic: string;
+  readonly group: string;
+}
+
+export interface GroupConfigs {
+  /** Every config that the broker supports. */
+  readonly values: Readonly<Record<string, string>>;
+  /** The configs that are set on the group. */
+  readonly overrides: Readonly<Record<string, string>>;
+}
+
+export interface Policy {
+  /** How often a handler runs for one job. */
+  readonly attempts: number;
+  /** Whether the broker has no dead-letter topics, so that the last delivery only writes the dead letter. */
+  readonly reservesDelivery: boolean;
+  readonly hasBrokerBackoff: boolean;
+  readonly hasBrokerLetters: boolean;
+  /** Where the worker writes dead letters; null if the group has turned them or their copies off. */
+  readonly deadLetterTopic: string | null;
+}
+
+/** Returns null if the principal lacks DescribeConfigs on the group. */
+export function readGroupConfigs(
+  cluster: ClusterClient,
+  group: string,
+): Promise<GroupConfigs | null> {
+  return cluster.withRetries(async () => {
+    const [{ error, configs }] = await describeConfigs(cluster, [groupResource(group)]);
+    if (error?.errorName === "GROUP_AUTHORIZATION_FAILED") return null;
+    if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
+    return { values: configValues(configs), overrides: configValues(configs, "group") };
+  });
+}
+
+export function policyOf({ topic, group }: QueueName, { values, overrides }: GroupConfigs): Policy {
+  const reservesDelivery = !(DEAD_LETTER_TOPIC in values);
+  const name = overrides[DEAD_LETTER_TOPIC]?.trim() ?? defaultDeadLetterTopic(group);
+  // A job of the dead-letter topic itself is already there.
+  const isOff = name === "" || name === topic || overrides[DEAD_LETTER_COPY] === "false";
+  return {
+    attempts: Number(values[DELIVERY_LIMIT] ?? ATTEMPTS_DEFAULT) - (reservesDelivery ? 1 : 0),
+    reservesDelivery,
+    hasBrokerBackoff: BACKOFF in overrides,
+    hasBrokerLetters: DEAD_LETTER_TOPIC in overrides,
+    deadLetterTopic: isOff ? null : name,
+  };
+}
