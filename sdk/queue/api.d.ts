@@ -1,7 +1,12 @@
 /** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.3. */
-import type { ConnectionOptions } from "../connection.d.ts";
+import type { CompressionType, ConnectionOptions } from "../connection.d.ts";
 
-export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+export type {
+  CompressionType,
+  ConnectionOptions,
+  SaslOptions,
+  TlsOptions,
+} from "../connection.d.ts";
 
 /** Converts between a job's data and its record's value. */
 export interface Codec<T> {
@@ -13,6 +18,10 @@ export interface Codec<T> {
 export interface QueueOptions<T> extends ConnectionOptions {
   /** The share group of the workers (default: the topic's name). Each group receives every job. */
   readonly group?: string;
+  /** How `add` compresses jobs (default: `"none"`). */
+  readonly compression?: CompressionType;
+  /** The deadline of each call, counted from the call (default: 10,000 for `add`, and 30,000 for the others). */
+  readonly timeoutMs?: number;
   /** Default: JSON. A `Date` arrives as its ISO string; values that would be lost, such as a `Map`, are rejected. */
   readonly codec?: Codec<T>;
   /** Whether the default codec rejects a job with an integer that JavaScript would round (default), or reads it as a string. */
@@ -201,6 +210,13 @@ export class JobTimeoutError extends Error {
 /** The job's lock expired or its connection was lost, so the broker may deliver the job again. */
 export class LockLostError extends Error {
   private constructor();
+}
+
+/** A call missed its deadline. `cause` is the last error that it retried, if any. */
+export class TimeoutError extends Error {
+  private constructor();
+  /** "failed" if the call certainly had no effect, and will have none. */
+  readonly outcome: "failed" | "unknown";
 }
 
 /** The broker did not confirm a job's result, so it may deliver the job again. */
