@@ -227,6 +227,7 @@ export class Producer implements AsyncDisposable {
     if (queue === undefined) {
       throw new RangeError(`Invalid partition ${target}: topic ${topic} has ${count} partitions`);
     }
+    if (ticket !== undefined) ticket.partition = target;
     const bytes = estimateRecordSize(record);
     let batch = queue.batches.at(-1);
     if (batch?.state === "open" && batch.bytes + bytes > BATCH_BYTES_MAX) batch.state = "full";

@@ -5,6 +5,8 @@ export interface SendTicket {
   isCanceled: boolean;
   /** Set by the producer while an attempt may have written the record. */
   isInDoubt: boolean;
+  /** Set by the producer once the record is queued. */
+  partition: number | null;
 }
 
 /** The record is not in the current topic, and a new producer must select its partition. */

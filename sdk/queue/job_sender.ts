@@ -12,7 +12,7 @@ import { TimeoutError } from "../runtime/timeout_error.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
 /** Longer than Kafka's `broker.session.timeout.ms`, after which a dead leader is replaced. */
-export const ADD_TIMEOUT_MS = 10_000;
+const ADD_TIMEOUT_MS = 10_000;
 
 /** A worker receives the whole batch for each job that it acquires, so batches are small. */
 const BATCH_RECORDS_MAX = 100;
@@ -30,6 +30,8 @@ export class JobSender {
   private refreshDueMs = -Infinity;
   /** Only the first waiting job polls the producer's buffer. Waking all of them for each batch takes quadratic time. */
   private readonly admissions = new SerialQueue();
+  /** The time of the last acknowledgement by partition. Null represents any partition. */
+  private readonly acknowledgedMs = new Map<number | null, number>();
 
   constructor(
     private readonly cluster: ClusterClient,
@@ -38,11 +40,17 @@ export class JobSender {
     private readonly compression?: CompressionId,
   ) {}
 
-  /** Throws `TimeoutError`, or the broker's permanent error. */
-  send(record: RecordInput, timeoutMs = ADD_TIMEOUT_MS): Promise<RecordMetadata> {
-    const ticket: SendTicket = { isCanceled: false, isInDoubt: false };
+  /**
+   * Throws `TimeoutError`, or the broker's permanent error. A bulk load must not fail on a healthy broker, so the default
+   * timeout starts over whenever a job ahead of this one is acknowledged.
+   */
+  send(record: RecordInput, timeoutMs?: number): Promise<RecordMetadata> {
+    const ticket: SendTicket = { isCanceled: false, isInDoubt: false, partition: null };
     const startMs = this.cluster.clock.monotonic();
-    return this.calls.limit(timeoutMs, this.deliver(record, ticket), (reason) => {
+    const progressMs = timeoutMs === undefined
+      ? () => this.acknowledgedMs.get(ticket.partition)
+      : undefined;
+    return this.calls.limit(timeoutMs ?? ADD_TIMEOUT_MS, this.deliver(record, ticket), (reason) => {
       ticket.isCanceled = true;
       const { lastRetry } = this.cluster;
       const cause = lastRetry !== null && lastRetry.atMs >= startMs ? lastRetry.error : undefined;
@@ -51,7 +59,7 @@ export class JobSender {
         ? ["unknown", "The outcome is unknown: the job may have been stored"] as const
         : ["failed", "The job was not stored"] as const;
       return new TimeoutError(`add() to ${this.topic} ${reason}. ${meaning}`, outcome, explained);
-    });
+    }, progressMs);
   }
 
   /** Makes the next job wait for current metadata. */
@@ -119,6 +127,9 @@ export class JobSender {
       linger: () => new Promise((resolve) => setImmediate(resolve)),
       batchRecordsMax: BATCH_RECORDS_MAX,
       random: Math.random,
+    }, ({ partition }) => {
+      const nowMs = cluster.clock.monotonic();
+      this.acknowledgedMs.set(partition, nowMs).set(null, nowMs);
     });
     await producer.start();
     return producer;

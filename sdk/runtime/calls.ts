@@ -28,9 +28,14 @@ export class Calls {
 
   /**
    * Settles like `work`, unless the deadline or `close` comes first. It then rejects with the result of `abandon`,
-   * which must also stop the work.
+   * which must also stop the work. If `progressMs` returns a monotonic time after the call, the timeout counts from then.
    */
-  limit<T>(timeoutMs: number, work: Promise<T>, abandon: (reason: string) => unknown): Promise<T> {
+  limit<T>(
+    timeoutMs: number,
+    work: Promise<T>,
+    abandon: (reason: string) => unknown,
+    progressMs?: () => number | undefined,
+  ): Promise<T> {
     const { clock, pending } = this;
     if (pending.size === 0) void keepingAlive((this.idle = Promise.withResolvers()).promise);
     return new Promise((resolve, reject) => {
@@ -40,12 +45,21 @@ export class Calls {
         if (pending.delete(interrupt) && pending.size === 0) this.idle!.resolve();
       };
       const interrupt = (reason: string) => settle(reject, abandon(reason));
-      const expire = () => interrupt(`timed out after ${timeoutMs} ms`);
-      const dueMs = clock.monotonic() + timeoutMs;
-      let timer = clock.schedule(timeoutMs, () => {
-        if (clock.monotonic() < dueMs + BLOCKED_LOOP_GRACE_MS) expire();
-        else timer = clock.schedule(BLOCKED_LOOP_GRACE_MS, expire);
-      });
+      const startMs = clock.monotonic();
+      let dueMs = startMs + timeoutMs;
+      let hadGrace = false;
+      const check = () => {
+        const nowMs = clock.monotonic();
+        const isBlocked = !hadGrace && nowMs >= dueMs + BLOCKED_LOOP_GRACE_MS;
+        const movedMs = progressMs?.() ?? -Infinity;
+        if (movedMs > startMs && movedMs + timeoutMs > nowMs) dueMs = movedMs + timeoutMs;
+        else if (isBlocked) {
+          hadGrace = true;
+          dueMs = nowMs + BLOCKED_LOOP_GRACE_MS;
+        } else return interrupt(`timed out after ${timeoutMs} ms`);
+        timer = clock.schedule(Math.ceil(dueMs - nowMs), check);
+      };
+      let timer = clock.schedule(timeoutMs, check);
       pending.add(interrupt);
       work.then((value) => settle(resolve, value), (error) => settle(reject, error));
     });

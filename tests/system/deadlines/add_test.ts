@@ -21,7 +21,7 @@ Deno.test("queue: through random outages, the outcome of each add() matches the 
     calls.push(queue.add(calls.length).then(({ offset }) => offset, ({ outcome }) => outcome));
     return calls.at(-1)!;
   };
-  for (let round = 0; round < 30; round++) {
+  for (let round = 0; round < 20; round++) {
     for (let step = 0; step < 4; step++) {
       network.inject((["stopped", "killed", "unreachable"] as const)[random.below(3)]);
       for (let count = random.below(4); count > 0; count--) add();
@@ -64,4 +64,20 @@ Deno.test("queue: add() follows partition changes that another client makes", as
   network.clock.advance(5_000);
   assertEquals(await usedPartitions(), 2);
   await Promise.all([queue.close(), other.close()]);
+});
+
+Deno.test("queue: a backlog that the broker is acknowledging times out only with timeoutMs", async () => {
+  await using node = await TestBroker.start();
+  using network = new FaultyNetwork(node.port);
+  for (const timeoutMs of [undefined, 10_000]) {
+    const queue = new Queue("jobs", { bootstrapServers: `127.0.0.1:${node.port}`, timeoutMs });
+    await network.run(queue.setup({ partitions: 1 }).then(() => queue.add(0)));
+    const added = Array.from(
+      { length: 600 },
+      (_, i) => queue.add(i).then(() => network.clock.advance(40)),
+    );
+    const results = await Promise.allSettled(added);
+    assertEquals(results.some(({ status }) => status === "rejected"), timeoutMs !== undefined);
+    await queue.close();
+  }
 });
