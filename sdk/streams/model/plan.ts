@@ -60,6 +60,8 @@ export interface OperatorContext {
   /** Encodes a message and adds it to the transaction. */
   emit(sink: CodecUse, message: Message): void;
   drop(reason: DropReason): void;
+  /** Whether records of other tasks close the windows of this operator too. */
+  readonly sharesStreamTime?: boolean;
   /** A window operator calls this for each record. Returns the time by which it may close windows. */
   closingTime(timestamp: number): number;
   /** Forwards the result of a window that closed at `closedMs`, which may be long before the current record. */

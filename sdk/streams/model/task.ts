@@ -21,6 +21,8 @@ export interface InputHead {
 }
 
 export interface WindowClock {
+  /** See `OperatorContext.sharesStreamTime`. */
+  readonly isShared?: boolean;
   /** See `OperatorContext.closingTime`. The other arguments describe the input record. */
   observe(timestamp: number, topic: string | null, orderTime: number): number;
 }
@@ -68,6 +70,8 @@ export interface TaskHost {
   /** Whether a source's partition may have records that are not enqueued yet. The task then waits for them (KIP-695). */
   hasLag(topic: string): boolean;
   readonly order?: InputOrder;
+  /** Whether tables go first at equal timestamps. Otherwise the order of arrival decides, as in Kafka. */
+  readonly ranksTies?: boolean;
   /** By source index. Called for each valid record, with its decoded key. */
   readonly keyChecks?: readonly (KeyCheck | undefined)[];
   /** Whether the host must commit before the task takes another record. */

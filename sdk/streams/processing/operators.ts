@@ -166,6 +166,10 @@ class Context implements OperatorContext {
     });
   }
 
+  get sharesStreamTime(): boolean {
+    return this.clock?.isShared ?? this.clock !== undefined;
+  }
+
   closingTime(timestamp: number): number {
     const { topic, orderTime } = this.environment.cursor;
     return this.clock?.observe(timestamp, topic, orderTime) ?? timestamp;
@@ -173,7 +177,7 @@ class Context implements OperatorContext {
 
   forwardClosed(closedMs: number, forward: Forward, result: Message): void {
     const { cursor, cursor: { orderTime } } = this.environment;
-    cursor.orderTime = Math.min(orderTime, closedMs);
+    if (this.sharesStreamTime) cursor.orderTime = Math.min(orderTime, closedMs);
     forward(result);
     cursor.orderTime = orderTime;
   }

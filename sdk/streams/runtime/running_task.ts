@@ -89,6 +89,7 @@ export class RunningTask {
       },
       hasLag: (topic) => this.sourceOf(topic).input.hasLag,
       order: this.order,
+      ranksTies: true,
       isFull: () => state.bufferedBytes + output.bytes >= this.bytesMax,
       onDropped: (record) => {
         this.counters.dropped[record.reason]++;
