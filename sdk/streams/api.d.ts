@@ -159,7 +159,7 @@ export class Topology {
   /** Checks the topics, creates the internal ones and joins the group. It resolves once the first tasks are restored. */
   start(options?: StartOptions): Promise<Application>;
   /** Deletes the internal topics and the group's offsets, so that the next start reprocesses all input. No instance may be running. */
-  reset(options?: ConnectionOptions): Promise<void>;
+  reset(options?: ConnectionOptions & Pick<StartOptions, "timeout">): Promise<void>;
   /** Runs the topology in memory, on one partition, without a broker. Only the timeout of `mapAsync` uses real time. */
   test(options?: TestOptions): TestDriver;
 }
@@ -609,6 +609,11 @@ export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   readonly logger?: Logger;
   /** Aborts a pending `start`, which then rejects with the signal's reason. Afterward, it acts like `stop`. */
   readonly signal?: AbortSignal;
+  /**
+   * The deadline of `reset`, and of the topic and schema checks of `start`. The rebalance and the restoration fail only
+   * if no broker responds for this long (default: 60 seconds, and 10 seconds for the first response).
+   */
+  readonly timeout?: Duration;
 }
 
 /** Counters cover the committed work of this instance since it started. */
@@ -719,6 +724,13 @@ export class ProcessingError extends Error {
   private constructor();
   readonly operator: string;
   readonly source: DroppedRecord["source"];
+}
+
+/** A call missed its deadline. `cause` is the last error that it retried, if any. */
+export class TimeoutError extends Error {
+  private constructor();
+  /** "failed" if the call certainly had no effect, and will have none. */
+  readonly outcome: "failed" | "unknown";
 }
 
 /** The queried partition belongs to another instance, or is being restored. */

@@ -1,4 +1,5 @@
 /** The entry point of `takhin/streams`. `api.d.ts` has its documentation and its published types. */
+export { TimeoutError } from "../runtime/timeout_error.ts";
 export { codec } from "./codecs/codecs.ts";
 export { schemaRegistry } from "./codecs/registry/schema_registry.ts";
 export { topic } from "./codecs/topic.ts";

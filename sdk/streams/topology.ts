@@ -60,7 +60,9 @@ export class Topology implements api.Topology {
     return await startApplication(plan, options);
   }
 
-  async reset(options: api.ConnectionOptions = {}): Promise<void> {
+  async reset(
+    options: api.ConnectionOptions & Pick<api.StartOptions, "timeout"> = {},
+  ): Promise<void> {
     const plan = this.#seal();
     const { resetApplication } = await import("./cluster/reset.ts");
     await resetApplication(plan, options);

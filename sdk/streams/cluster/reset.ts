@@ -5,11 +5,11 @@ import { deleteGroup } from "../../../client/admin/groups.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { clientFactory } from "../../runtime/clients.ts";
-import { keepingAlive } from "../../runtime/clock.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { StartOptions } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
+import { CallDeadline } from "./call_deadline.ts";
 import { explainDenied } from "./errors.ts";
 import { activeInstances } from "./group_protocol.ts";
 import { changelogTopics, repartitionTopics } from "./layout.ts";
@@ -89,7 +89,7 @@ export async function resetApplication(
   requireKnownOptions("reset()", options, START_OPTIONS);
   const cluster = clientFactory(options, plan.applicationId)();
   try {
-    await keepingAlive(reset(cluster, plan));
+    await new CallDeadline("reset()", options.timeout).run(cluster, () => reset(cluster, plan));
   } catch (error) {
     throw explainDenied(error, plan.applicationId);
   } finally {

@@ -16,4 +16,5 @@ export const START_OPTIONS = [
   "acceptChanges",
   "logger",
   "signal",
+  "timeout",
 ] as const;

@@ -4,6 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { clientFactory } from "../../runtime/clients.ts";
 import { keepingAlive } from "../../runtime/clock.ts";
 import type { Application, StartOptions } from "../api.d.ts";
+import { CallDeadline } from "../cluster/call_deadline.ts";
 import { prepareApplication } from "../cluster/prepare.ts";
 import { bindCodecs } from "../codecs/binding.ts";
 import type { TopologyPlan } from "../model/plan.ts";
@@ -57,9 +58,11 @@ async function createInstance(
   const admin = resources.track(factory());
   const { signal = new AbortController().signal } = options;
   signal.throwIfAborted();
-  const preparing = prepareApplication(admin, plan, { ...options, logger: settings.logger });
-  const layout = await abortable(signal, preparing);
-  const codecs = await abortable(signal, bindCodecs(plan));
+  const preparing = new CallDeadline("start()", options.timeout).run(admin, async () => ({
+    layout: await prepareApplication(admin, plan, { ...options, logger: settings.logger }),
+    codecs: await bindCodecs(plan),
+  }));
+  const { layout, codecs } = await abortable(signal, preparing);
   const { globalStates } = resources;
   for (const { id, state } of layout.globals) globalStates.set(id, await storage.open(id, state));
   const parts = { plan, options, settings, layout, storage, codecs, globalStates };
@@ -78,12 +81,23 @@ async function start(plan: TopologyPlan, options: StartOptions): Promise<Applica
   signal?.addEventListener("abort", requestStop);
   const running = keepingAlive(instance.run(() => resources.release()))
     .finally(() => signal?.removeEventListener("abort", requestStop));
-  await Promise.race([instance.started.promise, running.then(() => signal?.throwIfAborted())]);
+  const started = Promise.race([
+    instance.started.promise,
+    running.then(() => signal?.throwIfAborted()),
+  ]);
   const stop = async () => {
     requestStop();
     // `finished` reports a failure.
     await Promise.allSettled([running]);
   };
+  const probe = clientFactory(options, plan.applicationId)();
+  try {
+    await new CallDeadline("start()", options.timeout).whileReachable(probe, started);
+  } catch (error) {
+    instance.fail(error);
+    await stop();
+    throw error;
+  }
   return {
     get state() {
       return instance.state;

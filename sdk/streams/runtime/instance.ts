@@ -151,7 +151,8 @@ export class Instance {
     this.aborted.signal.addEventListener("abort", timer.cancel);
   }
 
-  private fail(error: unknown): void {
+  /** Makes `run` reject without a commit. */
+  fail(error: unknown): void {
     if (this.aborted.signal.aborted) return;
     this.failure = { error };
     this.stopping.abort(error);
