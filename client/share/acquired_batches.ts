@@ -11,8 +11,8 @@ import {
   batchesOf,
   MAX_DECOMPRESSED_BATCH_BYTES,
   type Record,
-  recordsOf,
 } from "../../protocol/records/read.ts";
+import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 
 export interface OffsetRange {
   readonly firstOffset: number;
@@ -33,11 +33,32 @@ export interface AcquiredBatches {
   readonly error: Error | null;
 }
 
-/** Node.js 20 has no synchronous Zstandard decoder. */
-async function readRecords(batch: BatchView): Promise<Record[]> {
+/** Decodes only the records in a range. It is asynchronous because Node.js 20 has no synchronous Zstandard decoder. */
+async function readRecords(
+  batch: BatchView,
+  firstOffset: number,
+  lastOffset: number,
+): Promise<Record[]> {
   const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
   const codec = batch.compression as CompressionId;
-  return recordsOf(batch, await decompressAsync(codec, stored, MAX_DECOMPRESSED_BATCH_BYTES));
+  const data = await decompressAsync(codec, stored, MAX_DECOMPRESSED_BATCH_BYTES);
+  const cursor = new RecordCursor().reset(data, 0, data.length, batch.recordCount);
+  const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp } = batch;
+  const records: Record[] = [];
+  while (cursor.next()) {
+    const offset = baseOffset + cursor.offsetDelta;
+    if (offset > lastOffset) break;
+    if (offset < firstOffset) continue;
+    const timestamp = isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta;
+    records.push({
+      offset,
+      timestamp,
+      key: cursor.key,
+      value: cursor.value,
+      headers: cursor.headers(),
+    });
+  }
+  return records;
 }
 
 /** Reads the batches that overlap a range, up to the first corrupt one. Offsets below `endOffset` were covered. */
@@ -51,7 +72,8 @@ async function readBatches(bytes: Uint8Array, ranges: readonly OffsetRange[]) {
       while (next < ranges.length && ranges[next].lastOffset < batch.baseOffset) next++;
       const isAcquired = next < ranges.length && ranges[next].firstOffset <= batch.lastOffset;
       if (isAcquired && !batch.isControl) {
-        for (const record of await readRecords(batch)) records.push(record);
+        const read = await readRecords(batch, ranges[next].firstOffset, ranges.at(-1)!.lastOffset);
+        for (const record of read) records.push(record);
       }
       endOffset = batch.nextOffset;
     }

@@ -13,6 +13,7 @@ import type { PartitionLog } from "../../../storage/log/log.ts";
 import type { BatchSearch } from "../../../storage/segment/segment_scan.ts";
 import type { BatchCipher } from "../../../storage/encryption/batch_cipher.ts";
 import { BatchIndex } from "./batch_index.ts";
+import { BatchTrimmer } from "./batch_trimmer.ts";
 import { type ShareGroupConfig, ShareGroupConfigs } from "./group_config.ts";
 import { WorkQueue } from "./scheduling.ts";
 import { ShareStats } from "./stats.ts";
@@ -44,6 +45,7 @@ export class ShareEnvironment {
   private readonly configs: ShareGroupConfigs;
   /** By log directory. */
   private readonly diskLoads = new Map<string, PacedLimit>();
+  private trimmerIfAny: BatchTrimmer | null = null;
   private batchIndexIfAny: BatchIndex | null = null;
 
   constructor(readonly options: ShareLeaderOptions) {
@@ -54,6 +56,10 @@ export class ShareEnvironment {
 
   get batchIndex(): BatchIndex {
     return this.batchIndexIfAny ??= new BatchIndex();
+  }
+
+  get trimmer(): BatchTrimmer {
+    return this.trimmerIfAny ??= new BatchTrimmer(this.options.clock);
   }
 
   configOf(groupId: string): ShareGroupConfig {

@@ -66,7 +66,8 @@ export interface ByteLimits {
 
 export interface Delivery {
   readonly acquired: readonly AcquiredRange[];
-  readonly records: LogSlice;
+  readonly records: LogSlice | Uint8Array;
+  readonly isEncrypted: boolean;
 }
 
 /** "skipped" means that only aborted or deleted offsets were found, and that more may follow. */
@@ -322,8 +323,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     const acquired = slice === null ? [] : loaded.acquire(owner, batchIndex, limits);
     if (acquired.length > 0) {
       const { firstOffset } = acquired[0];
-      const records = batchIndex.sliceOf(slice!, firstOffset, acquired.at(-1)!.lastOffset);
-      return { acquired, records };
+      const { lastOffset } = acquired.at(-1)!;
+      const stored = batchIndex.sliceOf(slice!, firstOffset, lastOffset);
+      const trimmed = limits.isRecordLimit && !stored.isEncrypted
+        ? this.environment.trimmer.trim(this.id, stored, { firstOffset, lastOffset })
+        : null;
+      return { acquired, records: trimmed ?? stored, isEncrypted: stored.isEncrypted };
     }
     this.isStalled = loaded.fetchOffset === offset;
     return this.isStalled ? "unavailable" : "skipped";

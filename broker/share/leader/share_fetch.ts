@@ -254,7 +254,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       for (const each of result.acquired) {
         this.recordCount += each.lastOffset - each.firstOffset + 1;
       }
-      return result.records.isEncrypted && this.bytes >= DECRYPTED_BYTES_MAX ? "full" : "done";
+      return result.isEncrypted && this.bytes >= DECRYPTED_BYTES_MAX ? "full" : "done";
     } catch (error) {
       this.fail(partition, source.partition.topic, error);
       return "done";
