@@ -6,10 +6,22 @@ import type { ClusterClient } from "../../client/cluster.ts";
 
 export const OFFSET_RESET = "share.auto.offset.reset";
 export const DELIVERY_LIMIT = "share.delivery.count.limit";
+export const LOCK_DURATION = "share.record.lock.duration.ms";
 export const BACKOFF = "takhin.share.retry.backoff.ms";
 export const BACKOFF_MAX = "takhin.share.retry.backoff.max.ms";
 export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 export const DEAD_LETTER_COPY = "errors.deadletterqueue.copy.record.enable";
+
+/** Takhin describes its extensions only if they are set or requested by name. */
+const KEYS = [
+  OFFSET_RESET,
+  DELIVERY_LIMIT,
+  LOCK_DURATION,
+  BACKOFF,
+  BACKOFF_MAX,
+  DEAD_LETTER_TOPIC,
+  DEAD_LETTER_COPY,
+];
 
 export const BACKOFF_MS_DEFAULT = 1000;
 export const ATTEMPTS_DEFAULT = 5;
@@ -20,7 +32,7 @@ export interface QueueName {
 }
 
 export interface GroupConfigs {
-  /** Every config that the broker supports. */
+  /** The queue's configs that the broker supports. */
   readonly values: Readonly<Record<string, string>>;
   /** The configs that are set on the group. */
   readonly overrides: Readonly<Record<string, string>>;
@@ -43,7 +55,9 @@ export function readGroupConfigs(
   group: string,
 ): Promise<GroupConfigs | null> {
   return cluster.withRetries(async () => {
-    const [{ error, configs }] = await describeConfigs(cluster, [groupResource(group)]);
+    const [{ error, configs }] = await describeConfigs(cluster, [groupResource(group)], {
+      keys: KEYS,
+    });
     if (error?.errorName === "GROUP_AUTHORIZATION_FAILED") return null;
     if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
     return { values: configValues(configs), overrides: configValues(configs, "group") };

@@ -28,6 +28,7 @@ import {
   DEAD_LETTER_TOPIC,
   DELIVERY_LIMIT,
   type GroupConfigs,
+  LOCK_DURATION,
   OFFSET_RESET,
   type QueueName,
   readGroupConfigs,
@@ -66,7 +67,7 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
   const configs = Object.entries({
     [OFFSET_RESET]: "earliest",
     [DELIVERY_LIMIT]: options.deliveryLimit,
-    "share.record.lock.duration.ms": options.lockDurationMs,
+    [LOCK_DURATION]: options.lockDurationMs,
     [BACKOFF]: options.backoffMs,
     [BACKOFF_MAX]: options.backoffMaxMs,
     [DEAD_LETTER_TOPIC]: deadLetterTopic,
