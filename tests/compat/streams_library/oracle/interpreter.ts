@@ -34,7 +34,7 @@ const TEXT: api.Codec<Present> = {
   decode: codec.string.decode,
 };
 
-const topicOf = (name: string) => topic(name, codec.string, TEXT);
+export const topicOf = (name: string) => topic(name, codec.string, TEXT);
 
 /** These steps keep their input's values, and so its codec. */
 const KEEPS_CODEC: ReadonlySet<Step["op"]> = new Set(
@@ -65,17 +65,22 @@ const KEEPS_WINDOW: ReadonlySet<Step["op"]> = new Set(
   ] as const,
 );
 
-class Builder {
-  readonly topology = new Topology("oracle");
+export class Builder {
+  readonly topology: Topology;
   /** The key-value stores by name. */
   readonly queryable = new Map<string, Queryable>();
   private readonly stores = new Map<string, api.Store<string, Present>>();
-  private readonly results = new Map<string, unknown>();
+  readonly results = new Map<string, unknown>();
   /** The steps whose codec the library must infer. The others specify it. */
   private readonly encoded = new Set<string>();
   private readonly windowed = new Set<string>();
 
-  add(step: Step): void {
+  constructor(applicationId: string, steps: readonly Step[]) {
+    this.topology = new Topology(applicationId);
+    for (const step of steps) this.add(step);
+  }
+
+  private add(step: Step): void {
     const { id, op, from } = step;
     const result = this.build(step);
     this.results.set(id, result);
@@ -302,7 +307,7 @@ async function delayed(value: Value): Promise<Value> {
   return value;
 }
 
-function feed(driver: api.TestDriver, input: Input): Promise<void> {
+export function feed(driver: api.TestDriver, input: Input): Promise<void> {
   if (typeof input === "number") return driver.advanceWallClock(input);
   const [name, key, value, timestamp, pairs] = input;
   const headers = pairs.map(([key, text]) => ({
@@ -312,7 +317,7 @@ function feed(driver: api.TestDriver, input: Input): Promise<void> {
   return driver.send(topicOf(name), key, value, { timestamp, headers });
 }
 
-function rowOf(record: api.StreamRecord<string | null, Value>): Row {
+export function rowOf(record: api.StreamRecord<string | null, Value>): Row {
   const headers = record.headers.map(({ key, value }) =>
     [key, value === null ? null : codec.string.decode(value)] as const
   );
@@ -320,8 +325,7 @@ function rowOf(record: api.StreamRecord<string | null, Value>): Row {
 }
 
 async function resultsOf({ steps, inputs }: Case): Promise<Results> {
-  const builder = new Builder();
-  for (const step of steps) builder.add(step);
+  const builder = new Builder("oracle", steps);
   const driver = builder.topology.test();
   for (const input of inputs) await feed(driver, input);
   const topics: Record<string, Row[]> = {};

@@ -48,13 +48,29 @@ export function randomSteps(dice: Dice, unitMs: number): Step[] {
   return graph.finish();
 }
 
+/** Like `randomSteps`, but most moves are windows and joins, and most of their inputs are repartitioned. */
+export function repartitionedSteps(dice: Dice, unitMs: number): Step[] {
+  const graph = new RandomTopology(dice, unitMs, 0.7);
+  // The processor that ends a cycle counts in memory, so it depends on partitions and crashes.
+  const moves = dice.pick(THEMES).filter((move) => move !== "cycle");
+  const timed = ["windowAggregate", "windowAggregate", "streamJoin", "streamTableJoin"] as const;
+  for (let left = dice.between(1, 6); left > 0; left--) {
+    graph.extend(dice.pick(left === 1 || dice.chance(0.3) ? timed : moves));
+  }
+  return graph.finish();
+}
+
 class RandomTopology {
   private readonly steps: Step[] = [];
   private readonly amplification = new Map<string, number>();
   /** The probability that a sink shares a topic, which makes the order between branches visible. */
   private readonly sharing: number;
 
-  constructor(private readonly dice: Dice, private readonly unitMs: number) {
+  constructor(
+    private readonly dice: Dice,
+    private readonly unitMs: number,
+    private readonly rekeying = 0,
+  ) {
     this.sharing = dice.pick([0, 0, 0.5, 1]);
   }
 
@@ -97,6 +113,15 @@ class RandomTopology {
     return others.length === 0 || this.dice.chance(0.3)
       ? this.source(shape)
       : this.dice.pick(others);
+  }
+
+  /** Changes the key with the probability `rekeying`. At 0 it draws no number, so recorded seeds keep their cases. */
+  private rekeyed(step: Step): Step {
+    if (this.rekeying === 0 || !this.dice.chance(this.rekeying)) return step;
+    if (SHAPES[step.op] === "table") {
+      return this.add({ op: "toTable" }, [this.rekeyed(this.add({ op: "toStream" }, [step]))]);
+    }
+    return this.add({ op: "keyBy", fn: this.dice.pick(KEY_FUNCTIONS) }, [step]);
   }
 
   private ofShape(shape: Shape): Step[] {
@@ -153,7 +178,7 @@ class RandomTopology {
       case "toStream":
         return this.onTable(move, fn, this.choose("table"));
       default:
-        return this.onStream(move, fn, this.choose("stream"));
+        return this.onStream(move, fn, this.rekeyed(this.choose("stream")));
     }
   }
 
@@ -182,7 +207,10 @@ class RandomTopology {
         return this.add({ op, kind: dice.pick(AGGREGATIONS), fn: allowed, windows }, [stream], 2);
       }
       case "streamTableJoin":
-        return this.add({ op, kind: dice.pick(LOOKUPS), fn }, [stream, this.choose("table")]);
+        return this.add({ op, kind: dice.pick(LOOKUPS), fn }, [
+          stream,
+          this.rekeyed(this.choose("table")),
+        ]);
       case "globalJoin": {
         const operation = { op, kind: dice.pick(LOOKUPS), fn, selector: dice.pick(KEY_FUNCTIONS) };
         return this.add(operation, [stream, this.choose("global")]);
@@ -191,7 +219,7 @@ class RandomTopology {
         const before = this.duration(0, 8);
         const after = dice.chance(0.5) ? before : this.duration(0, 8);
         const operation = { op, kind: dice.pick(JOINS), fn, before, after, grace: this.grace() };
-        return this.add(operation, [stream, this.partner(stream, "stream")], 4);
+        return this.add(operation, [stream, this.rekeyed(this.partner(stream, "stream"))], 4);
       }
       default:
         return this.add({ op: "process", processor: this.processor() }, [stream], 2);
