@@ -50,7 +50,7 @@ export class Inputs {
   isLoading = false;
   private loadFailure: { readonly cause: unknown } | null = null;
   /** A queue with records is in one of these three. The heap breaks ties as Java's `PriorityQueue` does. */
-  private readonly decoded = new MinHeap<SourceQueue>([], byTimestamp);
+  private readonly decoded: MinHeap<SourceQueue>;
   private readonly undecoded = new Fifo<SourceQueue>();
   private defective: SourceQueue | null = null;
   private readonly byTopic: ReadonlyMap<string, SourceQueue>;
@@ -65,6 +65,7 @@ export class Inputs {
     private readonly cursor: Cursor,
     private readonly wake: () => void,
   ) {
+    this.decoded = new MinHeap([], host.ranksTies ? byTimestampAndRank : byTimestamp);
     this.byTopic = new Map(queues.map((queue) => [queue.plan.topic, queue]));
     this.order = host.order?.hasMerge ? host.order : null;
   }
@@ -208,6 +209,11 @@ export class Inputs {
         `and maxFutureTime is ${futureMsMax} ms`,
     );
   }
+}
+
+function byTimestampAndRank(a: SourceQueue, b: SourceQueue): number {
+  return byTimestamp(a, b) || Number(b.plan.kind === "table") - Number(a.plan.kind === "table") ||
+    a.index - b.index;
 }
 
 function byTimestamp(a: SourceQueue, b: SourceQueue): number {

@@ -142,6 +142,11 @@ export class Inputs {
         this.fetcher.unassign(input);
         this.wake();
       }
+      // A task can run while a partition is decoded, and must know that its other inputs have records in the response.
+      for (const { topic, partition, batches } of fetched) {
+        const input = this.inputs.get(partitionName(topic, partition));
+        if (input && input.endOffset !== batches.lastStableOffset) input.isEndStale = true;
+      }
       for (const partition of fetched) await this.enqueue(partition);
     }
   }

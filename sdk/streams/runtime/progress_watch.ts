@@ -8,6 +8,7 @@ import type { OrderPlan } from "../time/order_plan.ts";
 import { ProgressHistory } from "../time/progress_history.ts";
 import { WRITERS_MAX } from "../time/stamp.ts";
 import type { TaskOrder } from "../time/task_order.ts";
+import { timingHazards } from "../time/timing_hazards.ts";
 import {
   type PartitionProgress,
   type Progress,
@@ -50,8 +51,8 @@ export class ProgressWatch {
   /** Runs until the signal is aborted, or a permanent error. */
   async run(signal: AbortSignal): Promise<void> {
     const { plan, context: { settings, reporter, layout, wake } } = this;
-    if (plan.topics.size === 0) return;
     this.warnOfLimits();
+    if (plan.topics.size === 0) return;
     const intervalMs = Math.min(Math.max(settings.commitIntervalMs, POLL_MS_MIN), POLL_MS_MAX);
     for (let intervals = 0;; intervals++) {
       await delay(signal, intervalMs);
@@ -128,17 +129,14 @@ export class ProgressWatch {
 
   private warnOfLimits(): void {
     const { plan, context: { reporter, layout } } = this;
+    for (const warning of timingHazards(plan)) reporter.warn(warning, () => warning);
     for (const [topic, { sources }] of plan.topics) {
-      const warn = (reason: string) =>
-        reporter.warn(
-          `order ${topic}`,
-          () => `results after topic "${topic}" can depend on timing, because ${reason}`,
-        );
-      if (writerCount(layout, sources) > WRITERS_MAX) {
-        warn(`more than ${WRITERS_MAX} tasks write it. Use fewer input partitions.`);
-      } else if (plan.cyclic.has(topic)) {
-        warn("its records meet the input that they came from. Call keyBy() on both sides.");
-      }
+      if (writerCount(layout, sources) <= WRITERS_MAX) continue;
+      reporter.warn(
+        `order ${topic}`,
+        () =>
+          `results after topic "${topic}" can depend on timing, because more than ${WRITERS_MAX} tasks write it. Use fewer input partitions.`,
+      );
     }
   }
 }

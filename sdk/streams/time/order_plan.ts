@@ -2,6 +2,9 @@
 import type { NodePlan, SourcePlan, SubtopologyPlan } from "../model/plan.ts";
 import { childrenOf, isAsync, nodesOf, reachable } from "../processing/graph.ts";
 
+/** This is more than the depth of any source. */
+const EVENT_RANK = 1_000_000;
+
 /** A window or a stream join that acts when its windows close. */
 export interface WindowPlan {
   readonly node: NodePlan;
@@ -9,6 +12,8 @@ export interface WindowPlan {
   readonly changelog: string;
   /** The sources whose records can reach it. */
   readonly sources: readonly SourcePlan[];
+  /** The operators of its task that the results of closed windows can reach. */
+  readonly downstream: ReadonlySet<NodePlan>;
 }
 
 /** A repartition topic whose records are stamped and merged. */
@@ -30,7 +35,7 @@ export class OrderPlan {
   /** The writers of streams that the user has declared, and that a window reads. These have no stamps. */
   private readonly streamWriters = new Set<SubtopologyPlan>();
 
-  constructor(private readonly subtopologies: readonly SubtopologyPlan[]) {
+  constructor(readonly subtopologies: readonly SubtopologyPlan[]) {
     const links = subtopologies.flatMap((reader) => {
       const downstream = [
         ...reachable([reader], (each) => this.readersOf(each, ["stream", "repartition"])),
@@ -56,8 +61,8 @@ export class OrderPlan {
     for (const { topic, writer, reader } of repartitions) {
       const writes = (node: NodePlan) => node.repartition === topic;
       const sources = writer.sources.filter((source) => nodesOf([source]).some(writes));
-      const windows = this.windowsOf(writer).filter(({ node }) =>
-        [...reachable(delayedChildrenOf(node), childrenOf)].some(writes)
+      const windows = this.windowsOf(writer).filter(({ downstream }) =>
+        [...downstream].some(writes)
       );
       this.topics.set(topic, { writer, sources, windows });
       this.windows.set(reader, this.windowsOf(reader));
@@ -89,7 +94,23 @@ export class OrderPlan {
     return Math.max(0, ...sources.map((source) => this.depthOf(source) + 1));
   }
 
-  /** The same within a cycle. A source never waits for one of a later round, which could be waiting for it. */
+  /**
+   * Breaks ties between the sources of a task, lowest first. A row precedes the event that looks it up. But if both can
+   * come from one record, the shorter path is first, as in the test driver.
+   */
+  rankOf(source: SourcePlan, { sources }: SubtopologyPlan): number {
+    if (source.kind !== "repartition") return source.kind === "table" ? 0 : EVENT_RANK;
+    const upstream = this.upstreamOf(source);
+    const related = nodesOf(
+      sources.filter((other) => this.upstreamOf(other).some((each) => upstream.includes(each))),
+    );
+    const looksUp = [...readersOfStores(nodesOf(sources))].some(([owner, readers]) =>
+      !related.includes(owner) && readers.some((reader) => related.includes(reader))
+    );
+    return this.depthOf(source) + (looksUp ? EVENT_RANK : 0);
+  }
+
+  /** The depth within a cycle. A source never waits for one of a later round, which could be waiting for it. */
   roundOf({ topic }: SourcePlan): number {
     if (!this.cyclic.has(topic)) return 0;
     return 1 + Math.max(...this.topics.get(topic)!.sources.map((source) => this.roundOf(source)));
@@ -127,12 +148,25 @@ export class OrderPlan {
       if (isAsync(node) || node.stores[0]?.kind !== "window") return [];
       if (delayedChildrenOf(node).length === 0 && !this.isInCycle(subtopology)) return [];
       const sources = subtopology.sources.filter((source) => nodesOf([source]).includes(node));
-      return { node, changelog: node.stores[0].topic, sources };
+      const downstream = reachable(delayedChildrenOf(node), childrenOf);
+      return { node, changelog: node.stores[0].topic, sources, downstream };
     });
   }
 }
 
+/** For the operator that declares a store, the other operators that use it, such as the joins with a table. */
+export function readersOfStores(nodes: readonly NodePlan[]): Map<NodePlan, NodePlan[]> {
+  const uses = nodes.flatMap((node) =>
+    isAsync(node) ? [] : node.stores.map(({ name }) => ({ node, name }))
+  );
+  const readers = new Map<NodePlan, NodePlan[]>();
+  for (const [owner, ...others] of Map.groupBy(uses, ({ name }) => name).values()) {
+    readers.set(owner.node, [...readers.get(owner.node) ?? [], ...others.map(({ node }) => node)]);
+  }
+  return readers;
+}
+
 /** The operators that receive the results of closed windows. */
-function delayedChildrenOf({ outputs, closingOutput }: NodePlan): NodePlan[] {
+export function delayedChildrenOf({ outputs, closingOutput }: NodePlan): NodePlan[] {
   return closingOutput === undefined ? [] : outputs[closingOutput].map(({ node }) => node);
 }

@@ -4,11 +4,18 @@ import {
   type OrderCommit,
   topicKey,
 } from "../../../protocol/data/streams_commit.ts";
-import type { NodePlan, SourcePlan } from "../model/plan.ts";
+import type { NodePlan } from "../model/plan.ts";
 import type { InputHead, InputOrder, InputRecord, WindowClock } from "../model/task.ts";
 import type { WindowPlan } from "./order_plan.ts";
 import { type OrderEnvironment, SourceTime } from "./source_time.ts";
-import { type Closing, earlier, UNBOUNDED, type Watermark, type Watermarks } from "./watermarks.ts";
+import {
+  type Closing,
+  earlier,
+  UNBOUNDED,
+  type Watermark,
+  type Watermarks,
+  writerCount,
+} from "./watermarks.ts";
 
 /** By topic. */
 export interface OrderStart {
@@ -34,17 +41,16 @@ export class TaskOrder implements InputOrder {
       new SourceTime(source, offsets.get(source.topic)!, orders.get(source.topic), environment)
     );
     this.hasMerge = this.sources.some(({ merge }) => merge !== null);
-    // A row precedes the event that looks it up. As in the test driver, the shorter path of one record comes first.
-    const rankOf = (source: SourcePlan) =>
-      source.kind === "stream" ? Number.MAX_VALUE : plan.depthOf(source);
+    const ranks = sources.map((source) => plan.rankOf(source, subtopology));
     this.ranked = [...sources.keys()].sort((a, b) =>
-      this.sources[a].round - this.sources[b].round || rankOf(sources[a]) - rankOf(sources[b])
+      this.sources[a].round - this.sources[b].round || ranks[a] - ranks[b]
     );
     this.windows = plan.windows.get(subtopology)!.map((window) => {
       const key = topicKey(layout.topics.get(window.changelog)!.topicId);
       const committed = Array.from(orders.values(), (order) => order?.windows?.[key]).find(Boolean);
       const feeding = this.sources.filter((_, i) => window.sources.includes(sources[i]));
-      return new WindowTime(window, key, feeding, committed);
+      const isPartitioned = writerCount(layout, window.sources) > 1;
+      return new WindowTime(window, key, feeding, committed, isPartitioned);
     });
   }
 
@@ -78,7 +84,7 @@ export class TaskOrder implements InputOrder {
 
   offer(watermarks: Watermarks): void {
     for (const source of this.sources) source.offer(watermarks);
-    for (const window of this.windows) window.offer(watermarks);
+    for (const window of this.windows) window.offer(watermarks, this.windows);
   }
 
   commitOf(source: SourceTime, offset: number, unprocessed: number): OrderCommit {
@@ -150,7 +156,10 @@ export class TaskOrder implements InputOrder {
   takeClosing(heads: readonly InputHead[]): Closing & { readonly node: NodePlan } | undefined {
     for (const window of this.windows) {
       const { closing } = window;
-      const isDue = closing !== null && window.sources.every((source) => {
+      if (
+        closing === null || closing.after.some((each) => each.window.closedTime < each.streamTime)
+      ) continue;
+      const isDue = window.sources.every((source) => {
         const i = this.sources.indexOf(source);
         const age = source.sequence >= closing.sequence ? "settled" : "new";
         return (heads[i].next ? this.timeOf(heads, i) : source.lowestTime(age)) > closing.orderTime;
@@ -162,14 +171,21 @@ export class TaskOrder implements InputOrder {
   }
 }
 
+interface PendingClosing extends Closing {
+  readonly sequence: number;
+  /** The task's operators upstream must first reach these times, or their final results would be late. */
+  readonly after: readonly { readonly window: WindowTime; readonly streamTime: number }[];
+}
+
 /** The time of one window operator in one task. */
 class WindowTime implements WindowClock {
-  closing: Closing & { readonly sequence: number } | null = null;
+  closing: PendingClosing | null = null;
+  readonly isShared: boolean;
   /** The highest timestamp that has reached the operator, and the order time of that record. */
   private streamTime: number;
   private orderTime: number;
   /** The time by which the operator has closed its windows. */
-  private closedTime: number;
+  closedTime: number;
   /** In a cycle, the order time that has arrived from each source which the others do not wait for. */
   private readonly trailing: { readonly topic: string; time: number }[];
 
@@ -178,10 +194,12 @@ class WindowTime implements WindowClock {
     readonly key: string,
     readonly sources: readonly SourceTime[],
     committed: readonly number[] = [NO_STREAM_TIME, NO_STREAM_TIME, NO_STREAM_TIME],
+    isPartitioned: boolean,
   ) {
     [this.streamTime, this.orderTime, this.closedTime] = committed;
     this.trailing = sources.filter(({ round }) => sources.some((other) => other.round < round))
       .map(({ topic, time }) => ({ topic, time }));
+    this.isShared = isPartitioned || this.trailing.length > 0;
   }
 
   get times(): number[] {
@@ -203,11 +221,13 @@ class WindowTime implements WindowClock {
   }
 
   /** A later closing does not replace one that is waiting, because a task that is behind would never reach any. */
-  offer(watermarks: Watermarks): void {
+  offer(watermarks: Watermarks, all: readonly WindowTime[]): void {
     const next = watermarks.closingOf(this.plan);
     if (next === undefined || next.streamTime <= this.closedTime) return;
     if (next.orderTime >= (this.closing?.orderTime ?? Infinity)) return;
-    this.closing = { ...next, sequence: watermarks.observed.sequence };
+    const after = all.filter(({ plan }) => plan.downstream.has(this.plan.node))
+      .map((window) => ({ window, streamTime: watermarks.closingOf(window.plan)!.streamTime }));
+    this.closing = { ...next, after, sequence: watermarks.observed.sequence };
   }
 
   /** Removes `closing`, and returns whether it advances the operator. */

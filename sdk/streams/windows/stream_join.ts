@@ -4,6 +4,9 @@
  * As in Kafka, a late record is still joined with the records that are retained. It is reported as late if results
  * may be missing or wrong because of it: its window reaches expired records, it is too old to be stored, or it
  * matches a record that may already have been emitted as unmatched.
+ *
+ * Kafka emits an unmatched record early or late, depending on the other records of its task. If tasks share their
+ * stream time, that would depend on timing, so the record is emitted exactly when its window closes (ADR 47).
  */
 import type { Codec } from "../api.d.ts";
 import { pooledCopy } from "../model/bytes.ts";
@@ -79,11 +82,15 @@ class StreamJoin implements Operator {
   #sequence: number;
   /** Unmatched records are checked only once a window at this time has closed. See `#nextCheckTime`. */
   #checkTime: number;
+  readonly #isShared: boolean;
+  /** If stream time is shared, no unmatched record is due before this time. */
+  #dueTime = 0;
 
   constructor(spec: StreamJoinSpec, context: OperatorContext, output: Forward) {
     this.#spec = spec;
     this.#context = context;
     this.#output = output;
+    this.#isShared = context.sharesStreamTime ?? false;
     this.#keyCodec = context.codecs(spec.left.store).key;
     this.#header = new StoreHeader(context.window(spec.left.store), [-1, 0, Infinity, 0, 0]);
     const [streamTime, sequence, checkTime, leftFrom, rightFrom] = this.#header.fields;
@@ -108,6 +115,8 @@ class StreamJoin implements Operator {
   advanceStreamTime(streamTime: number): void {
     this.#streamTime = Math.max(this.#streamTime, streamTime);
     this.#emitClosed(NO_HEADERS);
+    // The other task's record belongs to one side, so it must not expire the records of both.
+    if (this.#isShared) return;
     advanceRetention(this.#left, streamTime);
     advanceRetention(this.#right, streamTime);
   }
@@ -117,7 +126,10 @@ class StreamJoin implements Operator {
     return {
       store: context.window(spec.store),
       unmatched: spec.unmatched &&
-        new UnmatchedRecords(context.window(spec.unmatched), this.#streamTime),
+        new UnmatchedRecords(
+          context.window(spec.unmatched),
+          this.#isShared ? Infinity : this.#streamTime,
+        ),
       codec: context.codecs(spec.store).value,
       reachMs,
       // Kafka has no minimum here, and then loses matches at the window's bound even if records are in order.
@@ -130,6 +142,7 @@ class StreamJoin implements Operator {
     const { timestamp } = record;
     const time = this.#context.closingTime(timestamp);
     this.#streamTime = Math.max(this.#streamTime, time);
+    if (this.#isShared && this.#streamTime >= this.#dueTime) this.#emitClosed(NO_HEADERS);
     if (record.key === null) {
       if (own.unmatched === undefined || record.value === null) this.#context.drop("nullKey");
       else this.#emit(own, record, null, timestamp);
@@ -137,7 +150,7 @@ class StreamJoin implements Operator {
     }
     if (record.value === null) return this.#context.drop("nullValue");
     advanceRetention(own, time);
-    if (time === this.#streamTime && this.#checkTime < this.#openFrom(own)) {
+    if (!this.#isShared && time === this.#streamTime && this.#checkTime < this.#openFrom(own)) {
       this.#emitClosed(record.headers);
     }
     this.#join(record, own, other);
@@ -162,7 +175,7 @@ class StreamJoin implements Operator {
     let tag = this.#sequence++ * OUTCOMES;
     if (isMatched || own.unmatched === undefined) {
       tag += SETTLED;
-    } else if (to < this.#streamTime) {
+    } else if (this.#isShared ? timestamp < this.#openFrom(own) : to < this.#streamTime) {
       // Kafka does not wait for the grace period here.
       tag += EMITTED_UNMATCHED;
       this.#emit(own, record, null, timestamp);
@@ -170,6 +183,7 @@ class StreamJoin implements Operator {
       tag += WAITING;
       own.unmatched.add(key, timestamp, tag, value);
       this.#checkTime = Math.min(this.#checkTime, timestamp);
+      this.#dueTime = Math.min(this.#dueTime, this.#closeTime(own, timestamp));
     }
     if (isRetained) own.store.put(key, timestamp, tag, value, timestamp);
     if (isLate) this.#context.drop("late");
@@ -185,6 +199,11 @@ class StreamJoin implements Operator {
   /** The windows of a side's earlier records have closed. */
   #openFrom(side: Side): number {
     return this.#streamTime - side.reachMs - this.#spec.window.graceMs;
+  }
+
+  /** The stream time that closes the window of a record, by default of the first unmatched one. */
+  #closeTime(side: Side, time = side.unmatched?.firstTime() ?? Infinity): number {
+    return time + side.reachMs + this.#spec.window.graceMs + 1;
   }
 
   #emit(side: Side, record: Message, match: unknown, timestamp: number): void {
@@ -204,8 +223,10 @@ class StreamJoin implements Operator {
     let left = lefts?.next().value;
     let right = rights?.next().value;
     let lastTime = -1;
+    // The order of closing is the same however far stream time advances in one step.
+    const leftDelayMs = this.#isShared ? this.#left.reachMs - this.#right.reachMs : 0;
     while (left || right) {
-      if (right && (!left || right.time <= left.time)) {
+      if (right && (!left || right.time <= left.time + leftDelayMs)) {
         lastTime = right.time;
         this.#emitUnmatched(this.#right, right, headers);
         right = rights?.next().value;
@@ -215,12 +236,13 @@ class StreamJoin implements Operator {
         left = lefts?.next().value;
       }
     }
-    this.#checkTime = this.#nextCheckTime(lastTime);
+    if (!this.#isShared) this.#checkTime = this.#nextCheckTime(lastTime);
+    else this.#dueTime = Math.min(this.#closeTime(this.#left), this.#closeTime(this.#right));
   }
 
   #emitUnmatched(side: Side, { key, value, time }: WindowEntry, headers: RawHeaders): void {
     const record = message(this.#keyCodec.decode(key), side.codec.decode(value), time, headers);
-    const closedMs = time + side.reachMs + this.#spec.window.graceMs + 1;
+    const closedMs = this.#closeTime(side, time);
     this.#context.forwardClosed(closedMs, () => this.#emit(side, record, null, time), record);
   }
 
