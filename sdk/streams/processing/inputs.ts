@@ -149,6 +149,7 @@ export class Inputs {
   private remove(queue: SourceQueue): SourceQueue {
     queue.head = queue.records.shift()!;
     queue.loads = 0;
+    if (queue.message !== null) this.host.keyChecks?.[queue.index]?.(queue.head, queue.message.key);
     if (queue.records.length > 0) this.undecoded.push(queue);
     else this.mustCheckLag = true;
     return queue;
