@@ -3,10 +3,10 @@ import { createPrivateKey } from "node:crypto";
 import { ClusterClient, type ClusterOptions, parseAddress } from "../../client/cluster.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { systemRandom } from "../../lib/random.ts";
-import type { Authenticate } from "../../peers/sasl_session.ts";
 import {
   authenticateClient,
   type SaslCredentials,
+  type SaslTransport,
 } from "../../security/sasl/client_authentication.ts";
 import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
@@ -73,7 +73,7 @@ async function credentialsOf(sasl: SaslOptions): Promise<SaslCredentials> {
 }
 
 function withSasl(connect: Connect, sasl: SaslOptions): Connect {
-  const authenticate: Authenticate = async (transport) =>
+  const authenticate = async (transport: SaslTransport) =>
     authenticateClient(transport, await credentialsOf(sasl), systemRandom);
   return async (options) => {
     const socket = await connect(options);
