@@ -128,7 +128,7 @@ export interface SourceOptions<K, V> {
 }
 
 export interface StreamOptions<K, V> extends SourceOptions<K, V> {
-  /** Passes records with a null value on. By default, they are dropped and counted. */
+  /** Passes records with a null value on. By default, they reach only `toTable`, and are otherwise dropped and counted. */
   readonly tombstones?: boolean;
 }
 
@@ -291,7 +291,7 @@ export interface Stream<K, V, W = void> {
   /** Divides each key's records into windows, for an aggregation. As in Kafka, it drops null keys but includes null values. */
   window(windows: TimeWindows): TimeWindowedStream<NonNullable<K>, V>;
   window(windows: SessionWindows): SessionWindowedStream<NonNullable<K>, V>;
-  /** Keeps the latest value of each key. */
+  /** Keeps the latest value of each key. A tombstone deletes its key; after `keyBy`, that requires `{ tombstones: true }`. */
   toTable(name: string): StoredTable<NonNullable<K>, NonNullable<V>>;
 
   /**
@@ -586,6 +586,8 @@ export interface Logger {
 export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   /** Default: `"exactly-once"`. */
   readonly guarantee?: "exactly-once" | "at-least-once";
+  /** Compresses output and internal topics (default: `"none"`, except for a record that would exceed its topic's size limit). */
+  readonly compression?: "none" | "gzip" | "snappy" | "lz4" | "zstd";
   /** Keeps the stores on disk, which requires the `lmdb` package. Each instance needs its own directory (default: in memory). */
   readonly stateDirectory?: string;
   /** Where other instances reach this one, for `ownerOf`. The library does not listen on it. */
@@ -636,7 +638,15 @@ export interface TaskStatus {
     | null;
 }
 
+/**
+ * Why a key may not meet an equal key: its producer's `partitioner` or `encoding` put it in another partition, its JSON
+ * has another `propertyOrder`, or an earlier run `stored` it in another partition or encoding.
+ */
+export type KeyMismatch = "partitioner" | "encoding" | "propertyOrder" | "stored";
+
 export interface ApplicationMetrics extends Metrics {
+  /** How often such a key was seen, also in work that was not committed. A warning gives the remedy. */
+  readonly keyMismatches: Readonly<Record<KeyMismatch, number>>;
   readonly commits: number;
   readonly aborts: number;
   /** Changelog records that were read. */
@@ -671,7 +681,7 @@ export interface Owner {
 }
 
 export interface KeyValueQuery<K, V> {
-  /** Rejects with `NotAvailableError` unless this instance has the key's partition and has restored it. */
+  /** Searches the key's partition, and then the other local ones. Rejects with `NotAvailableError` if the key is not found and its partition is remote or restoring. */
   get(key: K): Promise<V | undefined>;
   /** Iterates over the partitions of this instance. It throws `NotAvailableError` if one is restoring or moves away. */
   entries(): AsyncIterable<[K, V]>;

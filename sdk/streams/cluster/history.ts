@@ -9,7 +9,8 @@ import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { decodeStreamsCommit, gapMessage } from "../../../protocol/data/streams_commit.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
-import { compareDefinitions, requireAccepted } from "./definitions.ts";
+import { isAsync, nodesOf } from "../processing/graph.ts";
+import { compareDefinitions, type Difference, requireAccepted } from "./definitions.ts";
 import { changelogTopics, repartitionTopics, type TopicInfo } from "./layout.ts";
 import { awaitTopics, describeTopics } from "./topics.ts";
 import {
@@ -108,6 +109,33 @@ async function requireRemovedDrained({ cluster, record, names, offsets }: Eviden
   }
 }
 
+/** A deleted topic loses its offsets, so the new topic's records would be added to the state of the old ones. */
+async function recreatedSources(evidence: Evidence, plan: TopologyPlan): Promise<Difference[]> {
+  const { cluster, applicationId, record } = evidence;
+  if (record?.sources === undefined) return [];
+  const { sources: ids, topics } = record;
+  const stateful = plan.subtopologies.flatMap(({ sources }) => sources).filter((source) =>
+    Object.hasOwn(ids, source.topic) &&
+    nodesOf([source]).some((node) => node.repartition || (!isAsync(node) && node.stores.length > 0))
+  ).map(({ topic }) => topic);
+  const own = topologyTopic(applicationId);
+  const found = await describeTopics(cluster, [own, ...stateful]);
+  // If the application was copied from another cluster, all its topics have new IDs.
+  if (found.get(own)?.topicId !== topics[own]) return [];
+  const recreated = stateful.filter((name) =>
+    found.has(name) && found.get(name)!.topicId !== ids[name]
+  );
+  if (recreated.length === 0) return [];
+  const written = await Promise.all(evidence.names.map((name) => hasBeenWritten(evidence, name)));
+  if (!written.includes(true)) return [];
+  return recreated.map((name) => ({
+    name,
+    description:
+      `source topic "${name}" was deleted and created again, so its records add to the old topic's state`,
+    isAcceptable: true,
+  }));
+}
+
 async function warnOfOrphanedState(evidence: Evidence): Promise<string[]> {
   if (evidence.offsets.size > 0) return [];
   for (const topic of evidence.names.filter((name) => name.endsWith("-changelog"))) {
@@ -142,7 +170,8 @@ export async function checkHistory(
   const record = await readTopologyRecord(cluster, applicationId);
   const existing = await describeTopics(cluster, names);
   const evidence = { cluster, applicationId, offsets, record, names, existing };
-  const differences = compareDefinitions(record?.definitions ?? plan.definitions, plan.definitions);
+  const differences = compareDefinitions(record?.definitions ?? plan.definitions, plan.definitions)
+    .concat(await recreatedSources(evidence, plan));
   try {
     requireAccepted(applicationId, differences, acceptChanges);
     await requireNoneDeleted(evidence);

@@ -18,7 +18,7 @@ import {
 } from "../../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 
-/** A low size limit needs no warning, because a record that exceeds it fails the application. */
+/** `alignSizeLimits` warns of a low size limit. */
 const CONSEQUENCES: Readonly<Record<string, string>> = {
   [ENCRYPTION]: "may store data from an encrypted source as plaintext",
   [MASK_SOURCES]: "lacks the field masking of its sources",

@@ -23,6 +23,7 @@ import {
   repartitionTopics,
   type TopicInfo,
 } from "./layout.ts";
+import { alignSizeLimits, withHeadroom } from "./size_limits.ts";
 import {
   awaitTopics,
   createInternalTopic,
@@ -62,6 +63,13 @@ function internalTopics(
 ): InternalTopic[] {
   const inputCounts = new Map(Array.from(inputs, ([name, { partitions }]) => [name, partitions]));
   const repartitions = new Set(repartitionTopics(plan));
+  const windows = plan.subtopologies.flatMap(({ stores }) => stores).filter(({ kind }) =>
+    kind === "window"
+  );
+  const rekeyed = plan.subtopologies.filter(({ sources }) =>
+    sources.some(({ topic }) => repartitions.has(topic))
+  ).flatMap(({ stores }) => stores);
+  const growing = new Set([...repartitions, ...[...windows, ...rekeyed].map(({ topic }) => topic)]);
   return [
     {
       name: topologyTopic(plan.applicationId),
@@ -75,7 +83,7 @@ function internalTopics(
         name,
         partitions,
         isCompacted: !repartitions.has(name),
-        sources,
+        sources: growing.has(name) ? withHeadroom(sources) : sources,
       }),
     ),
   ];
@@ -97,16 +105,17 @@ async function prepareOutputs(
   cluster: ClusterClient,
   plan: TopologyPlan,
   deadLetters: string | undefined,
-): Promise<Topics> {
+): Promise<{ outputs: Topics; newOutputs: string[] }> {
   const sinks = new Set(plan.subtopologies.flatMap(({ sinks }) => sinks.map(({ topic }) => topic)));
   for (const topic of repartitionTopics(plan)) sinks.delete(topic);
   if (deadLetters !== undefined) sinks.add(deadLetters);
   const names = [...sinks];
+  const existing = await describeTopics(cluster, names);
   const options = { timeoutMs: CREATION_TIMEOUT_MS, allowAutoTopicCreation: true };
   const found = await awaitTopics(cluster, names, options);
   const fix = "The broker does not create topics automatically, so create it before you start.";
   requireTopics("Output", names, found, fix);
-  return found;
+  return { outputs: found, newOutputs: names.filter((name) => !existing.has(name)) };
 }
 
 async function createAll(
@@ -146,9 +155,14 @@ async function requireUnchanged(cluster: ClusterClient, expected: Topics): Promi
   }
 }
 
+function idsOf(topics: Topics): Record<string, string> {
+  return Object.fromEntries(Array.from(topics, ([name, { topicId }]) => [name, topicId]));
+}
+
 async function recordTopology(
   cluster: ClusterClient,
   plan: TopologyPlan,
+  inputs: Topics,
   internal: Topics,
   acceptChanges: readonly string[],
   stateId: string | undefined,
@@ -162,12 +176,14 @@ async function recordTopology(
   }
   const isCurrent = record !== null &&
     compareDefinitions(record.definitions, definitions).length === 0 &&
+    [...inputs].every(([name, { topicId }]) => record.sources?.[name] === topicId) &&
     [...internal].every(([name, { topicId }]) => record.topics[name] === topicId);
   if (isCurrent) return;
   const earlier = record === null ? [] : [...record.retired, ...Object.keys(record.topics)];
   await writeTopologyRecord(cluster, applicationId, {
     definitions,
-    topics: Object.fromEntries(Array.from(internal, ([name, { topicId }]) => [name, topicId])),
+    topics: idsOf(internal),
+    sources: idsOf(inputs),
     retired: earlier.filter((name) => !internal.has(name)),
     stateId,
   });
@@ -192,7 +208,7 @@ async function prepare(
   // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
   const hasNewDeadLetters = deadLetters !== undefined &&
     await createDeadLetterTopic(cluster, sources, deadLetters, options.replicationFactor);
-  const outputs = await prepareOutputs(cluster, plan, deadLetters);
+  const { outputs, newOutputs } = await prepareOutputs(cluster, plan, deadLetters);
   const created = await createAll(
     cluster,
     wanted.filter(({ name }) => !existing.has(name)),
@@ -212,6 +228,10 @@ async function prepare(
     updates.push(updateExisting(cluster, "dead-letters", sources, deadLetters));
   }
   const denied = (await Promise.all(updates)).flat();
+  const written = [...outputs.keys(), ...internal.keys()].filter((name) =>
+    name !== topologyTopic(plan.applicationId)
+  );
+  denied.push(...await alignSizeLimits(cluster, sources, written, newOutputs));
   const stateId = await stateIdOf(cluster, plan.applicationId, record);
   for (const warning of [...warnings, ...denied, ...unknownSourceWarnings(sources, copies)]) {
     logger.warn(warning);
@@ -220,7 +240,7 @@ async function prepare(
     ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention, stateId),
     async confirm() {
       await requireUnchanged(cluster, new Map([...inputs, ...internal]));
-      await recordTopology(cluster, plan, internal, acceptChanges, stateId);
+      await recordTopology(cluster, plan, inputs, internal, acceptChanges, stateId);
     },
   };
 }

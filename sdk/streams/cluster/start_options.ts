@@ -6,6 +6,7 @@ export const START_OPTIONS = [
   ...CONNECTION_OPTIONS,
   ...PROCESSING_OPTIONS,
   "guarantee",
+  "compression",
   "stateDirectory",
   "address",
   "startAt",

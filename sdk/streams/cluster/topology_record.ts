@@ -20,6 +20,8 @@ export interface TopologyRecord {
   readonly definitions: readonly Definition[];
   /** The topic ID of each internal topic, including the one that holds this record. */
   readonly topics: Readonly<Record<string, string>>;
+  /** The topic ID of each source topic. Earlier versions omit it. */
+  readonly sources?: Readonly<Record<string, string>>;
   /** The internal topics of removed stores and repartitions, which `reset` deletes too. */
   readonly retired: readonly string[];
   /** Local state with another ID is discarded. A restore of the cluster changes it. */

@@ -4,6 +4,7 @@ import { TopologyError } from "../model/errors.ts";
 import type { AsyncNode, CodecUse, SourcePlan, StorePlan, SyncNode } from "../model/plan.ts";
 import type { Step } from "../operators/stateless.ts";
 import type { ValueCodec } from "./codec_tracking.ts";
+import { Deletions } from "./deletions.ts";
 import { requireName, TopicNames } from "./topic_names.ts";
 
 /** One output of a node. */
@@ -19,7 +20,7 @@ interface NodeBase {
 
 export interface SourceNode extends NodeBase {
   readonly kind: "source";
-  readonly source: Omit<SourcePlan, "edges" | "isPartitionedByKey">;
+  readonly source: Omit<SourcePlan, "edges">;
 }
 
 export interface OperatorNode extends NodeBase, Pick<SyncNode, "create"> {
@@ -68,7 +69,7 @@ export interface StoreDeclaration {
 }
 
 type StoreOptions =
-  & Pick<StorePlan, "name" | "key" | "value" | "windows">
+  & Pick<StorePlan, "name" | "key" | "value" | "windows" | "hasOwnKeys">
   & Partial<Pick<StorePlan, "kind"> & Pick<StoreDeclaration, "settings" | "isGlobal">>
   & Pick<StoreDeclaration, "contents">;
 
@@ -78,6 +79,7 @@ export class Graph {
   readonly applicationId: string;
   readonly topics: TopicNames;
   readonly nodes: GraphNode[] = [];
+  readonly deletions = new Deletions();
   readonly stores = new Map<string, StoreDeclaration>();
   /** The results of `Topology.store`. */
   readonly processorStores = new Map<unknown, StorePlan>();

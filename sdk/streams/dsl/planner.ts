@@ -3,7 +3,6 @@ import type {
   CodecUse,
   Definition,
   GlobalTablePlan,
-  SourcePlan,
   SubtopologyPlan,
   TopologyPlan,
 } from "../model/plan.ts";
@@ -17,7 +16,7 @@ export function planTopology(graph: Graph): TopologyPlan {
   const globalTables: GlobalTablePlan[] = [];
   for (const { plan: store, isGlobal } of graph.stores.values()) {
     const source = isGlobal && sources.find(({ topic }) => topic === lineage.ofStore(store)[0]);
-    if (source) globalTables.push({ source: { ...source, isPartitionedByKey: false }, store });
+    if (source) globalTables.push({ source, store });
   }
   const globalTopics = new Set(globalTables.map(({ source }) => source.topic));
   const partitioned = sources.filter(({ topic }) => !globalTopics.has(topic));
@@ -40,10 +39,7 @@ function planSubtopology(
     .filter((node) => storesOf(node).length > 0)
     .map((node) => ({ topics: lineage.meetingAt(node), by: node.name }))
     .filter(({ topics }) => topics.length > 1);
-  const joined = new Set(copartitioned.flatMap(({ topics }) => topics));
-  const sources = wiring.sources
-    .filter(({ topic }) => isOwn(topic))
-    .map((source): SourcePlan => ({ ...source, isPartitionedByKey: joined.has(source.topic) }));
+  const sources = wiring.sources.filter(({ topic }) => isOwn(topic));
   return {
     id,
     sources,

@@ -37,7 +37,6 @@ Deno.test("merged topics must be co-partitioned only if they reach a store", () 
   assertEquals(subtopology.id, "a");
   assertEquals(subtopology.copartitioned, [{ topics: ["b", "c"], by: 'count "n"' }]);
   assertEquals(subtopology.storeSources, new Map([["n", "b"]]));
-  assertEquals(subtopology.sources.map((source) => source.isPartitionedByKey), [true, true, false]);
 });
 
 Deno.test("processors that share a store are in one co-partitioned sub-topology", () => {

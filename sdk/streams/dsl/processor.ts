@@ -27,6 +27,7 @@ export function addProcessorStore<K, V>(
     key: checkedCodec(operator, "key", key),
     value: checkedCodec(operator, "value", value),
     contents: "processor store",
+    hasOwnKeys: true,
   });
   const store = Object.freeze({ storeName: name, key, value });
   graph.processorStores.set(store, plan);

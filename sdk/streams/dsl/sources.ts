@@ -7,17 +7,17 @@ import { chain, dropNullKeys, dropTombstones } from "../operators/stateless.ts";
 import { materialize } from "../operators/tables.ts";
 import { synchronous } from "./callbacks.ts";
 import { checkedTopic } from "./codec_tracking.ts";
+import type { TombstoneSource } from "./deletions.ts";
 import type { Graph, Port } from "./graph.ts";
 import { StreamBuilder } from "./stream.ts";
 import { type StoredTableBuilder, storeUpdates } from "./table.ts";
 
 type Method = "stream" | "table" | "globalTable";
 
-interface Reader {
+interface Reader extends TombstoneSource {
   readonly method: Method;
   readonly use: CodecUse;
   readonly time: unknown;
-  readonly port: Port;
   /** All streams of a topic share this, so that a tombstone is counted once. */
   withoutTombstones?: Port;
 }
@@ -52,9 +52,13 @@ export class Sources {
       );
     }
     const reader = this.#read("stream", operator, use, time);
-    const port = tombstones
-      ? reader.port
-      : reader.withoutTombstones ??= graph.addSteps(operator, [[reader.port, dropTombstones]]);
+    let { port } = reader;
+    if (!tombstones) {
+      reader.withoutTombstones ??= graph.addSteps(operator, [[port, dropTombstones(reader)]]);
+      // Each stream has its own port object, because another one may have opted out of deletions.
+      port = { ...reader.withoutTombstones };
+      if (options.tombstones === undefined) graph.deletions.start(reader, port);
+    }
     return new StreamBuilder({ graph, port, key: use.key, value: use.value, keyChanges: [] });
   }
 
@@ -106,13 +110,13 @@ export class Sources {
         time: extract as ((value: unknown, key: unknown) => number) | undefined,
       },
     });
-    const reader = { method, use, time, port };
+    const reader = { method, use, time, port, isApplied: false };
     this.#readers.set(use.topic, reader);
     return reader;
   }
 }
 
-function conflictOf(earlier: Reader, next: Omit<Reader, "port">): string | null {
+function conflictOf(earlier: Reader, next: Omit<Reader, keyof TombstoneSource>): string | null {
   const prefix = `${earlier.method}() already reads it`;
   const reuse = "Use the result of the first call again";
   if (earlier.method === next.method && next.method !== "stream") return `${prefix}. ${reuse}`;

@@ -9,6 +9,7 @@ import { parseWindows } from "../windows/definitions.ts";
 import { aggregating, counting, reducing, requireFunction, synchronous } from "./callbacks.ts";
 import { checkedCodec, checkedTopic, codecOr, requireSameKeyFormat } from "./codec_tracking.ts";
 import { afterKeyChange, type Flow, partitioned, storedCodec } from "./flow.ts";
+import type { Port } from "./graph.ts";
 import { addProcessor, type ProcessOptions } from "./processor.ts";
 import { describeArgument, joinStream } from "./stream_joins.ts";
 import { OldValueDemand, StoredTableBuilder, storeUpdates } from "./table.ts";
@@ -28,7 +29,8 @@ export class StreamBuilder {
 
   filter(predicate: unknown): StreamBuilder {
     const operator = this.flow.graph.unnamed("filter");
-    return this.#then(operator, stateless.filter(synchronous(operator, "predicate", predicate)));
+    const step = stateless.filter(synchronous(operator, "predicate", predicate));
+    return this.#then(operator, step).#filtered();
   }
 
   map(mapper: unknown): StreamBuilder {
@@ -40,7 +42,7 @@ export class StreamBuilder {
   flatMap(mapper: unknown): StreamBuilder {
     const operator = this.flow.graph.unnamed("flatMap");
     const step = stateless.flatMap(synchronous(operator, "mapper", mapper));
-    return this.#then(operator, step, { lostAt: operator });
+    return this.#then(operator, step, { lostAt: operator }).#filtered();
   }
 
   mapAsync(mapper: unknown, options: AsyncOptions = {}): StreamBuilder {
@@ -63,6 +65,7 @@ export class StreamBuilder {
       timeoutMs: toMilliseconds("timeout", timeout, 1),
       map: ({ value, key, window }, signal) => Promise.resolve(call(value, key, window, signal)),
     });
+    graph.deletions.pass(this.flow.port, port);
     return new StreamBuilder({ ...this.flow, port, value: { lostAt: operator } });
   }
 
@@ -87,10 +90,13 @@ export class StreamBuilder {
     graph.requireOwn(operator, right.graph);
     requireSameKeyFormat(operator, key, right.key);
     // As in Kafka, a stream that is merged with itself has each record once.
-    const ports = [...new Set([left.port, right.port])];
+    const isSelf = left.port.node === right.port.node && left.port.output === right.port.output;
+    const ports = isSelf ? [left.port] : [left.port, right.port];
+    const port = graph.addSteps(operator, ports.map((port) => [port, stateless.passThrough]));
+    graph.deletions.merge(ports, port);
     return new StreamBuilder({
       graph,
-      port: graph.addSteps(operator, ports.map((port) => [port, stateless.passThrough])),
+      port,
       key,
       // Codecs with the same format can still have different schemas.
       value: left.value === right.value ? left.value : { lostAt: operator },
@@ -153,7 +159,11 @@ export class StreamBuilder {
     const input = partitioned(operator, this.flow);
     const value = storedCodec(operator, this.flow);
     const store = graph.addStore(operator, { name, key, value, contents: "table" });
-    return storeUpdates(graph, operator, store, [[input, stateless.dropNullKeys]]);
+    const deleting = stateless.chain(stateless.onlyTombstones, stateless.dropNullKeys);
+    const deletions = graph.deletions.apply(input).map((
+      port,
+    ): [Port, stateless.Step] => [port, deleting]);
+    return storeUpdates(graph, operator, store, [[input, stateless.dropNullKeys], ...deletions]);
   }
 
   process(name: string, options: ProcessOptions, setup: unknown): StreamBuilder {
@@ -173,7 +183,13 @@ export class StreamBuilder {
 
   #then(operator: string, step: stateless.Step, value = this.flow.value): StreamBuilder {
     const port = this.flow.graph.addSteps(operator, [[this.flow.port, step]]);
+    this.flow.graph.deletions.pass(this.flow.port, port);
     return new StreamBuilder({ ...this.flow, port, value });
+  }
+
+  #filtered(): this {
+    this.flow.graph.deletions.markFiltered(this.flow.port);
+    return this;
   }
 
   #fold(

@@ -4,13 +4,13 @@ import type { GraphNode, MapAsyncNode, OperatorNode, RepartitionNode } from "./g
 import { storesOf } from "./lineage.ts";
 
 export interface Wiring {
-  readonly sources: readonly Omit<SourcePlan, "isPartitionedByKey">[];
+  readonly sources: readonly SourcePlan[];
   /** The topic that a node writes. */
   readonly sinks: ReadonlyMap<GraphNode, CodecUse>;
 }
 
 export function wire(nodes: readonly GraphNode[]): Wiring {
-  const sources: Omit<SourcePlan, "isPartitionedByKey">[] = [];
+  const sources: SourcePlan[] = [];
   const sinks = new Map<GraphNode, CodecUse>();
   const edges = new Map(nodes.map((node) => [node, emptyOutputs(node)]));
   const beforeOuterJoin = nodesBeforeOuterJoins(nodes);

@@ -45,6 +45,8 @@ export interface StorePlan extends CodecUse {
   readonly kind: StoreKind;
   /** Set for a windowed aggregation, whose store can be queried. */
   readonly windows?: TimeWindows | SessionWindows;
+  /** Set for a processor's store, whose keys need not be those of the records. */
+  readonly hasOwnKeys?: boolean;
 }
 
 /** What a task offers an operator. */
@@ -119,8 +121,6 @@ export type NodePlan = SyncNode | AsyncNode;
 export interface SourcePlan extends CodecUse {
   readonly kind: "stream" | "table" | "repartition";
   readonly time: ((value: unknown, key: unknown) => number) | undefined;
-  /** Whether a join depends on each key being in the partition that Java's partitioner chooses. */
-  readonly isPartitionedByKey: boolean;
   readonly edges: readonly Edge[];
 }
 

@@ -54,10 +54,15 @@ export function selectKey(selector: UserFunction): Step {
   };
 }
 
-export const dropTombstones: Step = (context, forward) => (input) => {
-  if (input.value === null) context.drop("nullValue");
-  else forward(input);
-};
+/** A tombstone that a table applies does not count as dropped. */
+export function dropTombstones(source: { readonly isApplied: boolean }): Step {
+  return (context, forward) => (input) => {
+    if (input.value !== null) forward(input);
+    else if (!source.isApplied) context.drop("nullValue");
+  };
+}
+
+export const onlyTombstones: Step = filter((value) => value === null);
 
 export const dropNullKeys: Step = (context, forward) => (input) => {
   if (input.key === null) context.drop("nullKey");

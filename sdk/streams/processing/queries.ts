@@ -1,12 +1,10 @@
 /** Queries of committed state, for both an application and the test driver. */
 import { setImmediate } from "node:timers";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
-import { schemaDataOf } from "../../../client/schema_registry/wire_format.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { KeyValueQuery, Owner, Queries, Window, WindowQuery } from "../api.d.ts";
 import { NotAvailableError } from "../model/errors.ts";
 import type { Codecs, CodecUse, StorePlan, TopologyPlan } from "../model/plan.ts";
-import { usesSchemaIds } from "../model/schema_ids.ts";
 import type { TaskState } from "../model/stores.ts";
 import { findWindows } from "../windows/window_query.ts";
 import { encodeKey, show } from "./records.ts";
@@ -63,10 +61,24 @@ class StoreReader {
     return partitionForKey(key, this.host.partitionCount(this.store));
   }
 
-  /** A producer that puts the schema ID in a header chooses the partition by the key without a prefix. */
-  unprefixedState(key: Uint8Array): TaskState | undefined {
-    if (!usesSchemaIds(this.codecs.key)) return undefined;
-    return this.host.state(this.store, this.partitionOf(schemaDataOf(key)));
+  /** Reads the key's partition, and then the other local ones, because the producer may have used any partitioner. */
+  find<T>(key: Uint8Array, read: (state: TaskState) => T | undefined): T | undefined {
+    const { store, host } = this;
+    const expected = this.partitionOf(key);
+    const readFrom = (partition: number) => {
+      const state = host.state(store, partition);
+      return state && read(state);
+    };
+    // A partition that is being restored may have a newer value than the others.
+    if (host.owner(store, expected).isLocal) this.state(expected);
+    let found = readFrom(expected);
+    if (found !== undefined) return found;
+    for (const partition of host.localPartitions(store)) {
+      if (partition !== expected) found ??= readFrom(partition);
+    }
+    // Only the owner can report that the key is absent.
+    if (found === undefined) this.state(expected);
+    return found;
   }
 
   ownerOf(key: unknown): Owner {
@@ -91,9 +103,10 @@ class StoreReader {
 function keyValueQuery(reader: StoreReader): KeyValueQuery<unknown, unknown> {
   const get = (key: unknown): unknown => {
     const bytes = reader.encode(key);
-    const read = (state?: TaskState) => state?.committedKeyValue(reader.store.name).get(bytes);
-    const stored = read(reader.state(reader.partitionOf(bytes))) ??
-      read(reader.unprefixedState(bytes));
+    const stored = reader.find(
+      bytes,
+      (state) => state.committedKeyValue(reader.store.name).get(bytes),
+    );
     return stored === undefined ? undefined : reader.codecs.value.decode(stored.value);
   };
   return {
@@ -130,12 +143,10 @@ function windowQuery(reader: StoreReader): WindowQuery<unknown, unknown> {
   const { store, codecs } = reader;
   const find = (key: unknown, from: number, to: number): [Window, Uint8Array][] => {
     const bytes = reader.encode(key);
-    const read = (state?: TaskState) =>
-      state
-        ? [...findWindows(state.committedWindow(store.name), store.windows!, bytes, from, to)]
-        : [];
-    const found = read(reader.state(reader.partitionOf(bytes)));
-    return found.length > 0 ? found : read(reader.unprefixedState(bytes));
+    return reader.find(bytes, (state) => {
+      const found = findWindows(state.committedWindow(store.name), store.windows!, bytes, from, to);
+      return found.length > 0 ? found : undefined;
+    }) ?? [];
   };
   return {
     get: (key, options) =>

@@ -1,4 +1,5 @@
 import type { Layout } from "../cluster/layout.ts";
+import type { KeyMismatches } from "../keys/mismatches.ts";
 import type { Codecs, CodecUse } from "../model/plan.ts";
 import type { StateStorage } from "../model/stores.ts";
 import type { Reporter } from "./reporter.ts";
@@ -10,6 +11,7 @@ export interface Context {
   readonly layout: Layout;
   readonly storage: StateStorage;
   readonly reporter: Reporter;
+  readonly mismatches: KeyMismatches;
   readonly codecs: (use: CodecUse) => Codecs;
   /** Ends the main loop's wait. */
   readonly wake: () => void;

@@ -5,6 +5,7 @@ import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.t
 import { portableClock } from "../../runtime/clock.ts";
 import type { DroppedRecord } from "../api.d.ts";
 import type { GlobalLayout } from "../cluster/layout.ts";
+import { hasOutdatedKeys } from "../keys/stored_keys.ts";
 import type { TaskState } from "../model/stores.ts";
 import type { Task } from "../model/task.ts";
 import { createTask } from "../processing/task.ts";
@@ -53,6 +54,7 @@ export class GlobalTable {
     this.inputs.run().catch(this.context.fail);
     signal.addEventListener("abort", this.work.notify);
     try {
+      this.discardOutdatedKeys();
       for (;;) {
         await this.open(signal);
         await this.follow(signal);
@@ -62,6 +64,15 @@ export class GlobalTable {
       this.closePartitions();
       this.inputs.close();
     }
+  }
+
+  /** An earlier run may have written the state on disk with another key codec. */
+  private discardOutdatedKeys(): void {
+    const { state, context: { codecs, reporter }, layout: { table: { store } } } = this;
+    if (state.positions.size === 0) return;
+    if (!hasOutdatedKeys(state.committedKeyValue(store.name), codecs(store).key)) return;
+    reporter.info(`reloading global table "${store.name}": its key encoding has changed`);
+    state.clear();
   }
 
   private async open(signal: AbortSignal): Promise<void> {

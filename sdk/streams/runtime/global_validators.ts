@@ -9,7 +9,7 @@ const validators = new WeakSet<SubtopologyPlan>();
 export function withGlobalValidators(plan: TopologyPlan): TopologyPlan {
   const added = plan.globalTables.map(({ source }): SubtopologyPlan => ({
     id: source.topic,
-    sources: [{ ...source, kind: "table", isPartitionedByKey: false, edges: [] }],
+    sources: [{ ...source, kind: "table", edges: [] }],
     stores: [],
     sinks: [],
     copartitioned: [],

@@ -2,13 +2,17 @@
 import { setMaxListeners } from "node:events";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { Application, ApplicationMetrics, Queries, StartOptions } from "../api.d.ts";
 import { explainDenied } from "../cluster/errors.ts";
 import { Membership } from "../cluster/membership.ts";
 import type { PreparedApplication } from "../cluster/prepare.ts";
+import { KeyMismatches } from "../keys/mismatches.ts";
+import { isJson, withOrderChecks } from "../keys/property_order.ts";
+import { checkStoredKeys } from "../keys/stored_keys.ts";
 import { messageOf } from "../model/errors.ts";
-import type { TopologyPlan } from "../model/plan.ts";
+import type { StorePlan, TopologyPlan } from "../model/plan.ts";
 import type { TaskState } from "../model/stores.ts";
 import { createQueries } from "../processing/queries.ts";
 import { OrderPlan } from "../time/order_plan.ts";
@@ -72,12 +76,10 @@ export class Instance {
   private readonly loop: MainLoop;
 
   constructor(private readonly options: InstanceOptions) {
-    const { plan, settings, layout, storage, codecs, createClient } = options;
+    const { plan, settings, layout, storage, createClient } = options;
     const { work, work: { notify: wake } } = this;
     const address = options.options.address ?? null;
-    const reporter = new Reporter(plan.applicationId, settings);
-    const fail = (error: unknown) => this.fail(error);
-    const context = this.context = { settings, layout, storage, codecs, reporter, wake, fail };
+    const context = this.context = this.createContext();
     const order = new OrderPlan(plan.subtopologies);
     const membership = this.membership = new Membership({
       application: layout,
@@ -100,9 +102,13 @@ export class Instance {
     const output = new OutputBuffer();
     const inputs = this.inputs = new Inputs(createClient(), context, wake);
     const writer = this.writer = settings.isExactlyOnce
-      ? new ExactlyOnceWriter(createClient(), `${plan.applicationId}-${storage.processId}`)
-      : new AtLeastOnceWriter(createClient());
-    this.purge = new RepartitionPurge(options.admin, reporter);
+      ? new ExactlyOnceWriter(
+        createClient(),
+        `${plan.applicationId}-${storage.processId}`,
+        settings.compression,
+      )
+      : new AtLeastOnceWriter(createClient(), settings.compression);
+    this.purge = new RepartitionPurge(options.admin, context.reporter);
     const committer = this.committer = new Committer(writer, output, this.purge);
     const tasks = this.tasks = new Tasks(
       createClient(),
@@ -126,6 +132,24 @@ export class Instance {
     );
   }
 
+  private createContext(): Context {
+    const { plan, settings, layout, storage } = this.options;
+    const reporter = new Reporter(plan.applicationId, settings);
+    const mismatches = new KeyMismatches((subject, message) => reporter.warn(subject, message));
+    const codecs = withOrderChecks(plan, this.options.codecs, mismatches);
+    const fail = (error: unknown) => this.fail(error);
+    return {
+      settings,
+      layout,
+      storage,
+      codecs,
+      reporter,
+      mismatches,
+      wake: this.work.notify,
+      fail,
+    };
+  }
+
   get state(): Application["state"] {
     if (this.outcome !== null) return this.outcome;
     const parts = [this.context.reporter, this.inputs, ...this.globals];
@@ -136,7 +160,15 @@ export class Instance {
     const { committer: { commits, aborts }, tasks } = this;
     const total = new Counters();
     for (const { counters } of [this.committer, ...this.globals]) total.add(counters);
-    return { ...total, commits, aborts, restored: tasks.restored, tasks: tasks.statuses() };
+    const keyMismatches = { ...this.context.mismatches.counts };
+    return {
+      ...total,
+      commits,
+      aborts,
+      keyMismatches,
+      restored: tasks.restored,
+      tasks: tasks.statuses(),
+    };
   }
 
   /** Makes `run` commit and return. */
@@ -174,10 +206,12 @@ export class Instance {
       this.progress.run(signal),
       watchTopics({ cluster: this.options.admin, layout, intervalMs, reporter }, signal),
       this.cleanUpPeriodically(signal),
+      this.checkStores(({ key }) => !isJson(key)),
     ];
     for (const each of background) each.catch(fail);
     const globals = this.globals.map((global) => global.run(signal).catch(fail));
-    await this.loop.run().catch(fail);
+    // This check can fail the start, so it must precede the first write with the new key codec.
+    await this.checkStores(({ key }) => isJson(key)).then(() => this.loop.run()).catch(fail);
     this.aborted.abort(new Error("the application has stopped"));
     this.inputs.close();
     await Promise.all([...globals, this.leave()]);
@@ -187,6 +221,26 @@ export class Instance {
     this.outcome = this.failure === null ? "stopped" : "failed";
     if (this.failure === null) return;
     throw withRemedy(explainDenied(causeOf(this.failure.error), layout.applicationId));
+  }
+
+  private async checkStores(isSelected: (store: StorePlan) => boolean): Promise<void> {
+    const { plan, admin: cluster, options: { acceptChanges = [] } } = this.options;
+    const { context, stopping: { signal } } = this;
+    try {
+      for (const store of plan.subtopologies.flatMap(({ stores }) => stores).filter(isSelected)) {
+        const check = () => checkStoredKeys(store, { ...context, cluster, plan, acceptChanges });
+        await context.reporter.retrying("check the stored keys", signal, check).catch((error) => {
+          if (!(error instanceof KafkaError)) throw error;
+          // The restore decides whether an unreadable changelog stops the application.
+          context.reporter.warn(
+            `sample ${store.topic}`,
+            () => `failed to check the keys of store "${store.name}": ${error.message}`,
+          );
+        });
+      }
+    } catch (error) {
+      if (error !== signal.reason) throw error;
+    }
   }
 
   private async cleanUpPeriodically(signal: AbortSignal): Promise<void> {

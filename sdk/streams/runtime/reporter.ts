@@ -16,7 +16,8 @@ const EXPLANATIONS: Partial<Record<DropReason, string>> = {
   late: "stream time has passed its window. Raise grace, check for timestamps in the future, or, " +
     "if an input partition receives older records after a pause, raise idleTimeout",
   nullKey: "the operator needs a key",
-  nullValue: "the operator does not accept tombstones",
+  nullValue:
+    "the operator does not accept tombstones. A stream passes them on with { tombstones: true }",
 };
 
 export class Reporter {

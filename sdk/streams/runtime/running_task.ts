@@ -1,14 +1,12 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
-import { partitionForKey } from "../../../client/producer/partitioner.ts";
-import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import { encodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
+import { placementCheck } from "../keys/placement.ts";
 import type { SourcePlan, StorePlan } from "../model/plan.ts";
-import { usesSchemaIds } from "../model/schema_ids.ts";
 import type { KeyValueReader, Positions, TaskState } from "../model/stores.ts";
-import type { InputRecord, Task } from "../model/task.ts";
+import type { Task } from "../model/task.ts";
 import { createTask } from "../processing/task.ts";
 import type { OrderPlan } from "../time/order_plan.ts";
 import type { SourceTime } from "../time/source_time.ts";
@@ -43,8 +41,6 @@ interface Source {
   cleanOffset: number | null;
   /** Undefined if the group has no offset for the partition. */
   committedOffset: number | undefined;
-  checksKeys: boolean;
-  checksKeyHeaders: boolean;
   readonly time: SourceTime | undefined;
 }
 
@@ -66,7 +62,8 @@ export class RunningTask {
     start: StartPoint,
     private readonly environment: TaskEnvironment,
   ) {
-    const { context: { settings, reporter, codecs, wake }, inputs, output, global } = environment;
+    const { context: { settings, reporter, codecs, mismatches, wake }, inputs, output, global } =
+      environment;
     const { partition } = layout;
     this.outputEnds = start.outputEnds;
     this.order = this.createOrder(start);
@@ -90,6 +87,10 @@ export class RunningTask {
       hasLag: (topic) => this.sourceOf(topic).input.hasLag,
       order: this.order,
       ranksTies: true,
+      keyChecks: layout.sources.map((source) => {
+        const { partitions } = environment.context.layout.topics.get(source.topic)!;
+        return placementCheck(source, { partition, partitions, codecs, mismatches });
+      }),
       isFull: () => state.bufferedBytes + output.bytes >= this.bytesMax,
       onDropped: (record) => {
         this.counters.dropped[record.reason]++;
@@ -106,8 +107,6 @@ export class RunningTask {
         input: inputs.add({ topic: plan.topic, partition, offset }, time?.merge ?? undefined),
         cleanOffset: uncommitted?.isLatest ? null : offset,
         committedOffset: uncommitted === undefined ? offset : undefined,
-        checksKeys: plan.isPartitionedByKey && plan.kind !== "repartition",
-        checksKeyHeaders: layout.subtopology.stores.length > 0 && usesSchemaIds(codecs(plan).key),
         time,
       };
     });
@@ -195,44 +194,7 @@ export class RunningTask {
     const { input, time } = source;
     time?.refresh();
     if (input.queue.isEmpty || this.task.queued(input.topic) > 0) return;
-    const records = this.environment.inputs.take(input);
-    if (source.checksKeys) source.checksKeys = this.checkKeys(input, records);
-    if (source.checksKeyHeaders) source.checksKeyHeaders = this.checkKeyHeaders(input, records);
-    this.task.enqueue(input.topic, records);
-  }
-
-  /** Warns and returns false if a key was partitioned without the schema ID prefix that the codec writes. */
-  private checkKeyHeaders({ topic }: Input, records: readonly InputRecord[]): boolean {
-    const { layout, reporter } = this.environment.context;
-    if (layout.topics.get(topic)!.partitions === 1) return false;
-    if (!records.some(({ headers }) => schemaIdHeader(headers, true))) return true;
-    reporter.warn(
-      `key headers ${topic}`,
-      () =>
-        `keys of topic "${topic}" have their schema ID in a header, so joins with prefixed keys ` +
-        "and queries across instances may miss them. Repartition with keyBy().",
-    );
-    return false;
-  }
-
-  /** Warns and returns false if a key is not in the partition that joins and queries expect. */
-  private checkKeys({ topic, partition }: Input, records: readonly InputRecord[]): boolean {
-    const { layout, reporter } = this.environment.context;
-    const { partitions } = layout.topics.get(topic)!;
-    for (const { key, offset } of records) {
-      if (key === null || partitionForKey(key, partitions) === partition) continue;
-      reporter.warn(
-        `partitioner ${topic}`,
-        () =>
-          `the key at offset ${offset} of ${
-            partitionName(topic, partition)
-          } belongs in partition ` +
-          `${partitionForKey(key, partitions)}, so joins may miss it. Produce with the murmur2 ` +
-          "partitioner (partitioner=murmur2_random in librdkafka), or repartition with keyBy().",
-      );
-      return false;
-    }
-    return true;
+    this.task.enqueue(input.topic, this.environment.inputs.take(input));
   }
 
   flush(): Promise<void> {

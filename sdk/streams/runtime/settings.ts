@@ -1,4 +1,6 @@
 /** Validates `StartOptions` and fills in their defaults. */
+import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
+import { parseCompression } from "../../runtime/compression.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Logger, StartOptions } from "../api.d.ts";
 import { START_OPTIONS } from "../cluster/start_options.ts";
@@ -14,6 +16,7 @@ const DEFAULT_LOGGER: Logger = { info() {}, warn: (message) => console.warn(mess
 
 export interface Settings extends ProcessingSettings {
   readonly isExactlyOnce: boolean;
+  readonly compression: CompressionId;
   readonly startsAtLatest: boolean;
   readonly commitIntervalMs: number;
   readonly idleTimeoutMs: number;
@@ -79,6 +82,7 @@ export function parseSettings(options: StartOptions, plan: TopologyPlan): Settin
   return {
     ...parseProcessingOptions(options, plan),
     isExactlyOnce: options.guarantee !== "at-least-once",
+    compression: parseCompression(options.compression),
     startsAtLatest: options.startAt === "latest",
     commitIntervalMs: toMilliseconds("commitInterval", commitInterval),
     idleTimeoutMs: toMilliseconds("idleTimeout", idleTimeout),

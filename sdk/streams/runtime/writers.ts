@@ -15,6 +15,7 @@ import {
   TransactionError,
 } from "../../../client/producer/transactional_producer.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
+import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
 import type { Positions } from "../model/stores.ts";
 import { TransactionTimeout } from "./transaction_timeout.ts";
 
@@ -47,12 +48,18 @@ export class ExactlyOnceWriter implements Writer {
   private readonly timeout = new TransactionTimeout();
   private producerTimeoutMs = this.timeout.forSize(0);
 
-  constructor(private readonly cluster: ClusterClient, private readonly transactionalId: string) {}
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly transactionalId: string,
+    private readonly compression: CompressionId,
+  ) {}
 
   async connect(): Promise<void> {
     this.producer = await TransactionalProducer.create(this.cluster, {
       transactionalId: this.transactionalId,
       transactionTimeoutMs: this.producerTimeoutMs,
+      compressionOf: () => this.compression,
+      compressesOversized: true,
     });
     this.isConnected = true;
   }
@@ -93,7 +100,10 @@ export class AtLeastOnceWriter implements Writer {
   private identity: ProducerIdentity | null = null;
   private readonly router: RecordRouter;
 
-  constructor(private readonly cluster: ClusterClient) {
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly compression: CompressionId,
+  ) {
     this.router = new RecordRouter(cluster);
   }
 
@@ -152,7 +162,13 @@ export class AtLeastOnceWriter implements Writer {
     // No write may still be in flight when the tasks are restored after a failure.
     const results = await Promise.allSettled(routed.map(async ({ topic, partition, batches }) => {
       const name = partitionName(topic, partition);
-      const writer = new BatchWriter({ cluster: this.cluster, topic, identity: this.identity! });
+      const writer = new BatchWriter({
+        cluster: this.cluster,
+        topic,
+        identity: this.identity!,
+        compression: this.compression,
+        compressesOversized: true,
+      });
       const written = (batch: readonly ProducerRecord[], baseOffset: number) =>
         void positions.set(name, baseOffset + batch.length);
       try {

@@ -1,4 +1,5 @@
 /** What an application does with records, time and invalid input. */
+import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
 import { until } from "../../../lib/testing/wait.ts";
@@ -203,7 +204,7 @@ export const PROCESSING_CASES: Cases = {
   async "a record that is too large stops the application, and its transaction is aborted"(f) {
     await f.create();
     await f.create(f.output, { configs: { "max.message.bytes": "1000" } });
-    await f.send([["a", "1"], ["a", "x".repeat(2_000)]]);
+    await f.send([["a", "1"], ["a", `x${randomBytes(2_000).toString("hex")}`]]);
     const { message } = await f.failure(copier(f));
     for (const part of [`${f.output}-0`, "max.message.bytes"]) assertStringIncludes(message, part);
     await f.start(copier(f, (value) => value[0]));

@@ -41,7 +41,6 @@ export function sketchPlan(
       topic: topicOf(name),
       kind: name.startsWith("~") ? "repartition" : "stream",
       time: undefined,
-      isPartitionedByKey: false,
       edges: [],
     })),
     stores: (sketch.stores ?? []).map((store) => store.split(":")[0]).map((name) => ({

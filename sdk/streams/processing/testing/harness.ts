@@ -25,7 +25,7 @@ export function source(
   next: readonly NodePlan[],
   overrides: Partial<SourcePlan> = {},
 ): SourcePlan {
-  const defaults = { kind: "stream", time: undefined, isPartitionedByKey: false } as const;
+  const defaults = { kind: "stream", time: undefined } as const;
   return { ...STRINGS, ...defaults, topic, edges: edgesTo(next), ...overrides };
 }
 
