@@ -14,16 +14,15 @@ import { dirname, join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
+import { buildLibraries } from "./build_libraries.js";
 import {
   ASSETS,
-  CLIENT_LIBRARIES,
   LIBRARY,
   NATIVE_PACKAGES,
   OPTIONAL_PEERS,
   PACKAGE_FILES,
   PROGRAM,
   relocateReferences,
-  SHARED_TYPES,
   WORKERS,
 } from "./contents.js";
 import { bundledPackages, collectLicenses, LICENSE_SEPARATOR, LICENSES_FILE } from "./licenses.js";
@@ -57,21 +56,6 @@ const references = {
       const name = relative(root, path).replaceAll(sep, "/");
       if (name.split("/").includes("node_modules")) return undefined;
       return { contents: relocateReferences(name, await readFile(path, "utf8")), loader: "ts" };
-    });
-  },
-};
-
-/**
- * Drops a module in `protocol/` or `config/` if none of its exports is used. These modules declare
- * messages and configs with top-level calls, which the bundler would keep as possible side effects.
- */
-const unusedDeclarations = {
-  name: "unused-declarations",
-  setup({ onResolve }) {
-    onResolve({ filter: /^\..*\.ts$/ }, ({ path: specifier, resolveDir }) => {
-      const path = resolve(resolveDir, specifier);
-      const [layer] = relative(root, path).split(sep);
-      return ["protocol", "config"].includes(layer) ? { path, sideEffects: false } : undefined;
     });
   },
 };
@@ -112,23 +96,6 @@ function findPackageFile(specifier) {
   return file;
 }
 
-/** The client libraries share chunks with each other, but not with the broker, which needs Deno. */
-async function buildClientLibraries() {
-  const libraries = Object.entries(CLIENT_LIBRARIES);
-  await bundle({
-    entryPoints: libraries.map(([out, directory]) => ({ in: `${directory}mod.ts`, out })),
-    outdir: join(output, "sdk"),
-    target: "node20",
-    plugins: [references, unusedDeclarations],
-    inject: ["npm/polyfills.js"],
-    // Node.js and Bun print the source line of an uncaught error, which would be an entire chunk.
-    minifyWhitespace: false,
-  });
-  for (const file of [...SHARED_TYPES, ...libraries.map(([, path]) => `${path}api.d.ts`)]) {
-    await cp(join(root, file), join(output, file));
-  }
-}
-
 if (options.output !== undefined && existsSync(output)) {
   const names = readdirSync(output);
   if (names.length > 0 && !names.includes("flags.json")) {
@@ -141,7 +108,11 @@ await bundle({
   outdir: output,
   target: "esnext",
 });
-if (!options["program-only"]) await buildClientLibraries();
+if (!options["program-only"]) {
+  const zstd = findPackageFile("@bokuweb/zstd-wasm");
+  await buildLibraries(bundle, output, join(zstd, "dist/common/zstd.wasm"));
+  packages.push(zstd);
+}
 
 for (const [name, directory] of Object.entries(ASSETS)) {
   await cp(join(root, directory), join(output, name), { recursive: true });

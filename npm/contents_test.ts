@@ -102,9 +102,19 @@ Deno.test("contents: the npm package exports each client library with its types"
   const { ".": _, "./package.json": __, ...libraries } = packageJson.exports;
   const expected = Object.entries(CLIENT_LIBRARIES).map(([name, directory]) => [
     `./${name}`,
-    { types: `./dist/${directory}api.d.ts`, default: `./dist/sdk/${name}.js` },
+    {
+      require: { types: `./dist/${directory}api.d.cts`, default: `./dist/sdk/${name}.cjs` },
+      types: `./dist/${directory}api.d.ts`,
+      default: `./dist/sdk/${name}.js`,
+    },
   ]);
   assertEquals(libraries, Object.fromEntries(expected));
+  assertEquals<object>(
+    packageJson.typesVersions["*"],
+    Object.fromEntries(
+      Object.entries(libraries).map(([path, it]) => [path.slice(2), [it.require.types]]),
+    ),
+  );
 });
 
 Deno.test("relocateReferences() points workers and assets to their locations in dist/", () => {
@@ -159,7 +169,13 @@ Deno.test("lock files: only known packages have install scripts, and no registry
     Object.keys(LOCKED).filter((id) => LOCKED[id].scripts).map((id) => id.replace(/\b@.*/, "")),
     ["esbuild", "lmdb", "msgpackr-extract"],
   );
-  for (const file of ["deno.lock", "package-lock.json"]) {
+  for (
+    const file of [
+      "deno.lock",
+      "package-lock.json",
+      "tests/compat/toolchains/tools/package-lock.json",
+    ]
+  ) {
     assertEquals(read(file).match(/"(?:resolved|tarball)":.*/g), null, file);
   }
 });

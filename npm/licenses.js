@@ -17,6 +17,7 @@ const read = (path) => readFileSync(path, "utf8").trim();
 const APACHE = read(new URL("../LICENSE", import.meta.url)).replace(/\s+APPENDIX:.*/s, "");
 const MIT = read(new URL("./licenses/MIT.txt", import.meta.url));
 const GOOGLE_BSD = read(new URL("./licenses/BSD-3-Clause-Google.txt", import.meta.url));
+const ZSTD_BSD = read(new URL("./licenses/BSD-3-Clause-Zstandard.txt", import.meta.url));
 const DENO_COPYRIGHT = "Copyright 2018-2026 the Deno authors";
 
 /**
@@ -28,6 +29,16 @@ const UNPUBLISHED_TEXTS = [
     names: /^@aws-sdk\//,
     license: "Apache-2.0",
     texts: ["Copyright Amazon.com, Inc. or its affiliates. All Rights Reserved.", APACHE],
+  },
+  {
+    names: /^@bokuweb\/zstd-wasm$/,
+    license: "MIT",
+    texts: [
+      "Copyright (c) bokuweb",
+      MIT,
+      "Zstandard: Copyright (c) Meta Platforms, Inc. and affiliates. All rights reserved.",
+      ZSTD_BSD,
+    ],
   },
   {
     names: /^@bufbuild\/protobuf$/,

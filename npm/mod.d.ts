@@ -1,4 +1,5 @@
 /** A Kafka-compatible broker that you can embed in tests and applications. */
+/// <reference lib="esnext.disposable" />
 
 export interface Logger {
   /** The minimum level to log. `silent` disables logging. */

@@ -131,7 +131,7 @@ class Embedded {
  * Spawns the child with a `StartRequest` (see `messages.ts`). Resolves with the `Broker` or
  * `Cluster` when it is ready for clients.
  */
-function embed(request, logger, signal) {
+async function embed(request, logger, signal) {
   const { command, args, env } = denoCommand("embedded.js");
   const child = spawn(command, args, { env, stdio: ["pipe", "pipe", "pipe"] });
   const { promise: started, resolve: start, reject: rejectStart } = withResolvers();
@@ -183,7 +183,7 @@ function embed(request, logger, signal) {
       );
     }
   });
-  return started;
+  return await started;
 }
 
 export function startBroker({ config = {}, temporary = false, logger = SILENT, signal } = {}) {

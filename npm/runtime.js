@@ -2,9 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
-
-const dist = fileURLToPath(new URL("../dist/", import.meta.url));
+import { packageDirectory } from "./installation.js";
 
 /** Deno's npm packages need glibc, which systems such as Alpine do not have. */
 function isMusl() {
@@ -17,12 +15,13 @@ function isMusl() {
  * Returns the executable from Deno's npm package for this platform. Falls back to `deno` on the
  * PATH.
  */
-function denoPath() {
+function denoPath(root) {
   if (isMusl()) return "deno";
   const { platform, arch } = process;
   const name = `@deno/${platform}-${arch}${platform === "linux" ? "-glibc" : ""}`;
   try {
-    const directory = dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
+    const loader = createRequire(join(root, "package.json"));
+    const directory = dirname(loader.resolve(`${name}/package.json`));
     const path = join(directory, platform === "win32" ? "deno.exe" : "deno");
     if (existsSync(path)) return path;
   } catch (error) {
@@ -33,9 +32,11 @@ function denoPath() {
 
 /** Returns the command and the environment that run a module in `dist/`. */
 export function denoCommand(module, args = []) {
+  const root = packageDirectory();
+  const dist = join(root, "dist");
   const flags = JSON.parse(readFileSync(join(dist, "flags.json"), "utf8"));
   return {
-    command: denoPath(),
+    command: denoPath(root),
     args: ["run", ...flags, join(dist, module), ...args],
     env: { ...process.env, DENO_NO_UPDATE_CHECK: "1" },
   };
@@ -52,7 +53,7 @@ export function startFailure(error) {
   }
   const { platform, arch } = process;
   return new Error(
-    `Deno not found for ${platform}-${arch}: reinstall without --omit=optional, or add deno ` +
-      "to the PATH (https://deno.com)",
+    `Deno not found for ${platform}-${arch}: the broker needs the optional dependencies, so ` +
+      "reinstall without --omit=optional, or add deno to the PATH (https://deno.com)",
   );
 }

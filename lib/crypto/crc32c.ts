@@ -40,10 +40,15 @@ export function crc32cAppend(crc: number, bytes: Uint8Array): number {
   return nativeCrc32c(bytes as never, crc);
 }
 
-/** Slice-by-16 in TypeScript, used for short input and to verify the native binding in tests. */
-export function crc32cSliced(bytes: Uint8Array, start = 0, end = bytes.length): number {
+/** Slice-by-16 in TypeScript, for short input and for client libraries without the binding. */
+export function crc32cSliced(
+  bytes: Uint8Array,
+  start = 0,
+  end = bytes.length,
+  initial = 0,
+): number {
   const t = TABLES;
-  let crc = 0xffffffff;
+  let crc = ~initial;
   let i = start;
   for (const last = end - 16; i <= last; i += 16) {
     crc ^= bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);

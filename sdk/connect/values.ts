@@ -11,7 +11,8 @@ type Predicate = (value: unknown) => boolean;
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  // An object from another realm, as in Jest, has a different `Object.prototype`.
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 /** Returns a field of a struct, ignoring inherited properties such as `constructor`. */

@@ -35,6 +35,7 @@ import { streamsFaults } from "./parts/streams_faults.ts";
 import { streamsGroups } from "./parts/streams_groups.ts";
 import { streamsOracle } from "./parts/streams_oracle.ts";
 import { tiered } from "./parts/tiered.ts";
+import { toolchains } from "./parts/toolchains.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
 import { transactionalProducer } from "./parts/transactional_producer.ts";
@@ -155,6 +156,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 165, full: 275 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/libraries/"],
+  },
+  toolchains: {
+    run: toolchains,
+    lane: "parallel",
+    seconds: { small: 40, full: 40 },
+    protects: ["npm/", "package.json", "lib/compression/portable/", "tests/compat/toolchains/"],
   },
   "streams-faults": {
     run: streamsFaults,

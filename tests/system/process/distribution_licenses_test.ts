@@ -21,7 +21,8 @@ Deno.test("the executables contain Swagger UI, and print the license of every pa
   const { code, stdout } = await start(Deno.execPath(), args, staged, "piped").output();
   assertEquals(code, 0);
   const entries = new TextDecoder().decode(stdout).split(LICENSE_SEPARATOR);
-  const { esbuild: _, ...bundled } = packageJson.devDependencies;
+  // Only the client libraries contain the WebAssembly codec.
+  const { esbuild: _, "@bokuweb/zstd-wasm": __, ...bundled } = packageJson.devDependencies;
   const indirect = ["pg-types", "react", "scheduler", "deno"];
   for (const name of [...Object.keys(bundled), ...NATIVE_PACKAGES, ...indirect]) {
     const text = entries.find((entry) => entry.startsWith(`${name} `)) ?? "";

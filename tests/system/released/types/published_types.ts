@@ -22,7 +22,7 @@ export function readPublishedTypes(): PublishedTypes {
   const types: Record<string, string[]> = {};
   for (const [subpath, target] of Object.entries(packageJson.exports)) {
     if (typeof target === "string") continue;
-    // The build copies the declaration files to `dist/` unchanged.
+    // The build publishes each declaration file under the same path in `dist/`.
     const entry = target.types.replace("./dist/", "");
     types[posix.join(packageJson.name, subpath)] = [...readWithImports(entry)];
   }

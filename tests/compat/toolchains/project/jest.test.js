@@ -1,0 +1,3 @@
+const { runExample } = require("./compiled/example");
+
+test("the example runs", runExample, 120_000);
