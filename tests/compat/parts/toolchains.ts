@@ -52,7 +52,7 @@ export async function toolchains(report: Report): Promise<void> {
     "group.initial.rebalance.delay.ms": "0",
   });
   await using node = await startTakhin(site);
-  const external = `BOOTSTRAP_SERVERS=${node.address}`;
+  const external = `BOOTSTRAP_SERVERS=${node.host}:${site.port}`;
   const check = (name: string, cwd: string, ...commands: string[]) =>
     report.check(name, async () => {
       await outputOf(["sh", "-c", commands.join(" && ")], { cwd, timeoutMs: COMMAND_TIMEOUT_MS });
