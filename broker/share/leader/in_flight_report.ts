@@ -30,13 +30,17 @@ export function reportedGroup({ resources }: DescribeConfigsRequest): string | u
   return isReport ? resourceName : undefined;
 }
 
+function stateOf({ owner, state }: Run): ReportedRange["state"] {
+  if (owner !== null) return "acquired";
+  return state === DeliveryState.ARCHIVING ? "archiving" : "available";
+}
+
 function toRange(run: Run, epochMs: number): ReportedRange {
   const { firstOffset, lastOffset, deliveryCount, owner, deadlineMs } = run;
-  const isArchiving = run.state === DeliveryState.ARCHIVING;
   return {
     firstOffset,
     lastOffset,
-    state: owner !== null ? "acquired" : isArchiving ? "archiving" : "available",
+    state: stateOf(run),
     deliveryCount,
     memberId: owner?.memberId ?? null,
     deadline: deadlineMs === NO_DEADLINE ? null : Math.round(epochMs + deadlineMs),
@@ -56,11 +60,14 @@ export function* inFlightReport(
     const ranges = inFlight.slice(0, Math.min(PARTITION_RANGES_MAX, remaining))
       .map((run) => toRange(run, epochMs));
     remaining -= ranges.length;
+    const counts = { acquired: 0, available: 0, archiving: 0 };
+    for (const run of inFlight) counts[stateOf(run)] += run.size;
     for (let at = 0; at === 0 || at < ranges.length; at += ENTRY_RANGES_MAX) {
       const report: SharePartitionReport = {
         partition: partition.index,
         startOffset: loaded?.states.startOffset ?? null,
         ranges: ranges.slice(at, at + ENTRY_RANGES_MAX),
+        counts: loaded === null ? undefined : counts,
         isComplete: loaded !== null && ranges.length === inFlight.length,
       };
       configs.push({ name: partition.topic, value: JSON.stringify(report), readOnly: true });
