@@ -1,20 +1,15 @@
 /** Counts a queue's unfinished jobs. A count that lacks a partition is null, never a smaller number. */
 import { configValues, groupResource, readConfigs } from "../../client/admin/configs.ts";
 import { shareOffsets } from "../../client/admin/share_groups.ts";
-import { type InFlightRange, inFlightRecords } from "../../client/admin/share_in_flight.ts";
+import { inFlightRecords } from "../../client/admin/share_in_flight.ts";
 import type { MonitoredCluster } from "../../client/availability.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import { partitionsOf } from "../../client/consumer/start_offsets.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
+import type { InFlightCounts } from "../../protocol/share_report.ts";
 import type { JobCounts } from "./api.d.ts";
-
-const OFFSET_RESET = "share.auto.offset.reset";
-
-export interface QueueName {
-  readonly topic: string;
-  readonly group: string;
-}
+import { OFFSET_RESET, type QueueName } from "./policy.ts";
 
 const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0);
 
@@ -55,33 +50,31 @@ export async function countUnfinished(
   return rest === null ? null : total + rest;
 }
 
-/** Returns null unless every leader reported all of its ranges. */
+/** Returns null unless every leader reported its counts. */
 export async function readInFlight(
   monitored: MonitoredCluster,
   { topic, group }: QueueName,
-): Promise<InFlightRange[] | null> {
+): Promise<InFlightCounts[] | null> {
   const partitions = (await partitionsOf(monitored.cluster, topic)).map((partition) => ({
     topic,
     partition,
   }));
-  const { ranges, unknown } = await inFlightRecords(monitored, group, partitions);
-  return unknown.length === 0 ? ranges : null;
+  const { counts } = await inFlightRecords(monitored, group, partitions);
+  return counts.size === partitions.length ? [...counts.values()] : null;
 }
 
 export function toJobCounts(
   unfinished: number | null,
-  ranges: readonly InFlightRange[] | null,
+  inFlight: readonly InFlightCounts[] | null,
   deadLetters: number | null,
 ): JobCounts {
-  if (ranges === null) {
+  if (inFlight === null) {
     return { unfinished, waiting: null, active: null, retrying: null, deadLetters };
   }
-  const [active, retrying, archiving] = ["acquired", "available", "archiving"].map((state) =>
-    sum(ranges.map((each) => each.state === state ? each.lastOffset - each.firstOffset + 1 : 0))
-  );
-  // The lag and the ranges are read at different times.
-  const waiting = unfinished === null
-    ? null
-    : Math.max(0, unfinished - active - retrying - archiving);
+  const total = (state: keyof InFlightCounts) => sum(inFlight.map((each) => each[state]));
+  const [active, retrying] = [total("acquired"), total("available")];
+  const delivered = active + retrying + total("archiving");
+  // The lag and the in-flight records are read at different times.
+  const waiting = unfinished === null ? null : Math.max(0, unfinished - delivered);
   return { unfinished, waiting, active, retrying, deadLetters };
 }

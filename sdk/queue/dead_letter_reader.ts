@@ -9,8 +9,8 @@ import { remainingRange } from "../../client/replay/group_replay.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { Codec, DeadLetter } from "./api.d.ts";
-import type { QueueName } from "./counts.ts";
 import { positionOf, textOf } from "./jobs.ts";
+import type { QueueName } from "./policy.ts";
 
 /** The size of one page, before and after decompression. Its last batch may exceed it. */
 const PAGE_BYTES = 1024 * 1024;

@@ -7,13 +7,14 @@ import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { requireTimeout } from "../runtime/calls.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
-import { countUnfinished, type QueueName, readInFlight, toJobCounts } from "./counts.ts";
+import { countUnfinished, readInFlight, toJobCounts } from "./counts.ts";
 import {
   DeadLetterCounter,
   readPage,
   toDeadLetter,
   unreplayedRanges,
 } from "./dead_letter_reader.ts";
+import type { QueueName } from "./policy.ts";
 import { replayDeadLetters } from "./replay.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
@@ -57,7 +58,7 @@ export class QueueAdmin {
         nullOn("GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "OFFSET_OUT_OF_RANGE"),
       );
     try {
-      const [unfinished, ranges, deadLetters, missing] = await Promise.all([
+      const [unfinished, inFlight, deadLetters, missing] = await Promise.all([
         ifKnown(countUnfinished(cluster, queue)),
         ifKnown(readInFlight({ cluster, monitor }, queue)),
         ifKnown(this.#counter.count(cluster)),
@@ -69,7 +70,7 @@ export class QueueAdmin {
         ),
       ]);
       if (isMissingTopic(missing)) throw explainMissingTopic(missing, queue.topic);
-      return toJobCounts(unfinished, ranges, deadLetters);
+      return toJobCounts(unfinished, inFlight, deadLetters);
     } finally {
       for (const probe of probes) probe.close();
     }

@@ -70,3 +70,14 @@ Deno.test("queue: deadLetters() and replay() share their position with the conso
   assertEquals(await Array.fromAsync(queue.deadLetters()), []);
   assertEquals((await queue.counts()).unfinished, 4);
 });
+
+Deno.test("queue: counts() is exact if the broker truncates its list of in-flight ranges", async () => {
+  await using api = await ConsoleNode.start(QUICK_GROUPS);
+  await using queue = queueOn(api.node.port);
+  await queue.setup();
+  await Promise.all(Array.from({ length: 600 }, (_, n) => queue.add(n)));
+  await using held = await acquire(() => api.client(), "jobs", "jobs", 600);
+  const even = held.records.filter((_, n) => n % 2 === 0);
+  await Promise.all(even.map((record) => held.consumer.acknowledge(record, "accept")));
+  assertEquals((await queue.counts()).active, 300);
+});

@@ -108,9 +108,6 @@ export async function diagnoseShareGroup(
   ]);
   const assigned = assignedPartitions(snapshot.group);
   const rangesByName = Map.groupBy(inFlight.ranges, nameOf);
-  const incomplete = new Map(
-    inFlight.unknown.map((each) => [each.topic, new Set(each.partitions)]),
-  );
   const reasons = new StallReasons(context);
 
   async function problemsOf(row: GroupPartition): Promise<Notice[]> {
@@ -119,6 +116,8 @@ export async function diagnoseShareGroup(
     if (!lag || members.length === 0) return [];
     if (!assigned.has(name)) return [NO_MEMBER];
     if (topic === undefined || row.committed === null || row.end === null) return [];
+    const counts = inFlight.counts.get(name);
+    if (counts === undefined) return [];
     const [start, end] = [
       inFlight.startOffsets.get(name) ?? Number(row.committed),
       Number(row.end),
@@ -127,7 +126,7 @@ export async function diagnoseShareGroup(
     const finished = Math.max(0, end - start - lag);
     const blockedAt = stable?.get(topic.name)?.[partition] ?? end;
     const isAtOpenTransaction = blockedAt < end &&
-      start + finished + recordCount(ranges) >= blockedAt;
+      start + finished + recordCount(counts) >= blockedAt;
     // A change of members restarts the observation.
     const { sinceMs } = state.offsetWatch.observe(
       `${groupId}/${groupEpoch}/${name}`,
@@ -138,7 +137,7 @@ export async function diagnoseShareGroup(
       lag,
       finished,
       ranges,
-      hasAllRanges: !incomplete.get(topic.name)?.has(partition),
+      counts,
       isStalled: state.now - sinceMs > STALLED_SECONDS * 1000,
       isAtOpenTransaction,
     }, configs);

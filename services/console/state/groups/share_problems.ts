@@ -4,7 +4,7 @@ import {
   DEAD_LETTER_COPY,
   DEAD_LETTER_TOPIC,
 } from "../../../../config/dead_letter_configs.ts";
-import type { ReportedRange } from "../../../../protocol/share_report.ts";
+import type { InFlightCounts, ReportedRange } from "../../../../protocol/share_report.ts";
 import type { Notice } from "../../api/common.ts";
 import { STALLED_SECONDS } from "../../api/groups.ts";
 
@@ -33,16 +33,16 @@ export interface SharePartitionFacts {
   /** The finished records after the first unfinished one. */
   readonly finished: number;
   readonly ranges: readonly ReportedRange[];
-  /** False if the leader omitted later ranges, or did not respond. */
-  readonly hasAllRanges: boolean;
+  /** Unlike `ranges`, they are never truncated. */
+  readonly counts: InFlightCounts;
   /** Whether the first unfinished offset has not changed for `STALLED_SECONDS`. */
   readonly isStalled: boolean;
   /** Whether a read_committed group has received every record before an open transaction. */
   readonly isAtOpenTransaction: boolean;
 }
 
-export const recordCount = (ranges: readonly ReportedRange[]): number =>
-  ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
+export const recordCount = ({ acquired, available, archiving }: InFlightCounts): number =>
+  acquired + available + archiving;
 
 export const NO_WORKERS_REMEDY =
   "Start its workers, or delete the group if it is no longer needed. If they are " +
@@ -53,12 +53,12 @@ const HUNG_HANDLER_REMEDY =
   "(jobTimeoutMs in takhin/queue).";
 
 function windowProblem(
-  { lag, finished, ranges, isStalled }: SharePartitionFacts,
+  { lag, finished, ranges, counts, isStalled }: SharePartitionFacts,
   configs: ConfigValues,
 ): Notice | null {
   const limit = Number(configs[LOCKS_MAX] ?? Infinity);
-  const inFlight = recordCount(ranges);
-  if (inFlight === 0 || lag <= inFlight) return null;
+  const inFlight = recordCount(counts);
+  if (ranges.length === 0 || lag <= inFlight) return null;
   // Finished records occupy the window only without a backoff. A window of mostly running records is just busy.
   if (configs[BACKOFF] === "0" && finished + inFlight >= limit && finished > inFlight) {
     if (ranges[0].state !== "acquired") return null;
@@ -71,8 +71,7 @@ function windowProblem(
       values: { limit, offset: String(ranges[0].firstOffset) },
     };
   }
-  const retrying = recordCount(ranges.filter(({ state }) => state === "available"));
-  if (inFlight < limit || (!isStalled && retrying * 2 < inFlight)) return null;
+  if (inFlight < limit || (!isStalled && counts.available * 2 < inFlight)) return null;
   return {
     code: "windowFull",
     message:
@@ -96,7 +95,7 @@ function failureProblem({ ranges }: SharePartitionFacts): Notice | null {
 }
 
 function stallProblem(
-  { ranges: [oldest], hasAllRanges, isStalled, isAtOpenTransaction }: SharePartitionFacts,
+  { ranges: [oldest], counts, isStalled, isAtOpenTransaction }: SharePartitionFacts,
 ): Notice | null {
   if (!isStalled) return null;
   const [seconds, duration] = [STALLED_SECONDS, `more than ${STALLED_SECONDS / 60} minutes`];
@@ -109,7 +108,7 @@ function stallProblem(
     };
   }
   const isDeliverable = oldest === undefined
-    ? hasAllRanges && !isAtOpenTransaction
+    ? recordCount(counts) === 0 && !isAtOpenTransaction
     : oldest.state === "available" && oldest.deadline === null;
   if (!isDeliverable) return null;
   return {

@@ -6,16 +6,18 @@ import {
   sharePartitionProblems,
 } from "./share_problems.ts";
 
+const NONE = { acquired: 0, available: 0, archiving: 0 };
+
 function inFlight(state: ReportedRange["state"], count: number, deliveryCount = 1) {
-  const range = { firstOffset: 0, lastOffset: count - 1, memberId: null, deadline: 1 };
-  return { ranges: [{ ...range, state, deliveryCount }] };
+  const range = { firstOffset: 0, lastOffset: 0, memberId: null, deadline: 1 };
+  return { ranges: [{ ...range, state, deliveryCount }], counts: { ...NONE, [state]: count } };
 }
 
 const WAITING = {
   lag: 500,
   finished: 0,
   ranges: [],
-  hasAllRanges: true,
+  counts: NONE,
   isStalled: false,
   isAtOpenTransaction: false,
 };
@@ -33,7 +35,7 @@ Deno.test("sharePartitionProblems() distinguishes a stuck partition from a busy 
     [{ ...inFlight("acquired", 1), isStalled: true }, 1, ["slowRecord"]],
     [{ ...inFlight("available", 1), isStalled: true }, 1, []],
     [{ isStalled: true }, 1, ["notFetching"]],
-    [{ isStalled: true, hasAllRanges: false }, 1, []],
+    [{ isStalled: true, counts: { ...NONE, acquired: 1 } }, 1, []],
     [{ isStalled: true, isAtOpenTransaction: true }, 1, []],
   ];
   for (const [facts, backoffMs, codes] of cases) {
