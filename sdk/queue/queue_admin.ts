@@ -6,6 +6,7 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { requireTimeout } from "../runtime/calls.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
+import { CallDeadline } from "../streams/cluster/call_deadline.ts";
 import type * as api from "./api.d.ts";
 import { countUnfinished, readInFlight, toJobCounts } from "./counts.ts";
 import {
@@ -20,6 +21,8 @@ import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
 const COUNTS_TIMEOUT_MS = 5_000;
 const REPLAY_TIMEOUT_MS = 600_000;
+/** A replay can be long, but it fails if no broker responds for this long. */
+const UNREACHABLE_MS_MAX = 30_000;
 
 /** Runs a call on a dedicated client, which is closed when the call ends or times out. */
 type Administer = <R>(
@@ -90,6 +93,15 @@ export class QueueAdmin {
     }
   }
 
+  async #replayWhileReachable(cluster: ClusterClient, dryRun: boolean): Promise<api.ReplayResult> {
+    const result = replayDeadLetters(cluster, this.queue.group, dryRun);
+    await new CallDeadline("replay()", UNREACHABLE_MS_MAX).whileReachable(
+      this.openCluster(),
+      result.then(() => {}),
+    );
+    return await result;
+  }
+
   async replay(
     options: api.ReplayOptions,
     defaultTimeoutMs = REPLAY_TIMEOUT_MS,
@@ -100,7 +112,7 @@ export class QueueAdmin {
     const run = () =>
       this.administer(
         "replay()",
-        (cluster) => replayDeadLetters(cluster, group, dryRun),
+        (cluster) => this.#replayWhileReachable(cluster, dryRun),
         requireTimeout(timeoutMs),
       );
     if (dryRun) return await run();
