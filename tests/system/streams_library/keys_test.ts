@@ -140,12 +140,13 @@ Deno.test("streams keys: every operator matches keys or reports them, and the re
     mounts: [REGISTRY],
   });
   const { bootstrapServers } = node.broker;
-  const setups = [[murmur2, false], [librdkafka, false], [librdkafka, true]] as const;
   for (
     const [name, serializer] of Object.entries(
       await serializersOf(`${node.broker.httpUrl}/registry`),
     )
   ) {
+    // Each fault is reported alone, and the remedy must fix both together.
+    const setups = [[murmur2, false], [librdkafka, !serializer.isExact]] as const;
     for (const [partitioner, isRemedied] of setups) {
       await t.step(`${name}, ${partitioner.name}${isRemedied ? ", remedied" : ""}`, async () => {
         await using f = new ApplicationFixture({ bootstrapServers });
