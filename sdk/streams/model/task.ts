@@ -22,7 +22,7 @@ export interface InputHead {
 
 export interface WindowClock {
   /** See `OperatorContext.sharesStreamTime`. */
-  readonly isShared?: boolean;
+  readonly isShared: boolean;
   /** See `OperatorContext.closingTime`. The other arguments describe the input record. */
   observe(timestamp: number, topic: string | null, orderTime: number): number;
 }

@@ -167,7 +167,7 @@ class Context implements OperatorContext {
   }
 
   get sharesStreamTime(): boolean {
-    return this.clock?.isShared ?? this.clock !== undefined;
+    return this.clock?.isShared ?? false;
   }
 
   closingTime(timestamp: number): number {
