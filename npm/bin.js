@@ -8,7 +8,16 @@ import { denoCommand, startFailure } from "./runtime.js";
 // The program identifies its launcher by this title, and shuts down if the launcher is killed.
 process.title = "takhin";
 
-const { command, args, env } = denoCommand("main.js", process.argv.slice(2));
+function commandOrExit() {
+  try {
+    return denoCommand("main.js", process.argv.slice(2));
+  } catch (error) {
+    console.error(`takhin: ${error.message}`);
+    process.exit(1);
+  }
+}
+
+const { command, args, env } = commandOrExit();
 const child = spawn(command, args, { env, stdio: "inherit" });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
   process.on(signal, () => child.kill(signal));

@@ -19,15 +19,29 @@ function denoPath(root) {
   if (isMusl()) return "deno";
   const { platform, arch } = process;
   const name = `@deno/${platform}-${arch}${platform === "linux" ? "-glibc" : ""}`;
+  const loader = createRequire(join(root, "package.json"));
   try {
-    const loader = createRequire(join(root, "package.json"));
     const directory = dirname(loader.resolve(`${name}/package.json`));
     const path = join(directory, platform === "win32" ? "deno.exe" : "deno");
     if (existsSync(path)) return path;
   } catch (error) {
     if (error.code !== "MODULE_NOT_FOUND") throw error;
   }
+  requireBindings(loader);
   return platform === "win32" ? "deno.exe" : "deno";
+}
+
+/** An installation without Deno usually lacks the bindings too, so another Deno would crash. */
+function requireBindings(loader) {
+  try {
+    loader("@node-rs/crc32");
+  } catch (cause) {
+    throw new Error(
+      "Cannot start the broker: Deno and the native libraries are not installed. " +
+        "Reinstall takhin without --omit=optional or --no-optional.",
+      { cause },
+    );
+  }
 }
 
 /** Returns the command and the environment that run a module in `dist/`. */

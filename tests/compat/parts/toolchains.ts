@@ -42,23 +42,35 @@ async function checkSize(cwd: string): Promise<string> {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-export async function toolchains(report: Report): Promise<void> {
-  const directory = await emptyDirectory(dataDirectory("toolchains"));
-  const root = joinPath(directory, "projects");
-  const away = await emptyDirectory(joinPath(directory, "bundles"));
-  if (!await report.check("npm and pnpm install the packed package", () => install(root))) return;
-  const [npm, pnpm, slim] = Object.keys(INSTALLERS).map((name) => joinPath(root, name));
-  const site = await createSite(joinPath(directory, "broker"), {
-    "group.initial.rebalance.delay.ms": "0",
+function checkCommands(
+  report: Report,
+  name: string,
+  cwd: string,
+  ...commands: string[]
+): Promise<boolean> {
+  return report.check(name, async () => {
+    await outputOf(["sh", "-c", commands.join(" && ")], { cwd, timeoutMs: COMMAND_TIMEOUT_MS });
   });
-  await using node = await startTakhin(site);
-  const external = `BOOTSTRAP_SERVERS=${node.host}:${site.port}`;
-  const check = (name: string, cwd: string, ...commands: string[]) =>
-    report.check(name, async () => {
-      await outputOf(["sh", "-c", commands.join(" && ")], { cwd, timeoutMs: COMMAND_TIMEOUT_MS });
-    });
-  const tsc = `${BIN}/tsc --strict --skipDefaultLibCheck --types node main.ts`;
+}
 
+async function requireFailure(cwd: string, script: string, expected: RegExp): Promise<void> {
+  const { code, stderr } = await runText(["node", script], { cwd });
+  requireTrue(code !== 0 && expected.test(stderr), stderr);
+}
+
+interface Projects extends Readonly<Record<keyof typeof INSTALLERS, string>> {
+  /** A directory from which the package cannot be found. */
+  readonly away: string;
+  /** The variable assignment that makes the example use a running broker. */
+  readonly external: string;
+}
+
+async function checkCommonJs(
+  report: Report,
+  { npm, pnpm, slim, external }: Projects,
+): Promise<void> {
+  const check = checkCommands.bind(null, report);
+  const tsc = `${BIN}/tsc --strict --skipDefaultLibCheck --types node main.ts`;
   await check(
     "TypeScript compiles with module: commonjs",
     npm,
@@ -71,17 +83,28 @@ export async function toolchains(report: Report): Promise<void> {
   );
   await check("import and require return the same exports", npm, "node mixed.mjs");
   await check("Jest starts a broker and runs the example", npm, `${BIN}/jest jest.test`);
-  await check(
-    "Vitest with pnpm starts a broker and runs the example",
-    pnpm,
-    `${BIN}/vitest run vitest.test`,
-  );
   await report.check("the libraries install in under 20 MB", () => checkSize(slim));
   await check(
     "the compiled example runs without optional packages",
     slim,
     "cp -r ../npm/compiled .",
     `${external} node compiled/main.js`,
+  );
+  await report.check(
+    "startBroker() without optional packages explains how to install them",
+    () => requireFailure(slim, "compiled/main.js", /Error: .*without --omit=optional/),
+  );
+}
+
+async function checkBundlers(
+  report: Report,
+  { npm, pnpm, away, external }: Projects,
+): Promise<void> {
+  const check = checkCommands.bind(null, report);
+  await check(
+    "Vitest with pnpm starts a broker and runs the example",
+    pnpm,
+    `${BIN}/vitest run vitest.test`,
   );
   for (const [format, file, cwd] of [["cjs", "app.cjs", npm], ["esm", "app.mjs", pnpm]]) {
     await check(
@@ -93,8 +116,23 @@ export async function toolchains(report: Report): Promise<void> {
     );
     await check(`the ${format} bundle runs without node_modules`, away, `${external} node ${file}`);
   }
-  await report.check("a bundle without the package explains how to start a broker", async () => {
-    const { stderr } = await runText(["node", "app.mjs"], { cwd: away });
-    requireTrue(/Error: Cannot start a broker.*NODE_PATH/.test(stderr), stderr);
+  await report.check(
+    "a bundle without the package explains how to start a broker",
+    () => requireFailure(away, "app.mjs", /Error: Cannot start a broker.*NODE_PATH/),
+  );
+}
+
+export async function toolchains(report: Report): Promise<void> {
+  const directory = await emptyDirectory(dataDirectory("toolchains"));
+  const root = joinPath(directory, "projects");
+  const away = await emptyDirectory(joinPath(directory, "bundles"));
+  if (!await report.check("npm and pnpm install the packed package", () => install(root))) return;
+  const [npm, pnpm, slim] = Object.keys(INSTALLERS).map((name) => joinPath(root, name));
+  const site = await createSite(joinPath(directory, "broker"), {
+    "group.initial.rebalance.delay.ms": "0",
   });
+  await using node = await startTakhin(site);
+  const external = `BOOTSTRAP_SERVERS=${node.host}:${site.port}`;
+  const projects = { npm, pnpm, slim, away, external };
+  await Promise.all([checkCommonJs(report, projects), checkBundlers(report, projects)]);
 }
