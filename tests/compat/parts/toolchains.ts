@@ -123,12 +123,15 @@ async function checkBundlers(
 }
 
 export async function toolchains(report: Report): Promise<void> {
-  const directory = await emptyDirectory(dataDirectory("toolchains"));
+  // Inside the repository, its `node_modules` would supply the packages that a project omits.
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => Deno.remove(directory, { recursive: true }));
   const root = joinPath(directory, "projects");
   const away = await emptyDirectory(joinPath(directory, "bundles"));
   if (!await report.check("npm and pnpm install the packed package", () => install(root))) return;
   const [npm, pnpm, slim] = Object.keys(INSTALLERS).map((name) => joinPath(root, name));
-  const site = await createSite(joinPath(directory, "broker"), {
+  const site = await createSite(await emptyDirectory(dataDirectory("toolchains")), {
     "group.initial.rebalance.delay.ms": "0",
   });
   await using node = await startTakhin(site);
