@@ -227,10 +227,12 @@ export const PROCESSING_CASES: Cases = {
 
   async "mapAsync: calls overlap, and results keep their order across a failed commit"(f) {
     const topology = new Topology(f.id);
-    const overlapped = Promise.withResolvers<void>();
+    let [running, overlaps] = [0, 0];
+    // No call may wait for a later one, because a commit can come between them.
     topology.stream(strings(f.input)).mapAsync(async (value) => {
-      if (value === "1") await overlapped.promise;
-      else overlapped.resolve();
+      if (running++ > 0) overlaps++;
+      await new Promise((resolve) => setTimeout(resolve, 90 / Number(value)));
+      running--;
       return value;
     }).to(strings(f.output));
     await f.create();
@@ -239,6 +241,7 @@ export const PROCESSING_CASES: Cases = {
     await f.start(topology);
     await failed;
     await f.expectOutput("a=1 a=2 a=3");
+    assertEquals(overlaps > 0, true);
   },
 
   async "a wall-clock timer fires without input, and its state and output commit together"(f) {
