@@ -3,7 +3,10 @@ import { planTopology } from "../dsl/planner.ts";
 import { StreamBuilder } from "../dsl/stream.ts";
 import { codec, topic, Topology, tumbling } from "../mod.ts";
 import { OrderPlan } from "./order_plan.ts";
+import type { OrderEnvironment } from "./source_time.ts";
+import { TaskOrder } from "./task_order.ts";
 import { timingHazards } from "./timing_hazards.ts";
+import type { Watermarks } from "./watermarks.ts";
 
 const WINDOWS = tumbling({ size: 10, grace: 0 });
 
@@ -48,4 +51,31 @@ Deno.test("timing hazards: a table needs the time option if the re-keyed stream 
     )
   );
   assertStringIncludes(timingHazards(plan).join(), 'table "rows" does not');
+});
+
+Deno.test("task order: a window waits for the final results of an earlier window in its task", () => {
+  const plan = planOf((app) => finals(app).window(WINDOWS).count("second").final());
+  const subtopology = plan.subtopologies.find(({ stores }) => stores.length === 2)!;
+  const [{ sources }, [first, second]] = [subtopology, plan.windows.get(subtopology)!];
+  const layout = { topics: { get: (topicId: string) => ({ topicId, partitions: 2 }) } };
+  const order = new TaskOrder(
+    { offsets: new Map([[sources[0].topic, 0]]), orders: new Map() },
+    { plan, layout, task: { sources, subtopology, partition: 0 } } as unknown as OrderEnvironment,
+  );
+  // In another task, a record at 50 closed a first window that ended at 40.
+  const closingOf = (window: unknown) =>
+    window === first ? { orderTime: 50, streamTime: 50 } : { orderTime: 40, streamTime: 35 };
+  order.offer({ closingOf, observed: { sequence: 1 } } as unknown as Watermarks);
+  const closedBefore = (timestamp: number) => {
+    const next = {
+      offset: 0,
+      timestamp,
+      orderTime: timestamp,
+      key: null,
+      value: null,
+      headers: [],
+    };
+    return order.takeClosing([{ next, timestamp }])?.node.name;
+  };
+  assertEquals([45, 51, 51].map(closedBefore), [undefined, first.node.name, second.node.name]);
 });

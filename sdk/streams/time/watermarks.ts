@@ -80,16 +80,16 @@ export class Watermarks {
   ageOf(topic: string, partition: number, offset: number): Age {
     const { latest, settled } = this.observed;
     if (offset >= latest.get(topic)![partition].stableOffset) return "new";
-    return offset < (settled?.get(topic)![partition].endOffset ?? 0) ? "settled" : "known";
+    return offset < (settled?.get(topic)?.[partition].endOffset ?? 0) ? "settled" : "known";
   }
 
   isOverdue(topic: string, partition: number, offset: number): boolean {
-    return offset < (this.observed.overdue.get(topic)?.get(topic)![partition].endOffset ?? 0);
+    return offset < (this.observed.overdue.get(topic)?.get(topic)?.[partition].endOffset ?? 0);
   }
 
   /** The watermark of a partition that is processed up to `position` and `time`. */
   timeAt(topic: string, partition: number, position: number, time: number, age: Age): number {
-    const settledEnd = this.observed.settled?.get(topic)![partition].endOffset ?? Infinity;
+    const settledEnd = this.observed.settled?.get(topic)?.[partition].endOffset ?? Infinity;
     if (age !== "settled" || position < settledEnd) return time;
     // Ties stop waiting too, or coarse timestamps, such as dates, would hold records for a day.
     return settledEnd >= this.endOffset(topic, partition) ? Infinity : time + 1;
