@@ -1,5 +1,4 @@
 /** Runs a handler for the records of a share consumer, and acknowledges each with the handler's result (ADR 48). */
-import { setImmediate } from "node:timers/promises";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
 import type {
   AcknowledgeType,
@@ -9,7 +8,6 @@ import type {
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { Wakeup } from "../../client/share/wakeup.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { keepingAlive, portableClock as clock } from "../runtime/clock.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Codec, Handler, Job, JobInfo, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
@@ -80,9 +78,9 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   /** The requests that protect jobs from a crash. No handler starts before they are confirmed. */
   private readonly safeguards = new Set<Promise<unknown>>();
   private readonly sleepers = new Set<Wakeup>();
-  private readonly starts = new SerialQueue();
   private readonly dispatched: Promise<void>;
   private readonly stopped = Promise.withResolvers<void>();
+  private renewing: Promise<void> | null = null;
   private renewedMs = -Infinity;
   private singleFetches = SINGLE_FETCHES;
   private isPrepared = false;
@@ -228,16 +226,16 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     delivery.ticket = isolation.enter(isSuspect);
     await delivery.ticket.admitted;
     if (record.isExempt && !staysExempt && !this.isClosed) await this.renew(record, false);
-    const admittedMs = clock.monotonic();
-    await this.starts.run(async () => {
-      await setImmediate();
-      if (this.safeguards.size > 0) await confirm(this.safeguards);
-      if (clock.monotonic() - Math.max(admittedMs, this.renewedMs) < BLOCKED_MS) return;
-      // The next handler may block too, so results are stored and locks renewed first.
-      const renewals = Array.from(this.deliveries.keys(), (each) => this.renew(each));
-      await confirm([...renewals, ...this.acknowledgements]);
-      this.renewedMs = clock.monotonic();
-    });
+    if (this.safeguards.size > 0) await confirm(this.safeguards);
+  }
+
+  /** Stores results and renews locks after a handler has blocked the event loop, because the next one may too. */
+  private async renewAll(): Promise<void> {
+    const renewals = Array.from(this.deliveries.keys(), (each) => this.renew(each));
+    await confirm(renewals);
+    await confirm(this.acknowledgements);
+    this.renewedMs = clock.monotonic();
+    this.renewing = null;
   }
 
   private decode({ record, job, attempt }: Delivery): Job<T> {
@@ -262,7 +260,11 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       if (previous === "succeeded") delivery.job = this.decode(delivery);
       else {
         if (this.failures.isExhausted(record)) throw new Error(EXHAUSTED);
+        const receivedMs = clock.monotonic();
         await this.admit(delivery);
+        while (clock.monotonic() - Math.max(receivedMs, this.renewedMs) >= BLOCKED_MS) {
+          await (this.renewing ??= this.renewAll());
+        }
         if (!record.isHeld || this.isClosed) return this.vacate(delivery);
         delivery.isStarted = true;
         const job = delivery.job = this.decode(delivery);
