@@ -6,6 +6,7 @@ import { RejectError } from "./attempt.ts";
 import type { ErrorReports } from "./error_reports.ts";
 import { LetterWriter } from "./letter_writer.ts";
 import {
+  ATTEMPTS_DEFAULT,
   BACKOFF_MS_DEFAULT,
   type Policy,
   policyOf,
@@ -30,7 +31,7 @@ export interface FailedJob {
 }
 
 export class Failures {
-  /** Null if the principal may not read the group's configs. The broker alone then handles failures. */
+  /** Null if the principal may not read the group's configs. The broker alone then writes dead letters. */
   policy: Policy | null = null;
   private loadedMs = -Infinity;
   private loading: Promise<void> | null = null;
@@ -96,13 +97,14 @@ export class Failures {
     for (let retries = 0; record.isHeld; retries++) {
       await this.refresh();
       const { policy } = this;
-      if (policy === null || record.lockDeadlineMs <= this.cluster.clock.monotonic()) return type;
-      if (type === "release" && record.deliveryCount < policy.attempts) {
+      if (record.lockDeadlineMs <= this.cluster.clock.monotonic()) return type;
+      if (type === "release" && record.deliveryCount < (policy?.attempts ?? ATTEMPTS_DEFAULT)) {
         const delayMs = backoffMs(record.deliveryCount - 1, BACKOFF_MS_DEFAULT, BACKOFF_MS_MAX);
-        if (!policy.hasBrokerBackoff) await job.hold(delayMs);
+        // If the policy is unknown, a short outage could otherwise use up every attempt.
+        if (!policy?.hasBrokerBackoff) await job.hold(delayMs);
         return type;
       }
-      if (policy.deadLetterTopic === null || !record.isHeld) return type;
+      if (policy === null || policy.deadLetterTopic === null || !record.isHeld) return type;
       // After a rejection, the broker would write a second dead letter.
       if (await this.writeLetter(job, policy)) return policy.hasBrokerLetters ? "accept" : "reject";
       if (policy.hasBrokerLetters) return type;

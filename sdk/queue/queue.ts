@@ -10,6 +10,7 @@ import { JobSender } from "./job_sender.ts";
 import { positionOf, recordOf } from "./jobs.ts";
 import { jsonCodec } from "./json_codec.ts";
 import { QueueAdmin } from "./queue_admin.ts";
+import { RetentionWatch } from "./retention_watch.ts";
 import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
@@ -28,6 +29,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #sender: JobSender;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
+  #retention: RetentionWatch | null = null;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
   #isClosed = false;
@@ -65,6 +67,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
   async add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
     this.#requireOpen();
     const record = recordOf(this.#codec.encode(data), options);
+    this.#retention ??= new RetentionWatch(this.#cluster, this, "producer", console.warn);
     const { partition, offset } = await this.#sender.send(record, this.#timeoutMs);
     return positionOf(this.topic, partition, offset);
   }
@@ -113,6 +116,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     await Promise.all(Array.from(this.#workers, (worker) => worker.stop(options)));
     this.#isClosed = true;
     await this.#calls.close(dueMs - portableClock.monotonic());
+    this.#retention?.stop();
     this.#cluster.close();
   }
 

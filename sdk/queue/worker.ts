@@ -17,6 +17,7 @@ import { Failures } from "./failures.ts";
 import { History, type Outcome } from "./history.ts";
 import { type IsolatedWorker, Isolation, type Ticket } from "./isolation.ts";
 import { jobInfoOf } from "./jobs.ts";
+import { RetentionWatch } from "./retention_watch.ts";
 import { explainMissingTopic } from "./setup.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
@@ -80,6 +81,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   private readonly sleepers = new Set<Wakeup>();
   private readonly dispatched: Promise<void>;
   private readonly stopped = Promise.withResolvers<void>();
+  private retention: RetentionWatch | null = null;
   private renewing: Promise<void> | null = null;
   private renewedMs = -Infinity;
   private singleFetches = SINGLE_FETCHES;
@@ -142,6 +144,12 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     } while (!this.isPrepared && await this.sleep(PREPARE_BACKOFF_MS));
   }
 
+  private watchRetention(): void {
+    const warn = (message: string) => this.errors.report(new Error(message));
+    this.retention = new RetentionWatch(this.cluster, this.options, "worker", warn);
+    void this.retention.check();
+  }
+
   private async dispatch(concurrency: number): Promise<void> {
     const recordsMax = () => {
       const free = isolation.isOpen ? concurrency - this.slots.size : 0;
@@ -149,6 +157,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       return isCareful ? Math.min(free, 1) : free;
     };
     await this.prepare();
+    if (this.isPrepared) this.watchRetention();
     while (this.isPrepared && !this.isClosed) {
       try {
         const records = await this.consumer.receive({ recordsMax, waitMs: Infinity });
@@ -364,6 +373,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     }
     await awaitWithTimeout(clock, closeMs(), Promise.all(this.safeguards));
     await this.consumer.close(closeMs());
+    this.retention?.stop();
     this.cluster.close();
     isolation.workers.delete(this);
     for (const { attempt, ticket } of this.deliveries.values()) {

@@ -54,6 +54,8 @@ export interface Conditions {
 }
 
 export class RecordStates {
+  /** The unfinished records that were dropped without a dead letter, and have not been logged yet. */
+  readonly losses = { deleted: 0, exhausted: 0 };
   /** They cover the offsets from `startOffset` up to `endOffset`. */
   runs: Run[] = [];
   /** The first offset that is not tracked yet. */
@@ -181,6 +183,8 @@ export class RecordStates {
       if (isRenewal(range.type)) run.deadlineMs = nowMs + lockDurationMs;
       else {
         run.pendingState = acknowledgedState(run, range, conditions);
+        const isDiscarded = range.type === AcknowledgeType.RELEASE && run.pendingState === ARCHIVED;
+        if (isDiscarded) this.losses.exhausted += run.size;
         this.markChanged(run);
         needsWrite = true;
       }
@@ -231,6 +235,7 @@ export class RecordStates {
   private endLock(run: Run, conditions: Conditions): void {
     if (run.isExempt) return undoDelivery(run);
     enter(run, releasedState(run, conditions), conditions);
+    if (run.state === ARCHIVED) this.losses.exhausted += run.size;
     this.markChanged(run);
   }
 
@@ -249,11 +254,14 @@ export class RecordStates {
     const offset = Math.min(logStartOffset, pending?.firstOffset ?? Infinity);
     if (offset === this.startOffset) return;
     this.trackUpTo(offset);
+    this.normalize();
+    const unfinishedBefore = this.unfinishedCount;
     const deleted = { firstOffset: this.startOffset, lastOffset: offset - 1 };
     this.runs = updateRanges(this.runs, [deleted], () => {})
       .filter(({ firstOffset }) => firstOffset >= offset);
     this.hasChanges = true;
     this.normalize();
+    this.losses.deleted += unfinishedBefore - this.unfinishedCount;
   }
 
   /** Returns up to `max` ranges whose Archiving state is stored. */

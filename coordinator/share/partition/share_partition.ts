@@ -26,6 +26,20 @@ const RETRY_MS_MAX = 10_000;
 /** The maximum number of concurrent dead-letter writes. */
 const DEAD_LETTER_RANGES_MAX = 64;
 
+/** Further losses within this time are added to a later warning. */
+const LOSS_LOG_INTERVAL_MS = 60_000;
+
+const LOSS_WARNINGS = [
+  [
+    "deleted",
+    "records were deleted before a share group had finished them; raise the topic's retention or add consumers",
+  ],
+  [
+    "exhausted",
+    "a share group discarded records at its delivery limit; set errors.deadletterqueue.topic.name to keep them",
+  ],
+] as const;
+
 export interface SharePartitionHost {
   readonly clock: Clock;
   readonly logger: Pick<LogOutput, "warn">;
@@ -69,6 +83,7 @@ export class SharePartition {
   /** Set while dead letters are being written. */
   private deadLetterWrite: AbortController | null = null;
   private readonly deadLetterRetry = new Retry();
+  private lossLogDueMs = -Infinity;
 
   /** @param startOffset The stored start offset, or the result of `share.auto.offset.reset`. */
   constructor(
@@ -161,6 +176,7 @@ export class SharePartition {
   /** Forgets all locks and unwritten changes. The write in flight still reports its result. */
   close(): void {
     this.isClosed = true;
+    this.logLosses();
     this.timer.cancel();
     this.deadLetterWrite?.abort();
     this.nextWrite?.reject(unloadedError());
@@ -172,6 +188,7 @@ export class SharePartition {
     if (this.isClosed) return;
     const { states, writeRetry, deadLetterRetry } = this;
     const nowMs = this.host.clock.monotonic();
+    if (nowMs >= this.lossLogDueMs) this.logLosses();
     let dueMs = states.deadlineMs;
     if (states.archivingCount > 0 && this.deadLetterWrite === null) {
       if (deadLetterRetry.atMs <= nowMs) this.startDeadLetters();
@@ -239,6 +256,17 @@ export class SharePartition {
     this.states.archive(ranges.filter((_, i) => results[i].status === "fulfilled"));
     this.proceed();
     this.host.onWritten();
+  }
+
+  private logLosses(): void {
+    const { host, states: { losses }, key: { groupId: group, topicId, partition } } = this;
+    if (losses.deleted + losses.exhausted === 0) return;
+    this.lossLogDueMs = host.clock.monotonic() + LOSS_LOG_INTERVAL_MS;
+    for (const [cause, message] of LOSS_WARNINGS) {
+      const records = losses[cause];
+      if (records > 0) host.logger.warn(message, { group, topicId, partition, records });
+      losses[cause] = 0;
+    }
   }
 
   private warn(message: string, error: unknown): void {

@@ -17,7 +17,8 @@ const EXPLANATIONS: Partial<Record<DropReason, string>> = {
     "if an input partition receives older records after a pause, raise idleTimeout",
   nullKey: "the operator needs a key",
   nullValue:
-    "the operator does not accept tombstones. A stream passes them on with { tombstones: true }",
+    "the operator does not accept tombstones. A stream passes them on with { tombstones: true }, " +
+    "which toTable() needs to delete rows after keyBy() or process()",
 };
 
 export class Reporter {

@@ -6,8 +6,10 @@ import {
   topicResource,
 } from "../../../client/admin/configs.ts";
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { deleteRecords } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { Queue, type QueueOptions, RejectError } from "../../../sdk/queue/mod.ts";
 import type { AclDraft } from "../../../security/testing/acls.ts";
@@ -132,4 +134,82 @@ Deno.test("queue: a failed job stays in the queue until ACLs allow its dead lett
   queue.work(reject, { onError() {} });
   const { data, deliveryCount } = await firstLetter(queue);
   assertEquals([data, deliveryCount], ["job", 1]);
+});
+
+/** Runs a worker until it has finished every job, and returns its errors. */
+async function drain(queue: Queue<string>): Promise<string[]> {
+  const messages: string[] = [];
+  const worker = queue.work(() => {}, { onError: ({ message }) => messages.push(message) });
+  await waitUntil(async () => (await queue.counts()).unfinished === 0);
+  await worker.stop();
+  return messages;
+}
+
+Deno.test("queue: a worker reports unfinished jobs that near the retention, and no finished ones", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await queue.setup();
+  {
+    await using producer = new Producer(cluster, { topic: "jobs" });
+    await producer.start();
+    const timestamp = Date.now() - 5 * 86_400_000;
+    for (let i = 0; i < 3; i++) await producer.send({ key: null, value: null, timestamp });
+  }
+  await queue.add("recent");
+  const messages: string[] = [];
+  const worker = queue.work(() => new Promise(() => {}), {
+    onError: ({ message }) => messages.push(message),
+  });
+  assertMatch(await waitFor(() => messages[0]), /At least 3 unfinished jobs .* retention\.ms/);
+  await worker.stop({ timeoutMs: 0 });
+  await drain(queue);
+  await queue.add("recent");
+  assertEquals(await drain(queue), []);
+});
+
+Deno.test("queue: the broker logs how many unfinished jobs were deleted", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await queue.setup();
+  await queue.add("finished");
+  await drain(queue);
+  for (const data of ["deleted", "deleted", "kept"]) await queue.add(data);
+  await deleteRecords(cluster, "jobs", [{ partition: 0, offset: 3 }]);
+  await drain(queue);
+  const lines = node.logger.lines.filter(({ message }) => message.includes("deleted before"));
+  assertEquals(lines.map(({ fields }) => [fields.group, fields.records]), [["jobs", 2]]);
+});
+
+Deno.test("queue: without DescribeConfigs, a worker holds a failed job, and the broker logs a discarded one", async () => {
+  await using secured = await SecuredBroker.start({
+    ...CONFIGS,
+    "group.share.delivery.count.limit": "2",
+  });
+  await secured.allow(
+    { type: "GROUP", name: "jobs", operation: "READ" },
+    { type: "TOPIC", name: "jobs", operation: "ALL" },
+  );
+  const as = (username: string) =>
+    queueOn(secured.node, {
+      sasl: { mechanism: "PLAIN", username, password: `${username}-secret` },
+    });
+  await using admin = as("admin");
+  await using queue = as("alice");
+  await admin.setup({ backoffMs: 0, groupConfigs: { "errors.deadletterqueue.topic.name": "" } });
+  await queue.add("fails");
+  const seen: string[] = [];
+  await queue.add("succeeds");
+  const worker = queue.work(({ data }) => {
+    seen.push(data);
+    if (data === "fails") throw new Error("outage");
+  }, { onError() {} });
+  await waitUntil(() => seen.length >= 3);
+  await worker.stop();
+  assertEquals(seen, ["fails", "succeeds", "fails"]);
+  const { fields } = await waitFor(() =>
+    secured.node.logger.lines.find(({ message }) => message.includes("discarded records"))
+  );
+  assertEquals([fields.group, fields.records], ["jobs", 1]);
 });
