@@ -17,6 +17,7 @@ import { Failures } from "./failures.ts";
 import { History, type Outcome } from "./history.ts";
 import { type IsolatedWorker, Isolation, type Ticket } from "./isolation.ts";
 import { jobInfoOf } from "./jobs.ts";
+import { ATTEMPTS_DEFAULT } from "./policy.ts";
 import { RetentionWatch } from "./retention_watch.ts";
 import { explainMissingTopic } from "./setup.ts";
 
@@ -37,7 +38,8 @@ const CONFIRM_MS_MAX = 2000;
 
 /**
  * Without exemptions, a crash is charged to every acquired job. So this many jobs are fetched one by one, at
- * startup and after an unexplained redelivery.
+ * startup and after an unexplained redelivery. A low delivery limit needs this too, because an older broker reveals
+ * that it lacks exemptions only after the last attempts have been acquired.
  */
 const SINGLE_FETCHES = 32;
 
@@ -153,7 +155,9 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   private async dispatch(concurrency: number): Promise<void> {
     const recordsMax = () => {
       const free = isolation.isOpen ? concurrency - this.slots.size : 0;
-      const isCareful = this.singleFetches > 0 && this.failures.policy?.reservesDelivery;
+      const { policy } = this.failures;
+      const isCareful = this.singleFetches > 0 && policy !== null &&
+        (policy.reservesDelivery || policy.attempts < ATTEMPTS_DEFAULT);
       return isCareful ? Math.min(free, 1) : free;
     };
     await this.prepare();
