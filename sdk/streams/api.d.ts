@@ -159,7 +159,8 @@ export class Topology {
   /** Checks the topics, creates the internal ones and joins the group. It resolves once the first tasks are restored. */
   start(options?: StartOptions): Promise<Application>;
   /** Deletes the internal topics and the group's offsets, so that the next start reprocesses all input. No instance may be running. */
-  reset(options?: ConnectionOptions & Pick<StartOptions, "timeout">): Promise<void>;
+  reset(options?: ConnectionOptions): Promise<void>;
+  reset(options: ConnectionOptions & Pick<StartOptions, "timeout">): Promise<void>;
   /** Runs the topology in memory, on one partition, without a broker. Only the timeout of `mapAsync` uses real time. */
   test(options?: TestOptions): TestDriver;
 }
