@@ -16,6 +16,8 @@ export const FAST_START: Configs = {
   "offsets.topic.num.partitions": "1",
   "transaction.state.log.num.partitions": "1",
   "group.initial.rebalance.delay.ms": "0",
+  // Test records have old timestamps, and the first retention check comes after 30 seconds.
+  "log.retention.ms": "-1",
 };
 
 const STRINGS = { "key.converter": "StringConverter", "value.converter": "StringConverter" };

@@ -41,7 +41,10 @@ class Fixture implements AsyncDisposable {
 
   static async start(configs: Record<string, string> = {}): Promise<Fixture> {
     const logger = new LogRecorder();
-    const cluster = await startCluster({ config: { ...HTTP, ...configs }, logger });
+    const cluster = await startCluster({
+      config: { ...HTTP, "log.retention.ms": "-1", ...configs },
+      logger,
+    });
     return new Fixture(
       cluster,
       await Promise.all(cluster.nodeIds.map((id) => httpUrl(logger, id))),
