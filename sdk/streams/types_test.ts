@@ -8,7 +8,7 @@ import * as library from "./mod.ts";
 /** This compiles only if the implementation matches the published types. The tests then use those. */
 const { codec, sessions, topic, Topology, tumbling }: Omit<
   typeof published,
-  "ProcessingError" | "NotAvailableError"
+  "ProcessingError" | "NotAvailableError" | "TimeoutError"
 > = library;
 const _processingError: published.ProcessingError = library.ProcessingError.prototype;
 const _notAvailableError: published.NotAvailableError = library.NotAvailableError.prototype;
