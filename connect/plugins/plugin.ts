@@ -17,6 +17,7 @@ import type {
 } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";
 import type { Schema } from "../data/schema.ts";
+import type { TaskProblem } from "../data/task_problem.ts";
 import type { Value } from "../data/value.ts";
 
 /** The subjects of a schema registry. Rejects with `RetriableError` if it is unavailable. */
@@ -41,6 +42,8 @@ export interface TaskContext extends PluginContext {
   readonly signal: AbortSignal;
   /** Publishes progress for the console, health report and metrics. Each call replaces the last. */
   report(progress: TaskProgress): void;
+  /** Publishes the task's current problems. Each call replaces the last, also that of an earlier run. */
+  reportProblems(problems: readonly TaskProblem[]): void;
 }
 
 /** An unknown figure is omitted. */
@@ -54,8 +57,25 @@ export interface TaskProgress {
   readonly retainedBytes?: number;
 }
 
+/** An operator's request to read tables again. */
+export interface SnapshotRequest {
+  readonly id: string;
+  /** Each is `schema.table` without quotes, and is not a pattern. */
+  readonly tables: readonly string[];
+}
+
+export interface SnapshotResult {
+  readonly id: string;
+  /** Why some of the tables were not read, and how to fix that. The request is not repeated. */
+  readonly error?: string;
+}
+
 export interface SourceTaskContext extends TaskContext {
-  /** Returns the offset that was committed before the task started. */
+  /** The requests that no committed batch has completed, oldest first. A new request restarts the task. */
+  readonly snapshotRequests?: readonly SnapshotRequest[];
+  /** Set if `read` is called again after a pause. */
+  readonly isResumed?: boolean;
+  /** Returns the offset that was committed before `read` was called. */
   offset(partition: JsonObject): JsonObject | null;
 }
 
@@ -63,6 +83,8 @@ export interface SourceTaskContext extends TaskContext {
 export interface SourceBatch {
   readonly records: readonly ConnectRecord[];
   readonly offsets: readonly SourceOffset[];
+  /** The snapshot requests that are complete once this batch is committed. */
+  readonly completedSnapshots?: readonly SnapshotResult[];
   /** Called once the batch is committed, in the order of the batches. It must not throw. */
   readonly onCommit?: () => void;
 }
@@ -131,6 +153,13 @@ export interface SourceConnector extends Connector {
   readonly verifiesOffset?: true;
   /** Throws `DataError` unless an operator may store these offsets. */
   checkOffsets?(config: RawConfig, offsets: readonly SourceOffset[]): void;
+  /** Set if `read` serves snapshot requests. Throws `DataError` unless the config allows a snapshot of the tables. */
+  checkSnapshot?(config: RawConfig, tables: readonly string[]): void;
+  /**
+   * If set, a pause ends `read` as a stop does, so that it releases its connections and locks, and a resume calls it
+   * again. This method runs in between, and may report progress until its signal is aborted. It is retried if it fails.
+   */
+  whilePaused?(config: RawConfig, context: SourceTaskContext): Promise<void>;
   /** The runtime pulls batches, so it may not ask for the next one for a long time. A task that ends stays RUNNING. */
   read(config: RawConfig, context: SourceTaskContext): AsyncIterable<SourceBatch>;
 }

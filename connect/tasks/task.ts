@@ -3,6 +3,7 @@ import type { ClusterOptions } from "../../client/cluster.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import type { JsonObject, SourceOffset } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";
+import type { TaskProblem } from "../data/task_problem.ts";
 import type { PluginContext, PluginEntry, TaskProgress } from "../plugins/plugin.ts";
 import type { TaskCounters } from "./counters.ts";
 import type { TaskFailure } from "./failure.ts";
@@ -17,6 +18,7 @@ export interface TaskListener {
   /** Called for each topic that the task writes to or reads from, once until `resetTopics` (KIP-558). */
   onTopic(topic: string): void;
   onProgress(progress: TaskProgress): void;
+  onProblems?(problems: readonly TaskProblem[]): void;
 }
 
 export interface TaskOptions {

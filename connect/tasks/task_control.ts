@@ -61,6 +61,7 @@ export class TaskControl implements RunningTask {
       },
       signal: this.interrupted.signal,
       report: (progress) => this.hasEnded ? undefined : listener.onProgress(progress),
+      reportProblems: (problems) => this.hasEnded ? undefined : listener.onProblems?.(problems),
     };
     // The caller gets its handle before any listener is called.
     const running = Promise.resolve().then(() => {

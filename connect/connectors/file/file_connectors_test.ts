@@ -43,6 +43,7 @@ async function read(
     protectedPaths: [],
     signal: stop.signal,
     report() {},
+    reportProblems() {},
     offset: () => position === undefined ? null : { position },
   } as unknown as SourceTaskContext;
   const batches = await Array.fromAsync(

@@ -3,6 +3,7 @@ import { type Clock, systemClock } from "../../../lib/async/clock.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import type { JsonObject, SinkRecord } from "../../data/record.ts";
 import type { Schema } from "../../data/schema.ts";
+import type { TaskProblem } from "../../data/task_problem.ts";
 import type { Value } from "../../data/value.ts";
 import type { SchemaRegistry, SinkTaskContext, SourceTaskContext } from "../plugin.ts";
 
@@ -18,12 +19,17 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
   readonly signal = this.stop.signal;
   /** The offset and the error message of each record that was tolerated. */
   readonly rejected: [number, string][] = [];
+  problems: readonly TaskProblem[] = [];
   toleratesErrors = true;
   storedOffset: JsonObject | null = null;
 
   constructor(readonly clock: Clock = systemClock) {}
 
   report(): void {}
+
+  reportProblems(problems: readonly TaskProblem[]): void {
+    this.problems = problems;
+  }
 
   topicId(): string {
     return "topic-id";
