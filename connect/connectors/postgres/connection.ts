@@ -3,6 +3,7 @@
  * variables and `~/.pgpass` have no effect. Methods reject with `RetriableError` if a new connection
  * may succeed, and otherwise with `FatalError`, which is a `PostgresError` if the server reported it.
  */
+import type { Buffer } from "node:buffer";
 import type { Duplex } from "node:stream";
 // @ts-types="./pg_types.d.ts"
 import { Client, DatabaseError } from "pg";
@@ -11,7 +12,8 @@ import { asBuffer } from "../../../lib/bytes.ts";
 import type { Socket } from "../../../lib/net/sockets.ts";
 import { streamOver } from "../../../lib/tls/tls_stream.ts";
 import { FatalError, RetriableError } from "../../data/errors.ts";
-import { CopyStream } from "./copy_stream.ts";
+import { CopySplitter } from "./copy_splitter.ts";
+import { type CopyFilter, CopyStream } from "./copy_stream.ts";
 import { fromServerError, PostgresError } from "./errors.ts";
 import { openTransport, type ServerAddress } from "./transport.ts";
 
@@ -98,7 +100,12 @@ function classify(error: unknown, { host, port }: ServerAddress): Error {
 }
 
 export class PostgresConnection implements AsyncDisposable {
+  /** It grows even while a large message is incomplete. */
+  receivedBytes = 0;
+  /** Called if the server or the network ends the connection, even an idle one. */
+  onLost: ((failure: Error) => void) | null = null;
   private readonly client: Client;
+  private readonly splitter: CopySplitter;
   /** The first failure, which explains all later ones. */
   private failure: Error | null = null;
   private readonly onAbort = () => this.destroy(new Error("the task is stopping"));
@@ -109,8 +116,28 @@ export class PostgresConnection implements AsyncDisposable {
     private readonly stream: Duplex,
   ) {
     this.client = createClient(settings, stream);
-    this.client.on("error", (error) => this.failure ??= classify(error, settings));
+    this.client.on("error", (error) => {
+      this.failure ??= classify(error, settings);
+      this.onLost?.(this.failure);
+    });
+    // The driver has no hook before its parser, so the splitter intercepts the stream's events.
+    const emit: (event: string | symbol, ...args: unknown[]) => boolean = stream.emit.bind(stream);
+    this.splitter = new CopySplitter((bytes) => emit("data", bytes));
+    stream.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+      if (event !== "data") return emit(event, ...args);
+      if (!stream.destroyed) this.receive(args[0] as Buffer);
+      return true;
+    };
     context.signal?.addEventListener("abort", this.onAbort);
+  }
+
+  private receive(chunk: Buffer): void {
+    this.receivedBytes += chunk.length;
+    try {
+      this.splitter.write(chunk);
+    } catch (error) {
+      this.destroy(classify(error, this.settings));
+    }
   }
 
   static async open(
@@ -184,16 +211,18 @@ export class PostgresConnection implements AsyncDisposable {
   }
 
   /** Runs `COPY … TO STDOUT` or `START_REPLICATION`. The connection is busy until the stream ends. */
-  copyOut(sql: string): CopyStream {
+  copyOut(sql: string, filter?: CopyFilter): CopyStream {
     this.checkOpen();
     const copy = new CopyStream({
       pause: () => this.stream.pause(),
       resume: () => this.stream.resume(),
       send: (message) => this.client.connection.sendCopyFromChunk(asBuffer(message)),
-    });
+    }, filter);
     this.client.query({
-      submit: (connection) => connection.query(sql),
-      handleCopyData: ({ chunk }) => copy.push(chunk),
+      submit: (connection) => {
+        this.splitter.receiver = copy;
+        connection.query(sql);
+      },
       handleCommandComplete() {},
       handleReadyForQuery: () => copy.end("complete"),
       handleError: (error) => copy.end(this.failure ?? classify(error, this.settings)),

@@ -1,5 +1,6 @@
 /** Buffers the messages of `COPY TO STDOUT` or a replication stream, with back pressure. */
 import { Buffer } from "node:buffer";
+import { type Assembly, type CopyReceiver, readBytes } from "./copy_splitter.ts";
 
 /** The socket is paused at this size. The buffer grows only for the rest of a read, or a larger message. */
 const PAUSE_BYTES = 64 * 1024;
@@ -17,7 +18,15 @@ export interface CopyTransport {
   send(message: Uint8Array): void;
 }
 
-export class CopyStream {
+/** Sees each message once, before it is buffered. If it throws, the connection fails. */
+export interface CopyFilter {
+  /** Sees a message that arrived in one read, and so is small. */
+  observe?(message: Buffer): void;
+  /** Reads any other message, and returns the parts to buffer. */
+  assemble(length: number): Assembly<readonly Buffer[]>;
+}
+
+export class CopyStream implements CopyReceiver {
   private bytes: Buffer = Buffer.alloc(CAPACITY_BYTES);
   private spare: Buffer = Buffer.alloc(CAPACITY_BYTES);
   private length = 0;
@@ -25,7 +34,7 @@ export class CopyStream {
   private outcome: Error | "complete" | null = null;
   private onReadable: (() => void) | null = null;
 
-  constructor(private readonly transport: CopyTransport) {}
+  constructor(private readonly transport: CopyTransport, private readonly filter?: CopyFilter) {}
 
   /**
    * Returns the buffered messages, which are valid until the next call, or null at the end. It waits
@@ -59,15 +68,30 @@ export class CopyStream {
     if (this.outcome === null) this.transport.send(message);
   }
 
-  /** Copies the message, because the driver reuses its buffer. */
-  push(message: Uint8Array): void {
-    const end = this.length + message.length;
-    if (end > this.bytes.length) {
-      const larger = Buffer.allocUnsafeSlow(end + CAPACITY_BYTES);
-      larger.set(this.bytes.subarray(0, this.length));
-      this.bytes = larger;
-    }
+  push(message: Buffer): void {
+    this.filter?.observe?.(message);
+    this.reserve(message.length);
     this.bytes.set(message, this.length);
+    this.endMessage(this.length + message.length);
+  }
+
+  *assemble(length: number): Assembly {
+    const parts = this.filter ? yield* this.filter.assemble(length) : [yield* readBytes(length)];
+    this.reserve(parts.reduce((sum, part) => sum + part.length, 0));
+    let end = this.length;
+    for (const part of parts) end += part.copy(this.bytes, end);
+    this.endMessage(end);
+  }
+
+  private reserve(length: number): void {
+    const end = this.length + length;
+    if (end <= this.bytes.length) return;
+    const larger = Buffer.allocUnsafeSlow(end + CAPACITY_BYTES);
+    larger.set(this.bytes.subarray(0, this.length));
+    this.bytes = larger;
+  }
+
+  private endMessage(end: number): void {
     this.ends.push(end);
     if (end >= PAUSE_BYTES && this.length < PAUSE_BYTES) this.transport.pause();
     this.length = end;

@@ -19,7 +19,6 @@ export interface Result {
 /** A query that handles the server's messages itself. */
 export interface Submittable {
   submit(connection: { query(sql: string): void }): void;
-  handleCopyData(message: { readonly chunk: Buffer }): void;
   handleCommandComplete(): void;
   handleReadyForQuery(): void;
   handleError(error: Error): void;

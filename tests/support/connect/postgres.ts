@@ -153,6 +153,27 @@ export class PostgresServer implements AsyncDisposable {
     return this.signal("SIGQUIT");
   }
 
+  /** Copies the data directory of a stopped server, as a disk snapshot does. */
+  async backUp(): Promise<TemporaryDirectory> {
+    const backup = await TemporaryDirectory.create();
+    await mustRun(["cp", "-a", `${this.directory.path}/.`, backup.path]);
+    return backup;
+  }
+
+  /** Replaces the data directory of a stopped server. */
+  async restore(backup: TemporaryDirectory): Promise<void> {
+    await Deno.remove(this.directory.path, { recursive: true });
+    await mustRun(["cp", "-a", backup.path, this.directory.path]);
+  }
+
+  /** Makes the next start an archive recovery, which ends on a new timeline as a promotion does. */
+  async requestNewTimeline(): Promise<void> {
+    const { directory } = this;
+    await Deno.writeTextFile(directory.join("recovery.signal"), "");
+    await Deno.writeTextFile(directory.join("postgresql.auto.conf"), "restore_command = 'exit 1'");
+    await giveToServer(directory.path);
+  }
+
   /** Starts again after `stop` or `crash`, on the same port and with the same data. */
   async restart(): Promise<void> {
     const settings = { ...DEFAULT_SETTINGS, port: this.port, ...this.options.settings };

@@ -2,6 +2,7 @@
 import type { SourceConnector } from "../../../plugins/plugin.ts";
 import { SOURCE_KEYS } from "./config/keys.ts";
 import { checkOffsets } from "./offset.ts";
+import { monitorPausedSlot } from "./slot_monitor.ts";
 import { readChanges } from "./task.ts";
 import { validate } from "./validation.ts";
 
@@ -14,4 +15,5 @@ export const postgresSource: SourceConnector = {
   validate,
   checkOffsets,
   read: readChanges,
+  whilePaused: monitorPausedSlot,
 };

@@ -96,7 +96,7 @@ async function lostPosition(db: CdcDatabase): Promise<void> {
   const committed = await db.initialize();
   const rejects = async (message: string, state = committed) => {
     await using run = db.run({}, state);
-    await assertRejects(() => run.next(), FatalError, message);
+    await assertRejects(() => run.untilCount(Infinity), FatalError, message);
   };
   await rejects("WAL ends at", Object.assign(new Committed(), { offset: { lsn: 2n ** 60n } }));
   await db.sql("DROP PUBLICATION dbz_publication");

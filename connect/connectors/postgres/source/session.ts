@@ -8,6 +8,7 @@ import type { Database, ServerInfo } from "./database/database.ts";
 import { EventWriter } from "./events/event_writer.ts";
 import { type FormatSettings, type TableDefinition, TableFormat } from "./events/table_format.ts";
 import { type Position, sourcePartition, toOffset } from "./offset.ts";
+import { identityFields, type WalIdentity } from "./wal_identity.ts";
 
 /**
  * The garbage collector copies the batch in progress, so larger ones are slower. A batch also ends
@@ -25,6 +26,8 @@ export class Session implements FormatSettings {
   phase: "snapshot" | "streaming" = "streaming";
   /** The age of the last transaction when it was read. It is 0 when idle, and null if unknown. */
   lagMs: number | null = null;
+  /** Null until the stored offset has been checked. */
+  walIdentity: WalIdentity | null = null;
   private readonly lostValue: RateLimitedWarning;
 
   constructor(
@@ -52,9 +55,17 @@ export class Session implements FormatSettings {
     };
     return {
       records: this.writer.take(),
-      offsets: [{ partition, offset: toOffset(position) }],
+      offsets: [{
+        partition,
+        offset: { ...toOffset(position), ...identityFields(this.walIdentity, position.lsn) },
+      }],
       onCommit,
     };
+  }
+
+  observeServerTime(micros: bigint): void {
+    const identity = this.walIdentity;
+    if (identity !== null && micros > identity.readMicros) identity.readMicros = micros;
   }
 
   compile(table: TableDefinition): TableFormat {

@@ -33,6 +33,7 @@ import {
   type Tuple,
 } from "./events/table_format.ts";
 import type { Position } from "./offset.ts";
+import { snapshotRowLimit } from "./row_limit.ts";
 import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
 
 /** The table, one of its columns or its schema was dropped or renamed. */
@@ -206,7 +207,8 @@ export class Snapshot {
     const origin = { time, xid: this.xid, lastCommitLsn, upstream: null, metadata: null };
     const pending = { lsn: this.lsn, lastCommitLsn, partial: null, isSnapshotPending: true };
     for (const { format, select } of this.tables) {
-      const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`);
+      const limit = snapshotRowLimit(session.config, format.qualifiedName);
+      const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`, limit);
       const nameTable = (error: unknown) => {
         if (!(error instanceof PostgresError)) throw error;
         throw new FatalError(`failed to snapshot ${format.qualifiedName}: ${error.message}`);

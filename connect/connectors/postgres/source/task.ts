@@ -1,79 +1,26 @@
 /** Runs the source: it checks the slot, takes a snapshot if one is due, and then streams. */
 import type { RawConfig } from "../../../config/config_def.ts";
 import { FatalError, RetriableError } from "../../../data/errors.ts";
-import { resetCommands } from "../../../data/restore.ts";
 import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
-import { every } from "../../../../lib/async/clock.ts";
 import { parseSourceConfig } from "./config/source_config.ts";
 import { listTables } from "./database/catalog.ts";
 import { Database, readServerInfo } from "./database/database.ts";
-import { formatLsn, parseLsn } from "./database/lsn.ts";
+import { parseLsn } from "./database/lsn.ts";
 import {
   findPublication,
   publicationStatement,
   runPublicationStatement,
   setReplicaIdentities,
 } from "./database/publication.ts";
-import {
-  createSlot,
-  createTemporarySlot,
-  dropSlot,
-  findIdleSlot,
-  findSlot,
-  type Slot,
-} from "./database/slot.ts";
+import { createSlot, createTemporarySlot, findIdleSlot } from "./database/slot.ts";
 import { parseOffset, type Position, positionAt, sourcePartition } from "./offset.ts";
 import { Session } from "./session.ts";
+import { SlotMonitor } from "./slot_monitor.ts";
 import { Snapshot } from "./snapshot.ts";
+import { findStart, type Start } from "./start.ts";
 import { streamChanges } from "./stream/stream.ts";
 
-const bytesBetween = (from: bigint, to: bigint) => Math.max(0, Number(to - from));
-
 const START_OVER = "To start again with a new snapshot, stop the connector and reset its offsets";
-
-/** Where a run starts. If there is a position, there is a slot that has every later change. */
-interface Start {
-  readonly slot: Slot | null;
-  readonly position: Position | null;
-}
-
-/** Returns why the slot cannot deliver all changes after the stored position, or null if it can. */
-function findGap(slot: Slot | null, stored: Position | null): string | null {
-  if (slot?.isInvalidated) return "was invalidated by the server, and must be dropped";
-  if (stored === null) return null;
-  if (slot === null) return "does not exist";
-  const offset = `the stored offset ${formatLsn(stored.lsn)}`;
-  if (slot.confirmedLsn > stored.lsn) {
-    return `is at ${formatLsn(slot.confirmedLsn)}, ahead of ${offset}`;
-  }
-  if (slot.serverLsn >= stored.lsn) return null;
-  return `is on a server whose WAL ends at ${formatLsn(slot.serverLsn)}, before ${offset}`;
-}
-
-async function findStart(session: Session, stored: Position | null): Promise<Start> {
-  const { catalog, config, context: { clock, logger }, server } = session;
-  const slot = await findIdleSlot(catalog, config, clock);
-  const gap = findGap(slot, stored);
-  if (gap === null) return { slot, position: stored };
-  const problem = `the replication slot ${config["slot.name"]} ${gap}`;
-  if (slot !== null && stored !== null && !slot.isInvalidated) {
-    if (server.isStandby && slot.serverLsn < stored.lsn) throw new RetriableError(problem);
-    const trustsSlot = ["trust_slot", "trust_greater_lsn"].includes(
-      config["offset.mismatch.strategy"],
-    );
-    if (trustsSlot && slot.confirmedLsn > stored.lsn) {
-      logger.warn("skipping changes, as offset.mismatch.strategy allows", { problem });
-      return { slot, position: { ...stored, lsn: slot.confirmedLsn, partial: null } };
-    }
-  }
-  if (config["snapshot.mode"] !== "when_needed") {
-    const commands = resetCommands(session.context.connectorName);
-    throw new FatalError(`${problem}, so changes may have been lost. ${START_OVER}: ${commands}`);
-  }
-  logger.warn("taking a new snapshot, as snapshot.mode allows", { problem });
-  if (slot !== null) await dropSlot(catalog, config);
-  return { slot: null, position: null };
-}
 
 /** The publication must exist before the slot, because decoding sees the catalog as of each change. */
 async function preparePublication(session: Session, isResuming: boolean): Promise<void> {
@@ -150,7 +97,7 @@ async function* snapshotOnly(
 async function* capture(session: Session, stored: Position | null): AsyncGenerator<SourceBatch> {
   const mode = session.config["snapshot.mode"];
   if (mode === "initial_only") return yield* snapshotOnly(session, stored);
-  const start = await findStart(session, stored);
+  const start = yield* findStart(session, stored);
   await preparePublication(session, start.position !== null);
   session.committedLsn = start.position?.lsn ?? 0n;
   const isSnapshotDue = mode === "always" ||
@@ -182,53 +129,5 @@ export async function* readChanges(
   } catch (error) {
     // Stopping closes the connections, which fails whatever was waiting for them.
     if (!context.signal.aborted || !(error instanceof RetriableError)) throw error;
-  }
-}
-
-/** Reports the task's lag and the WAL that its slot retains, even while the task is paused. */
-class SlotMonitor implements Disposable {
-  private readonly timer;
-  private slot: Slot | null = null;
-  private isQuerying = false;
-  private isStopped = false;
-
-  constructor(private readonly session: Session) {
-    const periodMs = session.config["status.update.interval.ms"];
-    this.timer = every(session.context.clock, periodMs, () => void this.refresh());
-  }
-
-  setPhase(phase: Session["phase"]): void {
-    this.session.phase = phase;
-    this.report();
-    void this.refresh();
-  }
-
-  [Symbol.dispose](): void {
-    this.isStopped = true;
-    this.timer.cancel();
-  }
-
-  private async refresh(): Promise<void> {
-    if (this.isQuerying) return;
-    this.isQuerying = true;
-    const { catalog, config, context } = this.session;
-    this.slot = await findSlot(catalog, config).catch((error) => {
-      context.logger.debug("failed to inspect the replication slot", { error: error.message });
-      return null;
-    });
-    this.isQuerying = false;
-    if (!this.isStopped) this.report();
-  }
-
-  private report(): void {
-    const { slot, session: { phase, lagMs, context } } = this;
-    const isStreaming = phase === "streaming";
-    context.report({
-      phase,
-      ...isStreaming && lagMs !== null && { lagMs },
-      ...isStreaming && slot && { lagBytes: bytesBetween(slot.confirmedLsn, slot.serverLsn) },
-      ...slot?.restartLsn != null &&
-        { retainedBytes: bytesBetween(slot.restartLsn, slot.serverLsn) },
-    });
   }
 }

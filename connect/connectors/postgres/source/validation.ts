@@ -1,8 +1,10 @@
 /** Checks a config against the database, without changing the database. */
 import type { ConfigProblem, RawConfig } from "../../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../../data/errors.ts";
+import { describeProblem } from "../../../data/task_problem.ts";
 import type { PluginContext } from "../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../connection.ts";
+import { deferrableKeyProblem, nullWarnings } from "./column_checks.ts";
 import {
   isCaptured,
   isInSnapshot,
@@ -64,6 +66,7 @@ async function attempt(
 }
 
 interface Target {
+  readonly raw: RawConfig;
   readonly config: SourceConfig;
   readonly database: Database;
   readonly connection: PostgresConnection;
@@ -172,14 +175,16 @@ function checkTable(
   table: CatalogTable,
   part: PublishedPart | undefined,
   resolveType: TypeResolver,
-): ConfigProblem[] {
+): { format: TableFormat; problems: ConfigProblem[] } {
   const settings = { config, moneyScale: server.moneyScale, onLostValue() {} };
   const compile = (each: CatalogTable) =>
     new TableFormat(definitionOf(each, resolveType), settings);
   const published = withPublishedColumns(table, part);
   const format = compile(published);
   const problems = [...format.warnings.map(asProblem), ...checkSnapshot(table, config)];
-  if (config["snapshot.mode"] === "initial_only") return problems;
+  if (config["snapshot.mode"] === "initial_only") return { format, problems };
+  const deferrable = deferrableKeyProblem(config, table);
+  if (deferrable) problems.push(warning("message.key.columns", describeProblem(deferrable)));
   const isStreamed = (name: string) =>
     published.columns.some((column) =>
       column.name === name && (!column.isGenerated ||
@@ -193,7 +198,7 @@ function checkTable(
       "unless it is stored and the publication has publish_generated_columns (PostgreSQL 18).";
     problems.push(warning("column.exclude.list", message));
   }
-  return problems;
+  return { format, problems };
 }
 
 async function checkTables(target: Target): Promise<ConfigProblem[]> {
@@ -201,9 +206,11 @@ async function checkTables(target: Target): Promise<ConfigProblem[]> {
   const captured = await describeTables(connection, tables.filter((t) => isCaptured(config, t)));
   const resolveType = await loadTypes(connection, captured.flatMap(({ columns }) => columns));
   const parts = await findPublishedParts(connection, config, server);
+  const checked = captured.map((t) => checkTable(target, t, parts.get(t.oid), resolveType));
   return [
     ...filterWarnings(config, tables).map(asProblem),
-    ...captured.flatMap((table) => checkTable(target, table, parts.get(table.oid), resolveType)),
+    ...checked.flatMap(({ problems }) => problems),
+    ...nullWarnings(target.raw, checked.map(({ format }) => format)).map(asProblem),
   ];
 }
 
@@ -223,7 +230,14 @@ export function validate(raw: RawConfig, context: PluginContext): Promise<Config
     if (server.version < VERSION_MIN) {
       return [error("database.hostname", "The connector needs PostgreSQL 13 or later.")];
     }
-    const target = { config, database, connection, server, tables: await listTables(connection) };
+    const target = {
+      raw,
+      config,
+      database,
+      connection,
+      server,
+      tables: await listTables(connection),
+    };
     const streams = config["snapshot.mode"] !== "initial_only";
     const problems = [
       ...removedKeyWarnings(raw),

@@ -1,4 +1,9 @@
-import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
+import {
+  assert,
+  assertEquals,
+  assertRejects,
+  assertThrows,
+} from "../../../../lib/testing/assert.ts";
 import { CdcDatabase } from "../../../../tests/support/connect/cdc/cdc_database.ts";
 import { PLUGIN_CONTEXT } from "../../../../tests/support/connect/cdc/source_run.ts";
 import {
@@ -114,6 +119,46 @@ async function privilegeSteps(t: Deno.TestContext, db: CdcDatabase): Promise<voi
   });
 }
 
+async function columnSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
+  const expect = expectProblems.bind(null, db);
+
+  await db.step(t, "names the columns whose NULL a converter or transform replaces", async () => {
+    await db.sql(`ALTER TABLE t ADD at timestamptz DEFAULT now(), ADD ok bool DEFAULT false,
+      ADD n int NOT NULL DEFAULT 1`);
+    await expect({}, /^warning value.converter: .* in public.t.at, public.t.ok\. .*default=false/);
+    await expect({ "column.exclude.list": "public.t.(at|ok)" });
+    const avro = { "value.converter": "io.confluent.connect.avro.AvroConverter" };
+    await expect(avro, /value.converter.ignore.default.for.nullables=true/);
+    const safe = {
+      ...avro,
+      "value.converter.ignore.default.for.nullables": "true",
+      "transforms.a.type": "io.debezium.transforms.ExtractNewRecordState",
+      "transforms.b.type": "org.apache.kafka.connect.transforms.ReplaceField$Value",
+      "transforms.c.type": "org.apache.kafka.connect.transforms.Flatten$Value",
+    };
+    await expect({ ...safe, transforms: "b" });
+    await expect({ ...safe, transforms: "a, b" }, /transforms.a.replace/, /transforms.b.replace/);
+    await expect({ ...safe, transforms: "a", "transforms.a.replace.null.with.default": "false" });
+    await expect({ ...safe, transforms: "c" }, /Flatten cannot keep NULL/);
+  });
+
+  await db.step(t, "warns of a deferrable key, until its remedy is applied", async () => {
+    await db.sql(`CREATE TABLE d (id int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, u int);
+      ALTER TABLE d REPLICA IDENTITY FULL`);
+    await expect({}, /public.d: The key constraint d_pkey is deferrable/);
+    await expect({ "message.key.columns": "public.d:u" });
+    const [{ message }] = await validate(db.config(), PLUGIN_CONTEXT);
+    await db.sql(message.split("`")[1]);
+    await expect({});
+  });
+
+  await db.step(t, "an invalid unique index is not a key", async () => {
+    await db.sql("CREATE TABLE d (id int); INSERT INTO d VALUES (1), (1)");
+    await assertRejects(() => db.sql("CREATE UNIQUE INDEX CONCURRENTLY ON d (id)"), Error, "23505");
+    assertEquals((await db.initialize()).records.map(({ key }) => key), [null, null]);
+  });
+}
+
 async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
   const expect = expectProblems.bind(null, db);
 
@@ -209,6 +254,7 @@ postgresTest("PostgreSQL source: validation", async (t) => {
   });
 
   await privilegeSteps(t, db);
+  await columnSteps(t, db);
   await coverageSteps(t, db);
 
   await db.step(t, "reports a publication or slot that does not match the config", async () => {

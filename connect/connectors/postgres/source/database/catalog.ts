@@ -33,6 +33,8 @@ export interface CatalogTable extends TableName {
    * within the replica identity is preferred, because deletes have no other columns.
    */
   readonly keyColumns: readonly string[];
+  /** The constraint on `keyColumns`, if it is deferrable. */
+  readonly deferrableKey: { readonly name: string; readonly definition: string } | null;
   /** The columns that PostgreSQL logs for a deleted row, or null for all (`FULL`). */
   readonly identityColumns: readonly string[] | null;
   /** The SQL after `REPLICA IDENTITY`, with an index's name in quotes. */
@@ -70,14 +72,20 @@ const LIST_TABLES = `
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^(pg_|information_schema$)'`;
 
+/** An invalid index, which a failed `CREATE INDEX CONCURRENTLY` leaves, does not prove uniqueness. */
+const firstIndex = (condition: string) => `
+  SELECT i.indexrelid, i.indkey, i.indnkeyatts
+  FROM pg_index i JOIN pg_class ic ON ic.oid = i.indexrelid
+  WHERE i.indrelid = c.oid AND (i.indisvalid OR i.indisprimary) AND ${condition}
+  ORDER BY i.indisprimary DESC, EXISTS (
+    SELECT FROM pg_index r WHERE r.indrelid = c.oid AND r.indisreplident
+      AND i.indkey::int2[] <@ r.indkey::int2[]) DESC, ic.relname LIMIT 1`;
+
+const IS_KEY = "i.indisunique AND i.indexprs IS NULL AND i.indpred IS NULL";
+
 const indexColumns = (condition: string) => `
-  ARRAY(SELECT a.attname FROM (
-      SELECT i.indkey, i.indnkeyatts FROM pg_index i JOIN pg_class ic ON ic.oid = i.indexrelid
-      WHERE i.indrelid = c.oid AND ${condition} 
-      ORDER BY i.indisprimary DESC, EXISTS (
-        SELECT FROM pg_index r WHERE r.indrelid = c.oid AND r.indisreplident
-          AND i.indkey::int2[] <@ r.indkey::int2[]) DESC, ic.relname LIMIT 1
-    ) i, unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, position), pg_attribute a
+  ARRAY(SELECT a.attname FROM (${firstIndex(condition)}) i,
+      unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, position), pg_attribute a
     WHERE a.attrelid = c.oid AND a.attnum = k.attnum AND k.position <= i.indnkeyatts
     ORDER BY k.position)`;
 
@@ -98,7 +106,10 @@ const DESCRIBE_TABLES = `
         LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
       WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum
     ) AS columns,
-    ${indexColumns("i.indisunique AND i.indexprs IS NULL AND i.indpred IS NULL")} AS "keyColumns",
+    ${indexColumns(IS_KEY)} AS "keyColumns",
+    (SELECT json_build_object('name', k.conname, 'definition', pg_get_constraintdef(k.oid))
+      FROM (${firstIndex(IS_KEY)}) i JOIN pg_constraint k ON k.conindid = i.indexrelid
+      WHERE k.conrelid = c.oid AND k.contype IN ('p', 'u') AND k.condeferrable) AS "deferrableKey",
     CASE WHEN c.relreplident <> 'f' THEN ${
   indexColumns(`i.indimmediate AND CASE c.relreplident
       WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident ELSE false END`)

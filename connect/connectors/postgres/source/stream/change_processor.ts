@@ -88,6 +88,7 @@ export class ChangeProcessor {
 
   private onBegin({ lsn, commitLsn, commitMicros, xid }: Begin): void {
     const { config, context, writer } = this.session;
+    this.session.observeServerTime(commitMicros);
     const time = eventTime(commitMicros);
     const metadata = config["provide.transaction.metadata"]
       ? new TransactionMetadata(xid, time.ms)

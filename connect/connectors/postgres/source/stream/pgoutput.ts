@@ -2,6 +2,7 @@
 import type { Buffer } from "node:buffer";
 import { FatalError } from "../../../../data/errors.ts";
 import { type Tuple, UNCHANGED } from "../events/table_format.ts";
+import type { Projection } from "./projection.ts";
 
 /** PostgreSQL counts microseconds from the year 2000. */
 const EPOCH_MICROS = 946_684_800_000_000n;
@@ -65,7 +66,11 @@ function unexpected(what: string, tag: string): FatalError {
   return new FatalError(`the replication stream has an unknown ${what}: ${JSON.stringify(tag)}`);
 }
 
-const truncated = () => new FatalError("the replication stream has a truncated message");
+const NO_VALUES: Tuple = [];
+const NO_LIMITS: readonly number[] = [];
+
+export const truncated = (): FatalError =>
+  new FatalError("the replication stream has a truncated message");
 
 /** Reads the messages in one buffer. The results do not refer to the buffer. */
 export class MessageReader {
@@ -73,7 +78,8 @@ export class MessageReader {
   private at = 0;
   private end = 0;
 
-  constructor(private readonly bytes: Buffer) {
+  /** The reader updates the projection. Its skipped values are `UNCHANGED`, and uncaptured tuples are empty. */
+  constructor(private readonly bytes: Buffer, private readonly projection?: Projection) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
@@ -114,8 +120,11 @@ export class MessageReader {
         // The message's LSN is the end of the commit record, so the fields add nothing.
         this.at += 25;
         return { kind: "commit", endLsn: lsn };
-      case "R":
-        return { kind: "relation", relation: this.relation() };
+      case "R": {
+        const relation = this.relation();
+        this.projection?.update(relation);
+        return { kind: "relation", relation };
+      }
       case "T": {
         const length = this.uint32();
         this.at++;
@@ -139,19 +148,27 @@ export class MessageReader {
   private change(op: RowChange["op"], lsn: bigint): RowChange {
     const oid = this.uint32();
     const tag = this.tag();
-    const before = tag === "N" ? null : this.tuple();
+    const limits = this.projection ? this.projection.table(oid)?.valueBytesMax : NO_LIMITS;
+    if (limits === undefined) {
+      this.at = this.end;
+      const [before, after] = op === "d" ? [NO_VALUES, null] : [null, NO_VALUES];
+      return { kind: "change", lsn, op, oid, before, isKeyOnly: false, after };
+    }
+    const before = tag === "N" ? null : this.tuple(limits);
     if (op === "u" && before !== null) this.at++;
-    const after = op === "d" ? null : this.tuple();
+    const after = op === "d" ? null : this.tuple(limits);
     return { kind: "change", lsn, op, oid, before, isKeyOnly: tag === "K", after };
   }
 
-  private tuple(): Tuple {
+  private tuple(valueBytesMax: readonly number[]): Tuple {
     const tuple: Tuple = new Array(this.uint16());
     for (let i = 0; i < tuple.length; i++) {
       const tag = this.tag();
       if (tag === "t") {
         const length = this.uint32();
-        tuple[i] = this.bytes.toString("utf8", this.advance(length), this.at);
+        const start = this.advance(length);
+        const isSkipped = length > (valueBytesMax[i] ?? Infinity);
+        tuple[i] = isSkipped ? UNCHANGED : this.bytes.toString("utf8", start, this.at);
       } else if (tag === "n" || tag === "u") {
         tuple[i] = tag === "n" ? null : UNCHANGED;
       } else {
@@ -213,6 +230,12 @@ export class MessageReader {
     if (this.at === 0 || this.at > this.end) throw truncated();
     return this.bytes.toString("utf8", start, this.at - 1);
   }
+}
+
+/** Returns the server's clock, as Unix time, when it sent the message at `start`. */
+export function sendMicros(bytes: Buffer, start: number): bigint {
+  const isKeepalive = bytes[start] === "k".charCodeAt(0);
+  return bytes.readBigInt64BE(start + (isKeepalive ? 9 : 17)) + EPOCH_MICROS;
 }
 
 /** Encodes a standby status update. The server may discard the WAL before `confirmedLsn`. */

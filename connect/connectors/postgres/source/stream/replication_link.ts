@@ -1,11 +1,14 @@
 /** A running replication stream. Its timers keep it alive while nothing reads from it. */
+import type { Buffer } from "node:buffer";
 import { every, type Timer } from "../../../../../lib/async/clock.ts";
 import { type PostgresConnection, quoteIdentifier, quoteLiteral } from "../../connection.ts";
 import type { CopyMessages, CopyStream } from "../../copy_stream.ts";
 import { RetriableError } from "../../../../data/errors.ts";
 import { formatLsn } from "../database/lsn.ts";
 import type { Session } from "../session.ts";
-import { statusUpdate } from "./pgoutput.ts";
+import { MessageReader, sendMicros, statusUpdate } from "./pgoutput.ts";
+import { Projection } from "./projection.ts";
+import { ValueFilter } from "./value_filter.ts";
 
 const MESSAGES_SINCE_VERSION = 140000;
 /** The server must receive this many status updates per `wal_sender_timeout`. */
@@ -30,14 +33,16 @@ export class ReplicationLink implements Disposable {
   hasTicked = false;
   private readonly ticker: Timer;
   private confirmation: Timer | null = null;
-  /** The time spent in `read` since the last message. */
+  /** The time spent in `read` since bytes last arrived. */
   private silentMs = 0;
+  private receivedBytes = 0;
 
   private constructor(
     private readonly session: Session,
     private readonly connection: PostgresConnection,
     private readonly copy: CopyStream,
     private readonly senderTimeoutMs: number,
+    private readonly projection: Projection,
   ) {
     const { clock } = session.context;
     const limitMs = senderTimeoutMs === 0 ? Infinity : senderTimeoutMs / UPDATES_PER_TIMEOUT;
@@ -47,6 +52,9 @@ export class ReplicationLink implements Disposable {
       this.sendStatus(true);
       copy.wake();
     });
+    // A server that shuts down ends its ordinary connections, and then waits until this one confirms
+    // all WAL or closes. A task that waits for Kafka would do neither.
+    session.catalog.onLost = (failure) => connection.destroy(failure);
     // One Kafka transaction commits many batches, and they share one update.
     session.onCommitted = () =>
       this.confirmation ??= clock.schedule(0, () => {
@@ -56,13 +64,26 @@ export class ReplicationLink implements Disposable {
   }
 
   /** The server skips the transactions that committed before `lsn`, even if the slot has moved back. */
-  static async start(session: Session, lsn: bigint): Promise<ReplicationLink> {
+  static async start(
+    session: Session,
+    lsn: bigint,
+    content: "values" | "boundaries" = "values",
+  ): Promise<ReplicationLink> {
     const connection = await session.database.connectReader("replication");
     try {
       const sql = "SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'";
       const { rows: [{ setting }] } = await connection.query(sql);
-      const copy = connection.copyOut(startCommand(session, lsn));
-      return new ReplicationLink(session, connection, copy, Number(setting));
+      session.catalog.checkOpen();
+      const config = content === "values" ? session.config : null;
+      const filter = new ValueFilter(new Projection(config));
+      const copy = connection.copyOut(startCommand(session, lsn), filter);
+      return new ReplicationLink(
+        session,
+        connection,
+        copy,
+        Number(setting),
+        new Projection(config),
+      );
     } catch (error) {
       connection.destroy();
       throw error;
@@ -75,7 +96,11 @@ export class ReplicationLink implements Disposable {
     const startMs = clock.monotonic();
     const messages = await this.copy.read();
     if (messages === null) throw new RetriableError("PostgreSQL ended the replication stream");
-    this.silentMs = messages.ends.length > 0 ? 0 : this.silentMs + clock.monotonic() - startMs;
+    const { bytes, ends } = messages;
+    if (ends.length > 0) this.session.observeServerTime(sendMicros(bytes, ends.at(-2) ?? 0));
+    const isSilent = this.receivedBytes === this.connection.receivedBytes;
+    this.receivedBytes = this.connection.receivedBytes;
+    this.silentMs = isSilent ? this.silentMs + clock.monotonic() - startMs : 0;
     const limitMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, 2 * this.senderTimeoutMs);
     if (this.senderTimeoutMs > 0 && this.silentMs > limitMs) {
       throw new RetriableError(
@@ -83,6 +108,11 @@ export class ReplicationLink implements Disposable {
       );
     }
     return messages;
+  }
+
+  /** Returns the reader for a result of `read`. It must read every message, in order. */
+  reader(bytes: Buffer): MessageReader {
+    return new MessageReader(bytes, this.projection);
   }
 
   wake(): void {
@@ -97,6 +127,7 @@ export class ReplicationLink implements Disposable {
 
   [Symbol.dispose](): void {
     this.session.onCommitted = null;
+    this.session.catalog.onLost = null;
     this.ticker.cancel();
     this.confirmation?.cancel();
     this.connection.destroy();

@@ -8,7 +8,7 @@ import { findPublication } from "../database/publication.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
 import { ChangeProcessor } from "./change_processor.ts";
-import { type Message, MessageReader } from "./pgoutput.ts";
+import type { Message } from "./pgoutput.ts";
 import { ReplicationLink } from "./replication_link.ts";
 
 /** Writes a heartbeat at the start, and then once per `heartbeat.interval.ms`. */
@@ -81,7 +81,7 @@ export async function* streamChanges(
     // Restarting now restores the slot's metrics, instead of at the next change of a table's columns.
     session.catalog.checkOpen();
     const { bytes, ends } = await link.read();
-    const reader = new MessageReader(bytes);
+    const reader = link.reader(bytes);
     let isReplyDue = false;
     for (let i = 0; i < ends.length; i++) {
       const message = reader.read(i === 0 ? 0 : ends[i - 1], ends[i]);
