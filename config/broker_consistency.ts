@@ -5,6 +5,7 @@
 import type { BrokerConfigName, BrokerNumberName } from "./broker/mod.ts";
 import type { BrokerConfig } from "./broker_config.ts";
 import { ConfigError } from "./parse.ts";
+import { ROLE_LOCATIONS_KEY, roleLocations } from "./s3_role.ts";
 import { TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 
 type Pair = readonly [smaller: BrokerNumberName, larger: BrokerNumberName];
@@ -50,6 +51,7 @@ export function requireConsistent(config: BrokerConfig): void {
   requireOrder(config);
   requireLogValues(config);
   requireConnectionLimits(config);
+  roleLocations(config.list(ROLE_LOCATIONS_KEY), config.text("takhin.remote.url"));
 }
 
 /** The broker keys that provide topic defaults. */

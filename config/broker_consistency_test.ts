@@ -98,3 +98,13 @@ Deno.test("requireConsistent: log.roll.ms must be positive, and its jitter must 
   assertEquals(rejectedKey({ "log.roll.ms": "0" }), "log.roll.ms");
   assertEquals(rejectedKey({ "log.roll.jitter.ms": "-1" }), "log.roll.jitter.ms");
 });
+
+Deno.test("requireConsistent: the locations of the node's AWS role exclude tiered storage", () => {
+  const key = "takhin.connect.s3.role.locations";
+  const tiered = { "takhin.remote.url": "s3://lake/a/tier" };
+  check({ ...tiered, [key]: "s3://lake/a/tier2, s3://lake/b/, s3://lake2" });
+  const overlapping = ["lake", "lake/a", "LAKE/a/tier/", "lake/a/tier/x", "lake/b/../a", "lake/*"];
+  for (const url of [...overlapping.map((path) => `s3://${path}`), "lake", "file:///lake"]) {
+    assertEquals(rejectedKey({ ...tiered, [key]: `s3://other,${url}` }), key);
+  }
+});

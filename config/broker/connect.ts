@@ -1,6 +1,8 @@
 /** The configs of Kafka Connect. */
 import { boolean, type ConfigKeys, int, list, long } from "../define.ts";
 import { listOf } from "../parse.ts";
+import { roleLocationsProblem } from "../s3_role.ts";
+import { redactUrl } from "./remote_store.ts";
 import { httpAddress } from "./takhin.ts";
 
 const MIB = 1024 * 1024;
@@ -46,6 +48,14 @@ export const CONNECT_CONFIGS = {
     doc: "Files and directories that connectors cannot use, even inside takhin.connect.file.dirs " +
       "or takhin.connect.secret.dirs. The node's data, config files, keys and logs need no entry.",
     isPath: true,
+    internal: true,
+  }),
+  "takhin.connect.s3.role.locations": list("", {
+    doc: "Buckets and prefixes (s3://bucket/prefix) in which an S3 sink without access keys may " +
+      "use the node's AWS credentials. They must not overlap takhin.remote.url. Every user who " +
+      "may create connectors can write there. Set it to the same value on all brokers.",
+    check: roleLocationsProblem,
+    redact: redactUrl,
     internal: true,
   }),
   "takhin.connect.secret.dirs": list("", {

@@ -19,7 +19,7 @@ function storageClassProblem(value: string): string | null {
 }
 
 /** A URL with credentials is rejected, and the error must not repeat them. */
-function redactUrl(value: string): string {
+export function redactUrl(value: string): string {
   return /[@?]/.test(value) ? "[hidden]" : value;
 }
 

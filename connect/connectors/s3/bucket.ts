@@ -1,4 +1,4 @@
-/** The connector's bucket. Credentials come only from the config, never from the node's environment. */
+/** The requests to the connector's bucket, with retries and with errors that name its config keys. */
 import { Buffer } from "node:buffer";
 import { systemRandom } from "../../../lib/random.ts";
 import { sleep } from "../../../lib/async/clock.ts";
@@ -7,16 +7,10 @@ import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { PluginContext } from "../../plugins/plugin.ts";
+import { bucketAccess, KEYS_BY_VARIABLE } from "./bucket_access.ts";
+import type { NodeRole } from "./node_role.ts";
+import { keyPrefixOf } from "./object_keys.ts";
 import type { S3Config } from "./s3_config.ts";
-
-/** The config keys that replace the store's environment variables. */
-const KEYS_BY_VARIABLE = new Map(
-  [
-    ["AWS_ACCESS_KEY_ID", "aws.access.key.id"],
-    ["AWS_SECRET_ACCESS_KEY", "aws.secret.access.key"],
-    ["AWS_SESSION_TOKEN", "aws.session.token"],
-  ] as const,
-);
 
 /** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
 const PROBE_PREFIX = "takhin-connect-probe/";
@@ -53,33 +47,25 @@ function putHeadersOf(config: S3Config): Record<string, string> {
   return Object.fromEntries(headers.filter(([, value]) => value !== ""));
 }
 
-export type BucketContext = Pick<PluginContext, "clock" | "logger">;
+export type BucketContext = Pick<PluginContext, "clock" | "logger"> & {
+  readonly nodeRole?: NodeRole;
+};
 
 /** The methods reject with `RetriableError` or `FatalError`. */
 export class Bucket {
   private readonly store: S3Store;
+  private readonly probePrefix: string;
   private hasWarned = false;
   private supportsConditions = true;
 
   /** Sends no request. Throws `ConfigError`. */
   constructor(config: S3Config, private readonly context: BucketContext) {
-    // Without both keys, the store would fall back to the node's profile or instance role.
-    for (const key of ["aws.access.key.id", "aws.secret.access.key"] as const) {
-      if (config[key] === "") throw new ConfigError(key, `${key} must not be empty.`);
-    }
-    const variables = new Map<string, string>(
-      [...KEYS_BY_VARIABLE].map(([variable, key]) => [variable, config[key]]),
-    );
-    const location = {
-      bucket: config["s3.bucket.name"],
-      prefix: "",
-      endpoint: config["store.url"] || null,
-      region: config["s3.region"],
-    };
+    const { location, ...access } = bucketAccess(config, context.nodeRole);
+    this.probePrefix = keyPrefixOf(config) + PROBE_PREFIX;
     const { clock } = context;
     const putHeaders = putHeadersOf(config);
     try {
-      this.store = new S3Store(location, { clock, putHeaders, env: (name) => variables.get(name) });
+      this.store = new S3Store(location, { clock, putHeaders, ...access });
     } catch (error) {
       throw error instanceof StoreError
         ? new ConfigError("aws.access.key.id", error.message)
@@ -90,7 +76,7 @@ export class Bucket {
   /** Checks the endpoint, credentials and bucket, and writes nothing. */
   async check(): Promise<void> {
     try {
-      await this.store.list(PROBE_PREFIX, { isShallow: true });
+      await this.store.list(this.probePrefix, { isShallow: true });
     } catch (error) {
       // The sink itself does not need the permission to list.
       if (isStoreError(error, "misconfigured") && error.message.includes("AccessDenied")) return;

@@ -8,13 +8,18 @@ const KEY_BYTES_MAX = 1024;
 /** URL parsers resolve these to another location, which a record must not be able to select. */
 const AMBIGUOUS_KEY = /(?:^|\/)\.{0,2}(?:\/|$)|[\\\p{Cc}\p{Cs}]/u;
 
+/** Returns the start of all keys of the connector. */
+export function keyPrefixOf(config: S3Config): string {
+  const directory = config["topics.dir"].replace(/\/$/, "");
+  return directory === "" ? "" : directory + config["directory.delim"];
+}
+
 export class ObjectKeys {
   private readonly prefix: string;
 
   /** Throws `ConfigError`. */
   constructor(private readonly config: S3Config, private readonly extension: string) {
-    const directory = config["topics.dir"].replace(/\/$/, "");
-    this.prefix = directory === "" ? "" : directory + config["directory.delim"];
+    this.prefix = keyPrefixOf(config);
     const names = ["topics.dir", "directory.delim", "file.delim"] as const;
     const samples = [`${this.prefix}x`, ...names.slice(1).map((name) => `x${config[name]}x`)];
     const invalid = [...names, "format.bytearray.extension"][

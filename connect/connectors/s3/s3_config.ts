@@ -64,10 +64,15 @@ const STORE_KEYS = {
     checkedBy((text) => text === "" ? null : endpointProblem(text)?.replace(/;.*/, "") ?? null),
   ),
   "aws.access.key.id": key.string({
-    doc: "Access key ID. The node's own AWS credentials are never used.",
+    doc: "Access key ID (default: the node's AWS role, in takhin.connect.s3.role.locations).",
+    default: null,
     importance: "HIGH",
   }),
-  "aws.secret.access.key": key.password({ doc: "Secret access key.", importance: "HIGH" }),
+  "aws.secret.access.key": key.password({
+    doc: "Secret access key.",
+    default: null,
+    importance: "HIGH",
+  }),
   "aws.session.token": key.password({ doc: "Token of temporary credentials.", default: "" }),
   "s3.ssea.name": key.oneOf(["", "AES256", "aws:kms", "aws:kms:dsse"], {
     doc: "Server-side encryption of the objects (default: that of the bucket).",
@@ -216,7 +221,7 @@ const ROTATION_KEYS = {
 const UNSUPPORTED_KEYS = {
   "storage.class": key.unsupported("Remove it.", "io.confluent.connect.s3.storage.S3Storage"),
   "s3.credentials.provider.class": key.unsupported(
-    "Set aws.access.key.id and aws.secret.access.key.",
+    "Remove it to use the node's AWS role, or set aws.access.key.id and aws.secret.access.key.",
     "com.amazonaws.auth.DefaultAWSCredentialsProviderChain",
     "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
   ),

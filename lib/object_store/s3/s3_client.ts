@@ -10,8 +10,14 @@ import {
 } from "../object_store.ts";
 import { BodyError, closedError, markBodyErrors, verifiedChunks } from "../store_rules.ts";
 import { basicCredentials } from "../../net/http_proxy.ts";
+import {
+  type Authenticator,
+  pathOf,
+  type SignableRequest,
+  unsignedRequest,
+} from "./authenticator.ts";
 import { type Credentials, type CredentialSource, credentialSource } from "./credentials.ts";
-import { CREDENTIAL_CODES, diagnose } from "./errors.ts";
+import { CREDENTIAL_CODES, diagnose, type Diagnosis } from "./errors.ts";
 import {
   Exchange,
   type ExchangeRequest,
@@ -24,7 +30,7 @@ import {
   type Environment,
 } from "./settings.ts";
 import { redirectedUrl, type Route, routeTo } from "./route.ts";
-import { Signer, uriEncode } from "./signer.ts";
+import { Signer, type UnsignedRequest } from "./signer.ts";
 import { textOf } from "./xml.ts";
 
 /** A request fails if it neither connects, sends nor receives for this long. */
@@ -41,16 +47,14 @@ const DETAIL_CHARACTERS_MAX = 400;
 export interface S3ClientOptions {
   readonly observer?: RequestObserver;
   readonly env?: Environment;
+  /** Replaces the credentials of `env`. Redirects are then not followed. */
+  readonly authenticator?: Authenticator;
   readonly clock?: Clock;
   readonly inactivityTimeoutMs?: number;
 }
 
-export interface S3Request extends Pick<ExchangeRequest, "target" | "bodyBytesMax"> {
-  readonly operation: Parameters<RequestObserver>[0];
-  /** The full key. For a LIST or DELETE, which address the bucket, it appears only in errors. */
-  readonly key: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
+export interface S3Request
+  extends SignableRequest, Pick<ExchangeRequest, "target" | "bodyBytesMax"> {
   readonly body?: Uint8Array | StreamedBody;
 }
 
@@ -61,22 +65,14 @@ export interface S3Response extends ExchangeResponse {
   readonly wasRetried: boolean;
 }
 
-const HTTP_METHODS = { GET: "GET", PUT: "PUT", LIST: "GET", DELETE: "POST" } as const;
+/** The credentials of an authenticator may have been rotated, so a retry can succeed. */
+const REJECTED_SIGNATURE: Diagnosis = {
+  failure: "unavailable",
+  problem: "the server rejected the node's AWS credentials; if this persists, replace them",
+};
 
 export const bodyText = ({ body }: ExchangeResponse): string =>
   body === null ? "" : new TextDecoder().decode(body);
-
-function pathOf({ operation, key }: S3Request): string {
-  const isForObject = operation === "GET" || operation === "PUT";
-  return isForObject ? `/${key.split("/").map(uriEncode).join("/")}` : "";
-}
-
-function urlOf(route: Route, request: S3Request): URL {
-  const { query = {} } = request;
-  const url = new URL(route.url + pathOf(request));
-  url.search = Object.entries(query).map((pair) => pair.map(uriEncode).join("=")).join("&");
-  return url;
-}
 
 export class S3Client {
   private readonly settings: BucketSettings;
@@ -111,6 +107,11 @@ export class S3Client {
       wasRetried ||= response.wasRetried;
       const { location } = response.headers;
       if (response.status !== 307 || location === undefined) return { ...response, wasRetried };
+      if (this.options.authenticator !== undefined) {
+        const problem = "the server redirects, but the node's AWS credentials are sent only to " +
+          "its endpoint; check the region and the endpoint";
+        throw this.error(request, "unavailable", problem);
+      }
       const url = redirectedUrl(route.url, pathOf(request), location);
       if (url === null) {
         const problem = "the server redirects to another domain or object, or away from TLS; " +
@@ -129,16 +130,27 @@ export class S3Client {
     this.route = routeTo(url, this.env, this.clock);
   }
 
+  private async sign(
+    { operation, key, query = {} }: S3Request,
+    unsigned: UnsignedRequest,
+  ): Promise<{ headers: Record<string, string>; credentials: Credentials }> {
+    const { authenticator } = this.options;
+    if (authenticator === undefined) {
+      const credentials = await this.credentials.get();
+      const headers = await this.signer.sign(unsigned, credentials, this.clock.now());
+      return { headers, credentials };
+    }
+    const request = { operation, key, query, headers: unsigned.headers };
+    const { headers, accessKeyId } = await authenticator.sign(request);
+    const sessionToken = headers["x-amz-security-token"];
+    return { headers, credentials: { accessKeyId, sessionToken, secretAccessKey: "" } };
+  }
+
   private async sendTo(route: Route, request: S3Request): Promise<S3Response> {
     const { operation, key, body } = request;
     const { clock, options: { observer, inactivityTimeoutMs = INACTIVITY_TIMEOUT_MS } } = this;
-    const unsigned = {
-      method: HTTP_METHODS[operation],
-      url: urlOf(route, request),
-      headers: request.headers ?? {},
-    };
-    const credentials = await this.untilClosed(() => this.credentials.get());
-    const headers = await this.signer.sign(unsigned, credentials, clock.now());
+    const unsigned = unsignedRequest(route.url, request);
+    const { headers, credentials } = await this.untilClosed(() => this.sign(request, unsigned));
     headers["user-agent"] = "takhin";
     if (route.proxy?.username) headers["proxy-authorization"] = basicCredentials(route.proxy);
     const isStreamed = body !== undefined && !(body instanceof Uint8Array);
@@ -183,9 +195,12 @@ export class S3Client {
   responseError(response: S3Response, xml: string = bodyText(response)): StoreError {
     const { status, headers, credentials } = response;
     const code = textOf(xml, "Code");
-    if (CREDENTIAL_CODES.includes(code)) this.credentials.invalidate(credentials);
+    const { authenticator } = this.options;
+    const isRejected = CREDENTIAL_CODES.includes(code);
+    if (isRejected && authenticator) authenticator.invalidate(credentials.accessKeyId);
+    else if (isRejected) this.credentials.invalidate(credentials);
     const bucketRegion = headers["x-amz-bucket-region"];
-    const { failure, problem } = diagnose(
+    const { failure, problem } = isRejected && authenticator ? REJECTED_SIGNATURE : diagnose(
       { status, xml, bucketRegion },
       this.settings,
       this.credentials.isRenewable,

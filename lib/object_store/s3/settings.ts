@@ -26,18 +26,26 @@ const DEFAULT_REGION = "us-east-1";
 /** The wildcard certificate of AWS does not match a bucket name that contains a dot. */
 const HOST_LABEL = /^[a-z0-9-]{3,63}$/;
 
+export function regionOf(configured: string | null, env: Environment): string {
+  return configured || env("AWS_REGION") || env("AWS_DEFAULT_REGION") || DEFAULT_REGION;
+}
+
+/** Returns null for AWS. */
+export function endpointOf(configured: string | null, env: Environment): string | null {
+  return configured || env("AWS_ENDPOINT_URL_S3") || env("AWS_ENDPOINT_URL") || null;
+}
+
 /** Throws "misconfigured" if the endpoint or the region is invalid. */
 export function bucketSettings(location: BucketLocation, env: Environment): BucketSettings {
   const { bucket, addressingStyle } = location;
-  const region = location.region || env("AWS_REGION") || env("AWS_DEFAULT_REGION") ||
-    DEFAULT_REGION;
+  const region = regionOf(location.region, env);
   if (regionProblem(region) !== null) {
     throw new StoreError(
       "misconfigured",
       `invalid S3 region "${region}": ${regionProblem(region)}`,
     );
   }
-  const endpoint = location.endpoint || env("AWS_ENDPOINT_URL_S3") || env("AWS_ENDPOINT_URL");
+  const endpoint = endpointOf(location.endpoint, env);
   if (endpoint) {
     const problem = endpointProblem(endpoint);
     if (problem !== null) throw new StoreError("misconfigured", `invalid S3 endpoint: ${problem}`);
