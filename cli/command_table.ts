@@ -133,6 +133,11 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     load: async () => (await import("./commands/schema.ts")).schemaCheck,
   },
   {
+    name: "schema compatibility",
+    summary: "Set the compatibility level of a subject",
+    load: async () => (await import("./commands/schema.ts")).schemaCompatibility,
+  },
+  {
     name: "schema delete",
     summary: "Delete a subject or one of its versions",
     load: async () => (await import("./commands/schema.ts")).schemaDelete,
@@ -195,6 +200,11 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     name: "connector restart",
     summary: "Restart a connector and its tasks",
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorRestart,
+  },
+  {
+    name: "connector snapshot",
+    summary: "Take a new snapshot of some of a source's tables",
+    load: async () => (await import("./commands/connector/snapshot.ts")).connectorSnapshot,
   },
   {
     name: "connector delete",

@@ -1,5 +1,6 @@
-/** `schema list|show|register|check|delete`. */
+/** `schema list|show|register|check|compatibility|delete`. */
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { setConfig } from "../../services/registry/core/configuring.ts";
 import { deleteSubject, deleteVersion } from "../../services/registry/core/deleting.ts";
 import {
   schemaNotFound,
@@ -9,6 +10,7 @@ import {
 import type { Reference } from "../../services/registry/core/guid.ts";
 import { listSubjects } from "../../services/registry/core/queries.ts";
 import { Registration, type SchemaRequest } from "../../services/registry/core/registering.ts";
+import { LEVELS } from "../../services/registry/core/settings.ts";
 import type { RegistryState, StoredSchema } from "../../services/registry/core/state.ts";
 import { ALL_CONTEXTS } from "../../services/registry/core/subjects.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "../command.ts";
@@ -171,6 +173,34 @@ export const schemaCheck: Command = {
         : [`The schema is incompatible with ${subject} (${level}):`, ...reasons].join("\n");
       printResult(args, { subject, compatibility: level, isCompatible, reasons }, text);
       return isCompatible ? ExitCode.OK : ExitCode.FAILED;
+    });
+  },
+};
+
+export const schemaCompatibility: Command = {
+  name: "schema compatibility",
+  summary: "Set the compatibility level of a subject",
+  usage: "schema compatibility SUBJECT LEVEL [OPTION]...",
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  notes: "LEVEL is NONE, or BACKWARD, FORWARD or FULL with an optional _TRANSITIVE.",
+  run: async (args) => {
+    const [subject, level, surplus] = args.positional;
+    if (level === undefined) {
+      throw new ArgumentError(`missing argument: ${subject === undefined ? "subject" : "level"}`);
+    }
+    if (surplus !== undefined) throw new ArgumentError(`unexpected argument ${surplus}`);
+    const compatibility = LEVELS.find((each) => each === level.toUpperCase());
+    if (compatibility === undefined) {
+      throw new ArgumentError(`invalid level "${level}"; use one of ${LEVELS.join(", ")}`);
+    }
+    return await withRegistry(args, async (registry) => {
+      await registry.change(({ state }) => {
+        if (!state.has(subject, true)) throw subjectNotFound(subject);
+        return setConfig(state, subject, { compatibilityLevel: compatibility });
+      });
+      const text = `Set the compatibility of ${subject} to ${compatibility}.`;
+      printResult(args, { subject, compatibility }, text);
+      return ExitCode.OK;
     });
   },
 };

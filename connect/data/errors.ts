@@ -9,6 +9,19 @@ export class DataError extends Error {
   override name = "DataError";
 }
 
+/** A bad record whose fix is known. Neither text quotes the record, so the health report may show them. */
+export class FixableDataError extends DataError {
+  constructor(message: string, readonly fix: string, options?: ErrorOptions) {
+    super(message, options);
+  }
+}
+
+/** No record with this schema can be written, so it fails the task whatever `errors.tolerance` is. */
+export class SchemaRejectedError extends FixableDataError {}
+
+/** The registry's response to a schema that violates the subject's compatibility setting. */
+export class IncompatibleSchemaError extends DataError {}
+
 /** An external system is unavailable. The task is retried or restarted with backoff, and no record is skipped. */
 export class RetriableError extends Error {
   override name = "RetriableError";
@@ -28,8 +41,8 @@ export class ConfigError extends FatalError {
   }
 }
 
-/** An incompatible schema (two codes), an invalid schema, an invalid subject, and a schema that is too large. */
-const SCHEMA_ERROR_CODES: readonly unknown[] = [409, 40901, 42201, 42208, 42209];
+/** An invalid schema, an invalid subject, and a schema that is too large. */
+const SCHEMA_ERROR_CODES: readonly unknown[] = [42201, 42208, 42209];
 
 /** An error that applies to every record is not a `DataError`, because skipping would lose all of them. */
 export function registryError(failure: RegistryFailure): Error {
@@ -39,6 +52,7 @@ export function registryError(failure: RegistryFailure): Error {
     "the response is not from a schema registry. Check schema.registry.url.";
   const text = `The schema registry responded to ${path} with ${status}: ${reason}`;
   if (failure.isRetriable) return new RetriableError(text);
+  if (code === 409 || code === 40901) return new IncompatibleSchemaError(text);
   const isAboutSchema = SCHEMA_ERROR_CODES.includes(code) || failure.isNotFound;
   return isAboutSchema ? new DataError(text) : new FatalError(text);
 }

@@ -1,5 +1,8 @@
 /** A reason why a connector's copy differs from its source, as the status and the health report show it. */
-import { FatalError } from "./errors.ts";
+import { DataError, FatalError } from "./errors.ts";
+import { shellWord } from "./restore.ts";
+
+export { restartCommand } from "./restore.ts";
 
 /** It never contains row values. */
 export interface TaskProblem {
@@ -10,6 +13,27 @@ export interface TaskProblem {
   readonly cause: string;
   /** Has the exact SQL statements or commands in backticks, in the order in which to run them. */
   readonly remedy: string;
+}
+
+export interface StoredProblem extends TaskProblem {
+  /** The source's position of the last skipped change. */
+  readonly position?: number;
+}
+
+/** Returns the problems of a task as the APIs show them, starting with the one that has stopped it. */
+export function listProblems(
+  task: { readonly problems?: readonly StoredProblem[]; readonly failureProblem?: TaskProblem },
+): TaskProblem[] {
+  const { problems = [], failureProblem } = task;
+  return (failureProblem ? [failureProblem, ...problems] : problems)
+    .map(({ code, table, cause, remedy }) => ({ code, table, cause, remedy }));
+}
+
+/** Fails a task for a change event that is a bad record. Unlike the problem, the message may quote the record. */
+export class RejectedChangeError extends DataError {
+  constructor(message: string, readonly problem: TaskProblem, options?: ErrorOptions) {
+    super(message, options);
+  }
 }
 
 const sentence = (text: string): string => text.endsWith(".") ? text : `${text}.`;
@@ -27,17 +51,8 @@ export class TaskProblemError extends FatalError {
   }
 }
 
-function shellWord(word: string): string {
-  return /^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 /** Returns the command, in backticks, that requests a snapshot of the tables. */
 export function snapshotCommand(connector: string, tables: readonly string[]): string {
   const options = tables.map((table) => ` --table ${shellWord(table)}`).join("");
   return `\`takhin connector snapshot ${shellWord(connector)}${options}\``;
-}
-
-/** Returns the command, in backticks, that restarts the connector's tasks. */
-export function restartCommand(connector: string): string {
-  return `\`takhin connector restart ${shellWord(connector)}\``;
 }

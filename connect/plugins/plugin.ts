@@ -153,7 +153,7 @@ export interface SourceConnector extends Connector {
   readonly verifiesOffset?: true;
   /** Throws `DataError` unless an operator may store these offsets. */
   checkOffsets?(config: RawConfig, offsets: readonly SourceOffset[]): void;
-  /** Set if `read` serves snapshot requests. Throws `DataError` unless the config allows a snapshot of the tables. */
+  /** Set if `read` serves snapshot requests, in one task. Throws `DataError` unless the config captures the tables. */
   checkSnapshot?(config: RawConfig, tables: readonly string[]): void;
   /**
    * If set, a pause ends `read` as a stop does, so that it releases its connections and locks, and a resume calls it
@@ -218,6 +218,15 @@ export type Plugin =
   | TransformationPlugin
   | PredicatePlugin;
 
+/** An external resource that only one connector may use. */
+export interface ResourceClaim {
+  readonly id: string;
+  /** The config key that selects it. */
+  readonly key: string;
+  /** The subject of an error message. */
+  readonly description: string;
+}
+
 /** An entry of the catalog. Listing the entries loads no plugin. */
 export interface PluginEntry {
   /** The Java class that it replaces, such as `org.apache.kafka.connect.transforms.Cast$Key`. */
@@ -225,4 +234,8 @@ export interface PluginEntry {
   readonly type: Plugin["type"];
   readonly version: string;
   load(): Promise<Plugin>;
+  /** Also runs outside workers, with unresolved variables. */
+  claim?(config: RawConfig): ResourceClaim | null;
+  /** Requests an ID of the claimed resource that does not depend on its address. */
+  identifyClaim?(config: RawConfig, context: PluginContext): Promise<string>;
 }

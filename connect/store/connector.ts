@@ -3,6 +3,7 @@
  * so compaction cannot change the state.
  */
 import type { RawConfig } from "../config/config_def.ts";
+import type { SnapshotRequest } from "../plugins/plugin.ts";
 import { CONNECT_STATUS_PARTITIONS } from "../../config/internal_topics.ts";
 
 export const TARGET_STATES = ["RUNNING", "PAUSED", "STOPPED"] as const;
@@ -54,6 +55,10 @@ export interface StoredConnector {
   readonly taskIdsUsed: number;
   /** Grows when the active topics are reset (KIP-558). */
   readonly topicsEpoch: number;
+  /** The latest snapshot requests, oldest first. The offset topic has their results. */
+  readonly snapshots?: readonly SnapshotRequest[];
+  /** The IDs of the resource that it claims. The first is derived from `config`, the others from its validation. */
+  readonly claimIds?: readonly string[];
   /** Set while a node modifies the offsets. Other changes wait until it is removed, or until the Unix time. */
   readonly offsetLock?: { readonly holder: string; readonly expiresMs: number };
 }
@@ -62,7 +67,8 @@ export type Connectors = ReadonlyMap<string, StoredConnector>;
 
 /** A validated config. */
 export interface ConnectorSpec
-  extends Pick<StoredConnector, "name" | "type" | "pluginVersion" | "config" | "owner"> {
+  extends
+    Pick<StoredConnector, "name" | "type" | "pluginVersion" | "config" | "owner" | "claimIds"> {
   readonly taskCount: number;
 }
 

@@ -9,7 +9,15 @@
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Json, JsonObject, SourceOffset } from "../data/record.ts";
-import { isObject, parseStored, UnreadableRecordError } from "./versioned_json.ts";
+import type { StoredProblem } from "../data/task_problem.ts";
+import type { SnapshotResult } from "../plugins/plugin.ts";
+import {
+  decodeVersioned,
+  encodeVersioned,
+  isObject,
+  parseStored,
+  UnreadableRecordError,
+} from "./versioned_json.ts";
 
 /** Writes `bigint` exactly and sorts the keys, so equal values serialize identically. */
 export function canonicalJson(value: Json): string {
@@ -62,6 +70,20 @@ export function outputRecord(
   return { key: JSON.stringify({ output: [connector, task, partitionName] }), value: String(end) };
 }
 
+/** The runtime's state of a source that takes snapshots on request. */
+export interface Ledger {
+  readonly results: readonly SnapshotResult[];
+  readonly skipped: readonly StoredProblem[];
+}
+
+/** As an output of no partition, earlier versions accept it, ignore it, and delete it with the offsets. */
+const ledgerKey = (connector: string): string =>
+  JSON.stringify({ output: [connector, 0, "ledger"] });
+
+export function ledgerRecord(connector: string, ledger: Ledger): TextRecord {
+  return { key: ledgerKey(connector), value: encodeVersioned(ledger) };
+}
+
 const parse = (text: string) => fromExactJson(parseStored(text, parseExactJson));
 
 /** Returns the connector that a key belongs to, or null if the key is malformed. */
@@ -100,6 +122,13 @@ export class OffsetPartition {
       if (match === null || connector === null) return [];
       return { connector, topic: match[1], partition: Number(match[2]), end: Number(value) };
     });
+  }
+
+  /** Throws `UnreadableRecordError`. */
+  ledger(connector: string): Ledger {
+    const text = this.values.get(ledgerKey(connector));
+    if (text === undefined) return { results: [], skipped: [] };
+    return decodeVersioned(text, ({ results, skipped }) => [results, skipped].every(Array.isArray));
   }
 
   /** Returns the records that delete the connector's offsets and outputs. */

@@ -3,6 +3,7 @@
  * partition of its assignment, and only that partition's leader writes them.
  */
 import type { TextRecord } from "../../client/sequenced_topic.ts";
+import type { StoredProblem, TaskProblem } from "../data/task_problem.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
 import type { FailureKind } from "../tasks/failure.ts";
 import { activeTasks, type Connectors, type StoredConnector } from "./connector.ts";
@@ -29,6 +30,9 @@ export interface TaskStatus {
   /** The Unix time in milliseconds of the next automatic restart. */
   readonly retryAtMs?: number;
   readonly progress?: TaskProgress;
+  /** The next run inherits them, also in another generation or on another node. */
+  readonly problems?: readonly StoredProblem[];
+  readonly failureProblem?: TaskProblem;
 }
 
 /** A topic that a connector has produced to or consumed from (KIP-558). */
@@ -96,6 +100,12 @@ export class StatusPartition {
     const isCurrent = status?.connectorId === connector.id &&
       status.generation === connector.tasks[task]?.generation;
     return isCurrent ? status : null;
+  }
+
+  /** Returns the task's last problems in any generation. */
+  problems({ name, id }: StoredConnector, task: number): readonly StoredProblem[] {
+    const status = this.tasks.get(taskKey(name, task));
+    return status?.connectorId === id ? status.problems ?? [] : [];
   }
 
   activeTopics(connector: StoredConnector): string[] {

@@ -4,8 +4,16 @@ import { backoffMs } from "../../lib/async/backoff.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
-import { DataError, FatalError, RetriableError } from "../data/errors.ts";
+import {
+  DataError,
+  FatalError,
+  FixableDataError,
+  RetriableError,
+  SchemaRejectedError,
+} from "../data/errors.ts";
+import { RejectedChangeError, TaskProblemError } from "../data/task_problem.ts";
 import type { Awaitable } from "../plugins/plugin.ts";
+import type { ChangeOrigin } from "./change_events.ts";
 import { COMMON_CONFIG } from "./config/connector_config.ts";
 import { messageOf } from "./failure.ts";
 import { type TaskControl, TaskStopped } from "./task_control.ts";
@@ -14,6 +22,9 @@ const RETRY_DELAY_MS_MIN = 300;
 
 /** Without `errors.log.enable`, the number of skipped records is logged at most this often. */
 const SKIP_LOG_INTERVAL_MS = 60_000;
+
+const SKIPPED_FIX = "Fix the error that the node's log or the dead-letter topic shows.";
+const REJECTED_FIX = "Fix the error in the task's trace.";
 
 /** A step in the processing of a record, as dead-letter headers name it. */
 export interface Stage {
@@ -81,6 +92,8 @@ export class ErrorPolicy {
         slots[i] = result instanceof Promise ? await result : result;
       } catch (error) {
         slots[i] = await this.recover(stage, error, () => run(record, i));
+        // The task will fail, and each further record would query the registry again.
+        if (error instanceof SchemaRejectedError) return void slots.fill(slots[i], i);
       }
     }
   }
@@ -110,24 +123,19 @@ export class ErrorPolicy {
   }
 
   /** Counts and logs a bad record. Returns the error that fails the task, or null if the record is skipped. */
-  report(bad: BadRecord, location: RecordLocation): DataError | null {
+  report(bad: BadRecord, location: RecordLocation, origin: ChangeOrigin | null): Error | null {
     const { control, control: { counters, clock } } = this;
     counters.recordErrors++;
     counters.lastErrorMs = clock.now();
     const isLogged = this.config["errors.log.enable"];
     if (isLogged) control.log("error", "failed to process record", this.fieldsOf(bad, location));
-    if (!this.toleratesErrors) {
-      const { topic, partition, offset } = location;
-      const record = offset === undefined
-        ? `a record for topic ${topic}`
-        : `the record at offset ${offset} of ${topic}-${partition}`;
-      return new DataError(
-        `Tolerance exceeded in error handler: ${bad.stage.label} rejected ${record}: ` +
-          `${
-            messageOf(bad.error).replace(/\.$/, "")
-          }. Set errors.tolerance=all to skip bad records.`,
-        { cause: bad.error },
-      );
+    const { error } = bad;
+    if (!this.toleratesErrors || error instanceof SchemaRejectedError) {
+      return this.failureOf(bad, location, origin);
+    }
+    const fix = error instanceof FixableDataError ? error.fix : SKIPPED_FIX;
+    if (origin !== null && !control.problems.addSkipped(origin, location.topic, fix)) {
+      return this.failureOf(bad, location, origin);
     }
     counters.recordsSkipped++;
     if (!isLogged && clock.monotonic() >= this.skipLoggedMs + SKIP_LOG_INTERVAL_MS) {
@@ -136,6 +144,34 @@ export class ErrorPolicy {
       control.log("warn", "skipped bad records", fields);
     }
     return null;
+  }
+
+  /** It never recommends skipping, because the cause may affect every later record too. */
+  private failureOf(
+    { stage, error }: BadRecord,
+    { topic, partition, offset }: RecordLocation,
+    origin: ChangeOrigin | null,
+  ): Error {
+    const record = offset === undefined
+      ? `a record for topic ${topic}`
+      : `the record at offset ${offset} of ${topic}-${partition}`;
+    const summary = `${stage.label} rejected ${record}`;
+    const details = `${summary}: ${messageOf(error).replace(/\.$/, "")}.`;
+    const fix = error instanceof FixableDataError ? error.fix : null;
+    const { problems } = this.control;
+    const problem = {
+      code: error instanceof SchemaRejectedError ? "schema_rejected" : "record_rejected",
+      table: origin?.table ?? null,
+      cause: fix === null ? `${summary}.` : details,
+      remedy: problems.withRestart(fix ?? REJECTED_FIX),
+    };
+    const options = { cause: error };
+    if (error instanceof SchemaRejectedError) return new TaskProblemError(problem, options);
+    const message = `Tolerance exceeded in error handler: ${details} ` +
+      problems.withRestart(fix ?? "Fix the converter, the transform or the destination.");
+    return origin === null
+      ? new DataError(message, options)
+      : new RejectedChangeError(message, problem, options);
   }
 
   /** Keys, values and headers are never logged, because the log is not subject to ACLs or field masking. */

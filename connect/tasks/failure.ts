@@ -2,6 +2,7 @@
 import { isRetriableError } from "../../client/cluster.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { ConfigError, DataError, FatalError, RetriableError } from "../data/errors.ts";
+import { RejectedChangeError, type TaskProblem, TaskProblemError } from "../data/task_problem.ts";
 
 /**
  * | Kind          | Cause                                                        | Retriable |
@@ -22,6 +23,7 @@ export interface TaskFailure {
   readonly message: string;
   /** The `trace` of the task's status: the error and its causes, with their stack frames. */
   readonly trace: string;
+  readonly problem?: TaskProblem;
 }
 
 const CAUSES_MAX = 5;
@@ -85,7 +87,11 @@ export function traceOf(error: unknown): string {
 /** The outermost error of a known class decides the kind. */
 export function classifyFailure(error: unknown): TaskFailure {
   const kind = withCauses(error).map(kindOf).find((kind) => kind !== null) ?? "unexpected";
+  const problem = withCauses(error)
+    .find((each) => each instanceof TaskProblemError || each instanceof RejectedChangeError)
+    ?.problem;
   return {
+    ...problem && { problem },
     kind,
     isRetriable: kind === "unavailable" || kind === "fenced" || kind === "unexpected",
     message: messageOf(error).slice(0, TRACE_LENGTH_MAX),

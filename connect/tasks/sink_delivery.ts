@@ -5,6 +5,8 @@ import type { ConnectRecord, RecordOrigin, SinkRecord } from "../data/record.ts"
 import type { SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
 import { originTopics } from "../../client/dead_letters.ts";
 import { FatalError } from "../data/errors.ts";
+import type { Value } from "../data/value.ts";
+import { sinkOrigin } from "./change_events.ts";
 import type { DeadLetterWriter } from "./dead_letter_writer.ts";
 import {
   BadRecord,
@@ -48,6 +50,8 @@ export interface SinkDeliveryOptions {
 export class SinkDelivery {
   /** The records of the current `put`. */
   private runs: readonly RecordRun[] = [];
+  /** Their values before the transforms, which may remove the table's name. */
+  private readonly values = new Map<RecordRun, readonly Value[]>();
   /** Resolves when every queued dead letter is written or has failed. */
   private writes = Promise.resolve();
   private writeError: unknown = null;
@@ -79,6 +83,7 @@ export class SinkDelivery {
       if (this.rejection === null) throw error;
     } finally {
       this.runs = [];
+      this.values.clear();
     }
     await this.flushDeadLetters();
     if (this.rejection !== null) return { positions: [], failure: this.rejection.failure };
@@ -94,6 +99,9 @@ export class SinkDelivery {
     const { isMasked } = control.options;
     if (isMasked !== undefined) await requireUnmaskedOrigins(topic, records, isMasked);
     const slots: Slot<ConnectRecord>[] = await converters.decode(topic, partition, records);
+    const values = slots.map((slot) => slot instanceof BadRecord ? null : slot?.value ?? null);
+    this.values.set(run, values);
+    if (control.problems.hasSkipped) values.forEach((value) => control.problems.onSinkValue(value));
     await transforms.apply(slots);
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i];
@@ -149,12 +157,9 @@ export class SinkDelivery {
       this.writes = this.writes.then(() => write);
     }
     const { topic, partition } = run;
-    return errors.report(bad, {
-      topic,
-      partition,
-      offset: record.offset,
-      timestamp: record.timestamp,
-    });
+    const { offset, timestamp } = record;
+    const origin = sinkOrigin(record, this.values.get(run)![run.records.indexOf(record)]);
+    return errors.report(bad, { topic, partition, offset, timestamp }, origin);
   }
 
   /** Waits for all queued dead letters. Once one has failed, this always throws, so nothing is committed past it. */

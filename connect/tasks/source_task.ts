@@ -9,18 +9,28 @@ import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { redactor } from "../config/redactor.ts";
 import { requireSecurityOptions } from "../config/security_options.ts";
-import { DataError } from "../data/errors.ts";
+import { DataError, FixableDataError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
-import type { SourceBatch, SourceConnector, TaskProgress } from "../plugins/plugin.ts";
+import { shellWord } from "../data/restore.ts";
+import type {
+  SourceBatch,
+  SourceConnector,
+  SourceTaskContext,
+  TaskProgress,
+} from "../plugins/plugin.ts";
+import { type ChangeOrigin, sourceOrigin } from "./change_events.ts";
 import { compressionOf, PRODUCER_OVERRIDES } from "./config/client_overrides.ts";
 import { SOURCE_CONFIG } from "./config/connector_config.ts";
 import { BadRecord, ErrorPolicy, type Slot } from "./error_policy.ts";
+import { messageOf } from "./failure.ts";
 import { RecordConverters } from "./record_converters.ts";
+import { SourceLedger } from "./source_ledger.ts";
 import { SourceTopics } from "./source_topics.ts";
-import { type EncodedBatch, PRODUCE_STAGE, SourceWriter } from "./source_writer.ts";
+import { type EncodedBatch, PRODUCE_STAGE, sizeLimitFor, SourceWriter } from "./source_writer.ts";
 import type { RunningTask, SourceTaskOptions } from "./task.ts";
-import { TaskControl } from "./task_control.ts";
+import { TaskControl, TaskStopped } from "./task_control.ts";
 import { TransformChain } from "./transform_chain.ts";
 
 /** Half of the 100 ms within which a record is committed. The first record after an idle period does not wait. */
@@ -35,13 +45,17 @@ const BATCH_BYTES_MAX = 256 * 1024;
 /** A source that always has data lets the writer and the other tasks run this often. */
 const SLICE_MS_MAX = 2;
 
+const PAUSED_RETRY_MS = 5_000;
+
+type OffsetLookup = SourceTaskContext["offset"];
+
 export function startSourceTask(
   connector: SourceConnector,
   options: SourceTaskOptions,
 ): RunningTask {
   return new TaskControl("source", options, (control) => {
     requireSecurityOptions(connector, options.config);
-    return new SourceRunner(control, options).run(connector);
+    return new SourceRunner(control, options, connector).run();
   });
 }
 
@@ -49,45 +63,124 @@ class SourceRunner {
   private readonly errors: ErrorPolicy;
   private readonly transforms: TransformChain;
   private readonly overrides: Parsed<typeof PRODUCER_OVERRIDES>;
+  private readonly verified = Promise.withResolvers<void>();
+  private batches: AsyncIterator<SourceBatch> | null = null;
   private lastValidTopic: string | null = null;
 
-  constructor(private readonly control: TaskControl, private readonly options: SourceTaskOptions) {
+  constructor(
+    private readonly control: TaskControl,
+    private readonly options: SourceTaskOptions,
+    private readonly connector: SourceConnector,
+  ) {
     this.errors = new ErrorPolicy(control);
     this.transforms = new TransformChain(this.errors);
     this.overrides = parseConfig(PRODUCER_OVERRIDES, options.config);
   }
 
-  async run(connector: SourceConnector): Promise<void> {
-    const { control, options } = this;
+  async run(): Promise<void> {
+    const { control, options, connector, verified } = this;
     const fail = (error: unknown) => control.fail(error);
-    let batches: AsyncIterator<SourceBatch> | null = null;
     try {
       const converters = await RecordConverters.load(options, this.errors);
       await this.transforms.load(options);
       // In this order, no earlier instance can commit after the offsets are read, and no later one is fenced
       // without noticing.
       const writer = await control.unlessStopped(this.createWriter());
-      await control.unlessStopped(options.confirmOwnership());
-      const offset = await control.unlessStopped(options.offsets.read(control.stopSignal));
-      await control.untilResumed();
-      const verified = Promise.withResolvers<void>();
+      const offset = await this.readOffsets();
+      writer.ledger = await control.unlessStopped(this.readLedger());
+      await this.untilResumed(offset);
       // A gap is likely after a restore, so the writer must not report RUNNING before the check.
       if (options.restore === undefined || !connector.verifiesOffset) verified.resolve();
-      const report = (progress: TaskProgress) => {
-        verified.resolve();
-        control.context.report(progress);
-      };
-      batches = connector.read(options.config, { ...control.context, offset, report })
-        [Symbol.asyncIterator]();
       await Promise.all([
         verified.promise.then(() => writer.run()).catch(fail),
-        this.read(batches, converters, writer).catch(fail).finally(verified.resolve),
+        this.readAcrossPauses(offset, converters, writer).catch(fail).finally(verified.resolve),
       ]);
     } catch (error) {
       fail(error);
     }
     control.interrupt();
-    await Promise.all([batches?.return?.().catch(fail), this.transforms.close().catch(fail)]);
+    await Promise.all([this.batches?.return?.().catch(fail), this.transforms.close().catch(fail)]);
+  }
+
+  private async readOffsets(): Promise<OffsetLookup> {
+    const { control, options } = this;
+    await control.unlessStopped(options.confirmOwnership());
+    return await control.unlessStopped(options.offsets.read(control.stopSignal));
+  }
+
+  private async readLedger(): Promise<SourceLedger | null> {
+    const { offsets: { ledger }, snapshots = [], secrets = [] } = this.options;
+    if (ledger === undefined || this.connector.checkSnapshot === undefined) return null;
+    return new SourceLedger(
+      await ledger.read(),
+      snapshots,
+      this.control.problems,
+      redactor(secrets),
+    );
+  }
+
+  /** Returns a signal that is aborted once the condition holds or the task is stopping. */
+  private signalWhen(condition: () => boolean): AbortSignal {
+    const { control } = this;
+    const ending = new AbortController();
+    const watch = async (): Promise<void> => {
+      while (!condition() && !control.isStopping) await control.changed();
+      ending.abort(new TaskStopped("the task was paused, resumed or stopped"));
+    };
+    void watch();
+    return ending.signal;
+  }
+
+  /** Throws `TaskStopped`. An outage of the external system does not fail a paused task. */
+  private async untilResumed(offset: OffsetLookup): Promise<void> {
+    const { control, connector, options: { config } } = this;
+    const signal = this.signalWhen(() => !control.isPaused);
+    while (connector.whilePaused !== undefined && !signal.aborted) {
+      control.reportState();
+      control.context.report({});
+      try {
+        await connector.whilePaused(config, { ...control.context, offset, signal });
+        break;
+      } catch (error) {
+        control.log("debug", "failed to monitor a paused source", { error: messageOf(error) });
+        if (!signal.aborted) await control.changed(PAUSED_RETRY_MS);
+      }
+    }
+    await control.untilResumed();
+  }
+
+  /** Calls the connector's `read`, and again after each pause if it has `whilePaused`. */
+  private async readAcrossPauses(
+    offset: OffsetLookup,
+    converters: RecordConverters,
+    writer: SourceWriter,
+  ): Promise<void> {
+    const { control, connector, options: { config } } = this;
+    const report = (progress: TaskProgress): void => {
+      this.verified.resolve();
+      control.context.report(progress);
+    };
+    for (let isResumed = false;; isResumed = true) {
+      const released = new AbortController();
+      const signal = AbortSignal.any([control.context.signal, released.signal]);
+      const snapshotRequests = writer.ledger?.pendingRequests;
+      const context = { ...control.context, offset, report, signal, snapshotRequests, isResumed };
+      const batches = this.batches = connector.read(config, context)[Symbol.asyncIterator]();
+      const ending = connector.whilePaused
+        ? this.signalWhen(() => control.isPaused)
+        : control.stopSignal;
+      try {
+        return await this.read(batches, converters, writer, ending);
+      } catch (error) {
+        if (!(error instanceof TaskStopped)) throw error;
+      }
+      while (!writer.isIdle && !control.isStopping) await control.changed();
+      if (control.isStopping) return;
+      released.abort(ending.reason);
+      await batches.return?.();
+      offset = await this.readOffsets();
+      await this.untilResumed(offset);
+    }
   }
 
   private async createWriter(): Promise<SourceWriter> {
@@ -110,25 +203,27 @@ class SourceRunner {
     return new SourceWriter({ control, errors, producer, topics, offsets, intervalMs });
   }
 
-  /** A batch that arrives during a pause is held back. One that arrives during a stop is read again later. */
+  /** A batch that arrives during a pause is held back. Throws `TaskStopped` on `ending`, and its batch is read again later. */
   private async read(
     batches: AsyncIterator<SourceBatch>,
     converters: RecordConverters,
     writer: SourceWriter,
+    ending: AbortSignal,
   ): Promise<void> {
     const { control } = this;
     const pacer = { yield: () => new Promise<void>(afterForcedIoPoll) };
     const yielder = new EventLoopYielder({ clock: control.clock, pacer }, SLICE_MS_MAX);
-    const mustWait = () => (control.isPaused || writer.isFull) && !control.isStopping;
-    while (!control.isStopping) {
-      const next = await control.unlessStopped(batches.next());
+    const mustWait = () => control.isPaused || writer.isFull;
+    for (;;) {
+      ending.throwIfAborted();
+      const next = await control.unlessStopped(batches.next(), ending);
       if (next.done) return;
       const batch = await this.encode(next.value, converters);
-      while (mustWait()) await control.changed();
+      while (mustWait()) await control.unlessStopped(control.changed(), ending);
       if (control.isStopping) return;
       writer.add(batch);
       await yielder.yieldIfDue();
-      while (mustWait()) await control.changed();
+      while (mustWait()) await control.unlessStopped(control.changed(), ending);
     }
   }
 
@@ -141,16 +236,20 @@ class SourceRunner {
     const encoded = await converters.encode(transformed, clock.now());
     await errors.apply(PRODUCE_STAGE, encoded, (record) => this.check(record));
     const records: ProducerRecord[] = [];
+    const origins: (ChangeOrigin | null)[] = [];
     for (let i = 0; i < encoded.length; i++) {
       const slot = encoded[i];
+      const origin = this.connector.checkSnapshot ? sourceOrigin(batch.records[i]) : null;
       if (slot === null) counters.recordsFiltered++;
-      else if (!(slot instanceof BadRecord)) records.push(slot);
-      else {
-        const failure = errors.report(slot, batch.records[i]);
+      else if (!(slot instanceof BadRecord)) {
+        records.push(slot);
+        origins.push(origin);
+      } else {
+        const failure = errors.report(slot, batch.records[i], origin);
         if (failure !== null) throw failure;
       }
     }
-    return { records, offsets: batch.offsets, onCommit: batch.onCommit };
+    return { ...batch, records, origins };
   }
 
   /** Throws `DataError` for a record that cannot be sent. */
@@ -169,8 +268,10 @@ class SourceRunner {
     const bytes = estimateRecordSize(record);
     const bytesMax = this.overrides["producer.override.max.request.size"];
     if (bytes <= bytesMax) return record;
-    throw new DataError(
+    throw new FixableDataError(
       `the record has ${bytes} bytes, which exceeds producer.override.max.request.size (${bytesMax})`,
+      `Run \`takhin connector alter ${shellWord(this.options.connectorName)} --set ` +
+        `producer.override.max.request.size=${sizeLimitFor(bytes)}\`.`,
     );
   }
 }

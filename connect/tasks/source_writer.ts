@@ -10,10 +10,12 @@ import {
 } from "../../client/producer/transactional_producer.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
-import { DataError } from "../data/errors.ts";
+import { FixableDataError } from "../data/errors.ts";
 import type { SourceBatch } from "../plugins/plugin.ts";
+import type { ChangeOrigin } from "./change_events.ts";
 import { BadRecord, type ErrorPolicy, type Stage } from "./error_policy.ts";
 import { RecordArena } from "./record_arena.ts";
+import type { SourceLedger } from "./source_ledger.ts";
 import type { SourceTopics } from "./source_topics.ts";
 import type { OffsetStoreRecord, SourceOffsetStore } from "./task.ts";
 import type { TaskControl } from "./task_control.ts";
@@ -44,6 +46,8 @@ export const PRODUCE_STAGE: Stage = {
 /** A source's batch, after its transforms and converters. */
 export interface EncodedBatch extends Omit<SourceBatch, "records"> {
   readonly records: readonly ProducerRecord[];
+  /** The origin of each record that is a change event. */
+  readonly origins: readonly (ChangeOrigin | null)[];
 }
 
 export interface SourceWriterOptions {
@@ -57,6 +61,9 @@ export interface SourceWriterOptions {
 }
 
 export class SourceWriter {
+  /** Set before the first batch, if the source takes snapshots on request. */
+  ledger: SourceLedger | null = null;
+  private isCommitting = false;
   private readonly arena = new RecordArena();
   private pending: EncodedBatch[] = [];
   private pendingBytes = 0;
@@ -67,6 +74,10 @@ export class SourceWriter {
 
   get isFull(): boolean {
     return this.pendingBytes >= this.bytesMax;
+  }
+
+  get isIdle(): boolean {
+    return this.pending.length === 0 && !this.isCommitting;
   }
 
   add(batch: EncodedBatch): void {
@@ -96,8 +107,11 @@ export class SourceWriter {
       this.pending = [];
       this.pendingBytes = 0;
       this.startedMs = control.clock.monotonic();
+      this.isCommitting = true;
       control.notify();
       await this.commit(batches);
+      this.isCommitting = false;
+      control.notify();
       release();
       this.adjustLimit(control.clock.monotonic() - this.startedMs, isFull);
     }
@@ -126,6 +140,8 @@ export class SourceWriter {
       }
       if (rejected.size > 0 && !errors.toleratesErrors) await producer.abort();
       else {
+        // The ledger must list the skipped tables in the same transaction.
+        if (rejected.size > 0) await this.reportRejected(batches, rejected);
         // All connectors share the offset topic, and an open transaction in it delays their starts. So the
         // offsets are written last.
         await producer.send(this.offsetRecords(batches, await sent));
@@ -137,7 +153,7 @@ export class SourceWriter {
       if (error instanceof TransactionError && error.kind === "abortable") await producer.abort();
       throw error;
     }
-    if (rejected.size > 0) await this.reportRejected(batches, rejected);
+    if (rejected.size > 0 && !errors.toleratesErrors) await this.reportRejected(batches, rejected);
     for (const topic of names) control.useTopic(topic);
     const { counters } = control;
     counters.recordsWritten += records.length - rejected.size;
@@ -152,16 +168,18 @@ export class SourceWriter {
     batches: readonly EncodedBatch[],
     rejected: ReadonlyMap<ProducerRecord, KafkaError>,
   ): Promise<void> {
-    for (const [index, { records }] of batches.entries()) {
-      for (const record of records) {
+    for (const [index, { records, origins }] of batches.entries()) {
+      for (const [i, record] of records.entries()) {
         const error = rejected.get(record);
         if (error === undefined) continue;
         const failure = this.options.errors.report(
           new BadRecord(PRODUCE_STAGE, explain(error, record)),
           record,
+          origins[i],
         );
         if (failure === null) continue;
-        await this.commit(batches.slice(0, index));
+        if (this.options.errors.toleratesErrors) await this.options.producer.abort();
+        else await this.commit(batches.slice(0, index));
         throw failure;
       }
     }
@@ -179,6 +197,8 @@ export class SourceWriter {
       const encoded = store.encode(offset);
       latest.set(encoded.key.toBase64(), encoded);
     }
+    const ledger = this.ledger?.update(batches.flatMap((batch) => batch.completedSnapshots ?? []));
+    if (ledger) latest.set("ledger", store.ledger!.encode(ledger));
     return [...latest.values(), ...store.encodeOutputs?.(ends) ?? []].map((record) => ({
       ...record,
       topic: store.topic,
@@ -189,10 +209,15 @@ export class SourceWriter {
 
 function explain(error: KafkaError, record: ProducerRecord): Error {
   if (error.errorName !== "MESSAGE_TOO_LARGE") return error;
-  return new DataError(
-    `the record has ${
-      estimateRecordSize(record)
-    } bytes, which exceeds the topic's max.message.bytes`,
+  const bytes = estimateRecordSize(record);
+  return new FixableDataError(
+    `the record has ${bytes} bytes, which exceeds the topic's max.message.bytes`,
+    `Run \`takhin topic alter ${record.topic} --config max.message.bytes=${sizeLimitFor(bytes)}\`.`,
     { cause: error },
   );
+}
+
+/** Returns a limit that also admits an update, which has the row twice. */
+export function sizeLimitFor(recordBytes: number): number {
+  return Math.ceil(2 * recordBytes / 2 ** 20) * 2 ** 20;
 }

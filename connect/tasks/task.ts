@@ -3,8 +3,14 @@ import type { ClusterOptions } from "../../client/cluster.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import type { JsonObject, SourceOffset } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";
-import type { TaskProblem } from "../data/task_problem.ts";
-import type { PluginContext, PluginEntry, TaskProgress } from "../plugins/plugin.ts";
+import type { StoredProblem } from "../data/task_problem.ts";
+import type {
+  PluginContext,
+  PluginEntry,
+  SnapshotRequest,
+  TaskProgress,
+} from "../plugins/plugin.ts";
+import type { Ledger } from "../store/offset_records.ts";
 import type { TaskCounters } from "./counters.ts";
 import type { TaskFailure } from "./failure.ts";
 
@@ -18,7 +24,7 @@ export interface TaskListener {
   /** Called for each topic that the task writes to or reads from, once until `resetTopics` (KIP-558). */
   onTopic(topic: string): void;
   onProgress(progress: TaskProgress): void;
-  onProblems?(problems: readonly TaskProblem[]): void;
+  onProblems?(problems: readonly StoredProblem[]): void;
 }
 
 export interface TaskOptions {
@@ -38,6 +44,8 @@ export interface TaskOptions {
   readonly listener: TaskListener;
   readonly isPaused: boolean;
   readonly restore?: Restore;
+  /** The last problems of the previous run. */
+  readonly problems?: readonly StoredProblem[];
 }
 
 /** The record goes to the partition that its key hashes to, unless `partition` is set. */
@@ -52,6 +60,10 @@ export interface SourceOffsetStore {
   /** The topic that the task writes its offsets to, in the same transaction as its records. */
   readonly topic: string;
   encode(offset: SourceOffset): OffsetStoreRecord;
+  readonly ledger?: {
+    read(): Promise<Ledger>;
+    encode(ledger: Ledger): OffsetStoreRecord;
+  };
   /** Takes the offset after the transaction's last record in each partition, by `partitionName`. */
   encodeOutputs?(ends: ReadonlyMap<string, number>): OffsetStoreRecord[];
   /**
@@ -64,6 +76,8 @@ export interface SourceOffsetStore {
 export interface SourceTaskOptions extends TaskOptions {
   readonly transactionalId: string;
   readonly offsets: SourceOffsetStore;
+  /** Includes the completed requests. */
+  readonly snapshots?: readonly SnapshotRequest[];
   /** Called after InitProducerId and before the offsets are read. Rejects if another node owns the task. */
   confirmOwnership(): Promise<void>;
 }

@@ -8,6 +8,7 @@ import { checkConnectorConfig } from "./config/connector_config.ts";
 import { newCounters } from "./counters.ts";
 import { classifyFailure, messageOf, type TaskFailure } from "./failure.ts";
 import { type RunningTask, STOP_TIMEOUT_MS, type TaskOptions } from "./task.ts";
+import { TaskProblems } from "./task_problems.ts";
 
 /** A stopping task has this long to finish its current call and commit, before its plugin is interrupted. */
 const INTERRUPT_AFTER_MS = STOP_TIMEOUT_MS / 2;
@@ -26,6 +27,7 @@ export class TaskControl implements RunningTask {
   readonly ended: Promise<TaskFailure | null>;
   /** What the connector sees. Its signal is aborted after the last commit, or when that takes too long. */
   readonly context: TaskContext;
+  readonly problems: TaskProblems;
   isPaused: boolean;
   private readonly stopping = new AbortController();
   private readonly interrupted = new AbortController();
@@ -48,6 +50,9 @@ export class TaskControl implements RunningTask {
     const { clock, logger, fileDirectories, protectedPaths, registry } = context;
     this.clock = clock;
     this.isPaused = options.isPaused;
+    this.problems = new TaskProblems(type, connectorName, options.problems ?? [], (problems) => {
+      if (!this.hasEnded) listener.onProblems?.(problems);
+    });
     this.context = {
       ...{
         clock,
@@ -61,7 +66,7 @@ export class TaskControl implements RunningTask {
       },
       signal: this.interrupted.signal,
       report: (progress) => this.hasEnded ? undefined : listener.onProgress(progress),
-      reportProblems: (problems) => this.hasEnded ? undefined : listener.onProblems?.(problems),
+      reportProblems: (problems) => this.problems.report(problems),
     };
     // The caller gets its handle before any listener is called.
     const running = Promise.resolve().then(() => {
@@ -204,8 +209,7 @@ export class TaskControl implements RunningTask {
   }
 
   /** Settles as `work` does, or throws `TaskStopped` as soon as the task starts to stop. */
-  unlessStopped<T>(work: Promise<T>): Promise<T> {
-    const signal = this.stopSignal;
+  unlessStopped<T>(work: Promise<T>, signal = this.stopSignal): Promise<T> {
     return new Promise((resolve, reject) => {
       const abort = () => reject(signal.reason);
       if (signal.aborted) abort();

@@ -41,6 +41,11 @@ export type PluginJob =
     readonly maskedTopics?: readonly string[];
   }
   | {
+    readonly kind: "checkSnapshot";
+    readonly config: readonly (readonly [name: string, value: string])[];
+    readonly tables: readonly string[];
+  }
+  | {
     readonly kind: "checkOffsets";
     readonly config: readonly (readonly [name: string, value: string])[];
     /** `SourceOffset[]` as JSON. */
@@ -55,6 +60,7 @@ export interface JobResults {
   readonly validate: ValidationResult;
   /** Whether the connector checks offsets. */
   readonly checkOffsets: boolean;
+  readonly checkSnapshot: void;
 }
 
 /** A `message` means that the request is invalid. */
@@ -99,6 +105,19 @@ async function checkOffsets(
   return true;
 }
 
+async function checkSnapshot(
+  job: Extract<PluginJob, { kind: "checkSnapshot" }>,
+  catalog: Catalog,
+  environment: JobEnvironment,
+): Promise<void> {
+  const config = Object.fromEntries(job.config);
+  const plugin = await catalog.require("connector", config["connector.class"].trim()).load();
+  if (plugin.type !== "source" || plugin.checkSnapshot === undefined) {
+    throw new DataError(`Connector ${config.name} cannot take snapshots. Use a PostgreSQL source.`);
+  }
+  plugin.checkSnapshot(await environment.resolve(config), job.tables);
+}
+
 function run(job: PluginJob, catalog: Catalog, environment: JobEnvironment): Promise<unknown> {
   switch (job.kind) {
     case "listPlugins":
@@ -109,6 +128,8 @@ function run(job: PluginJob, catalog: Catalog, environment: JobEnvironment): Pro
       return describeConnector(job.plugin, catalog);
     case "validate":
       return validateConfig(job.config, catalog, environment, job.maskedTopics);
+    case "checkSnapshot":
+      return checkSnapshot(job, catalog, environment);
     case "checkOffsets":
       return checkOffsets(job, catalog, environment);
   }

@@ -1,8 +1,9 @@
 /** Validates a connector's whole config. It loads plugins and connects to their systems, so it runs in a worker. */
+import { createHash } from "node:crypto";
 import { parseConfig } from "../config/config_def.ts";
 import type { Catalog } from "../plugins/catalog.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
-import type { SinkConnector, SourceConnector } from "../plugins/plugin.ts";
+import type { PluginEntry, SinkConnector, SourceConnector } from "../plugins/plugin.ts";
 import {
   checkConnectorConfig,
   COMMON_CONFIG,
@@ -32,6 +33,7 @@ export interface ValidationResult {
     readonly type: "source" | "sink";
     readonly pluginVersion: string;
     readonly taskCount: number;
+    readonly claimIds?: readonly string[];
   } | null;
 }
 
@@ -46,6 +48,22 @@ async function checkConnector(
     }
   } catch (error) {
     addPluginError(check, { classKey: "connector.class", prefix: "" }, error);
+  }
+}
+
+/** Returns `StoredConnector.claimIds`. Those that may contain the value of a variable are hashed. */
+async function identifyClaim(
+  { check, context }: Validation,
+  entry: PluginEntry,
+): Promise<string[] | null> {
+  const [written, resolved] = [entry.claim?.(check.raw), entry.claim?.(check.resolved)];
+  if (!written || !resolved || check.report().error_count > 0) return null;
+  try {
+    const ids = [resolved.id, await entry.identifyClaim?.(check.resolved, context) ?? resolved.id];
+    return [written.id, ...ids.map((id) => createHash("sha256").update(id).digest("base64"))];
+  } catch (error) {
+    addPluginError(check, { classKey: "connector.class", prefix: "" }, error);
+    return null;
   }
 }
 
@@ -78,6 +96,7 @@ export async function validateConfig(
   await checkPredicates(validation);
   await checkConnector(validation, plugin);
   await checkConverters(validation);
+  const claimIds = await identifyClaim(validation, entry);
 
   const report = check.report();
   if (report.error_count > 0) return { report, connector: null };
@@ -86,7 +105,8 @@ export async function validateConfig(
     check.resolved,
   );
   const taskCount = Math.min(tasksMax, plugin.type === "source" && plugin.tasksMax || Infinity);
-  return { report, connector: { type: plugin.type, pluginVersion: entry.version, taskCount } };
+  const connector = { type: plugin.type, pluginVersion: entry.version, taskCount };
+  return { report, connector: { ...connector, ...claimIds && { claimIds } } };
 }
 
 /** Returns the keys and recommended values of an empty config. It checks nothing and opens no connection. */

@@ -10,7 +10,9 @@ import type { FileAccess } from "../config/file_access.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { SourceOffset } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";
-import type { TaskProgress } from "../plugins/plugin.ts";
+import type { StoredProblem } from "../data/task_problem.ts";
+import type { SnapshotRequest, TaskProgress } from "../plugins/plugin.ts";
+import type { Ledger } from "../store/offset_records.ts";
 import type { TaskCounters } from "../tasks/counters.ts";
 import type { TaskFailure } from "../tasks/failure.ts";
 
@@ -36,6 +38,8 @@ export interface TaskSpec {
   readonly secrets: readonly string[];
   readonly isPaused: boolean;
   readonly restore?: Restore;
+  readonly problems?: readonly StoredProblem[];
+  readonly snapshots?: readonly SnapshotRequest[];
 }
 
 export interface TaskSample {
@@ -89,6 +93,8 @@ export interface NodeCalls {
 
   taskState(run: number, state: "RUNNING" | "PAUSED"): void;
   taskTopic(run: number, topic: string): void;
+  taskProblems(run: number, problems: readonly StoredProblem[]): void;
+  readLedger(run: number): Promise<Ledger>;
   confirmOwnership(run: number): Promise<void>;
   readOffsets(run: number): Promise<SourceOffset[]>;
 }

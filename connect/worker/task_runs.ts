@@ -8,7 +8,12 @@ import { type Catalog, kindOf, PluginNotFoundError, type PluginOf } from "../plu
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { openCatalog } from "../plugins/open_catalog.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
-import { canonicalJson, offsetRecord, outputRecord } from "../store/offset_records.ts";
+import {
+  canonicalJson,
+  ledgerRecord,
+  offsetRecord,
+  outputRecord,
+} from "../store/offset_records.ts";
 import { newCounters } from "../tasks/counters.ts";
 import { classifyFailure } from "../tasks/failure.ts";
 import type {
@@ -98,6 +103,7 @@ export class TaskRuns {
         ...options(),
         transactionalId: connectTransactionalId(spec.connectorName, spec.taskId),
         offsets: this.offsetStore(id, spec),
+        snapshots: spec.snapshots,
         confirmOwnership: () => this.channel.call("confirmOwnership", id),
       });
   }
@@ -109,6 +115,7 @@ export class TaskRuns {
     const role = type === "source" ? "producer" : "consumer";
     return {
       ...{ connectorName, taskId, taskCount, config, secrets, restore, isPaused: run.isPaused },
+      problems: spec.problems,
       client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
       isMasked: (topic) => channel.call("isMasked", topic),
       findPlugin(name, type) {
@@ -119,6 +126,7 @@ export class TaskRuns {
       listener: {
         onState: (state) => channel.notify("taskState", id, state),
         onTopic: (topic) => channel.notify("taskTopic", id, topic),
+        onProblems: (problems) => channel.notify("taskProblems", id, problems),
         onProgress: (progress) => run.progress = progress,
       },
     };
@@ -128,6 +136,10 @@ export class TaskRuns {
     return {
       topic: CONNECT_OFFSETS_TOPIC,
       encode: (offset) => encodeRecord(offsetRecord(connectorName, offset)),
+      ledger: {
+        read: () => this.channel.call("readLedger", id),
+        encode: (ledger) => encodeRecord(ledgerRecord(connectorName, ledger)),
+      },
       encodeOutputs: (ends) =>
         Array.from(
           ends,

@@ -2,15 +2,21 @@
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import type { OwnerCredential } from "../../connect/store/connector.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { Caller, ClusterTaskReports, ConnectHost, TaskReport } from "../../services/host.ts";
-import type { WorkerReport } from "../monitoring/node_view.ts";
+import type { RemoteTasks, WorkerReport } from "../monitoring/node_view.ts";
 import type { Jobs } from "./jobs.ts";
 import type { NodeParts } from "./node_parts.ts";
 import type { Supervisor } from "./supervisor.ts";
 
+/** An unresponsive broker delays the health report by at most this long. */
+const REMOTE_WAIT_MS_MAX = 1_000;
+
 export class NodeConnect implements ConnectHost {
   private supervisor: Supervisor | null = null;
   private jobs: Jobs | null = null;
+  /** Concurrent health checks share one request to each broker. */
+  private gathering: Promise<ClusterTaskReports | null> | null = null;
   private isLoading = false;
   private isClosed = false;
 
@@ -53,6 +59,18 @@ export class NodeConnect implements ConnectHost {
 
   taskReports(): Promise<ClusterTaskReports> {
     return this.node.host.reports.connectTasks();
+  }
+
+  async remoteTasks(): Promise<RemoteTasks> {
+    if (this.supervisor === null) return { tasks: [], isComplete: true };
+    const { logger, services: { clock, nodeId } } = this.node;
+    this.gathering ??= this.taskReports().catch((error) => {
+      logger.debug("failed to get the tasks of other brokers", { error: String(error) });
+      return null;
+    }).finally(() => this.gathering = null);
+    const reports = await awaitWithTimeout(clock, REMOTE_WAIT_MS_MAX, this.gathering);
+    const tasks = reports?.tasks.filter((task) => task.nodeId !== nodeId) ?? [];
+    return { tasks, isComplete: reports?.missingNodes.length === 0 };
   }
 
   localTasks(): TaskReport[] {

@@ -4,6 +4,7 @@ import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
+import type { Ledger } from "../../connect/store/offset_records.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
@@ -30,6 +31,9 @@ const LAST_STATUS_MS_MAX = 1_000;
 /** The text of a data error may quote a record, which the log must not contain. */
 const OMITTED_ERROR = "failed to process a record; see the task's status for details";
 
+/** The properties of failures and problems that may quote a resolved value. */
+const TEXTS = ["message", "trace", "cause", "remedy"];
+
 /** What all tasks of a node share. */
 export interface TaskRuntime {
   readonly node: NodeParts;
@@ -39,7 +43,10 @@ export interface TaskRuntime {
   catchUp(): Promise<void>;
   /** Returns the last restore, if any. Throws `FatalError` if the connector must wait for an operator. */
   checkRestore(connector: StoredConnector): Restore | undefined;
+  /** Rejects if its external resource belongs to another connector. */
+  checkClaim(connector: StoredConnector): Promise<void>;
   readOffsets(connector: string): Promise<SourceOffset[]>;
+  readLedger(connector: string): Promise<Ledger>;
 }
 
 /** The broker's errors specify neither whose ACLs are missing, nor how to exempt a connector from masking. */
@@ -187,6 +194,7 @@ export class SupervisedTask {
       );
     }
     const restore = this.runtime.checkRestore(this.connector);
+    await this.unlessStopped(this.runtime.checkClaim(this.connector));
     const lease = await this.leaseWorker();
     const { worker, started } = lease;
     try {
@@ -199,17 +207,18 @@ export class SupervisedTask {
         this.connector;
       const isPaused = targetState === "PAUSED";
       const spec = { connectorName, type, taskId: this.task, taskCount, config, isPaused };
+      const { state: { problems }, connector: { snapshots } } = this;
       const run = worker.runTask(
-        { ...spec, restore, secrets: [...worker.secrets.values] },
+        { ...spec, restore, problems, snapshots, secrets: [...worker.secrets.values] },
         this.handler(lease),
       );
       this.current = { run, lease };
       const { failure, sample } = await run.outcome;
       this.state.onSample(sample);
       const explained = failure && withHints(failure, this.connector);
-      return worker.secrets.redactValue(explained, ["message", "trace"]);
+      return worker.secrets.redactValue(explained, TEXTS);
     } catch (error) {
-      return worker.secrets.redactValue(classifyFailure(error), ["message", "trace"]);
+      return worker.secrets.redactValue(classifyFailure(error), TEXTS);
     } finally {
       this.current = null;
       this.state.onRunEnded();
@@ -248,6 +257,11 @@ export class SupervisedTask {
       },
       onTopic: (topic) => publisher.addTopic(topic),
       onSample: (sample) => state.onSample(worker.secrets.redactValue(sample)),
+      onProblems(problems) {
+        state.problems = worker.secrets.redactValue(problems, TEXTS);
+        publisher.publish();
+      },
+      readLedger: () => runtime.readLedger(this.connector.name),
       confirmOwnership: async () => {
         // A task that starts after the REST API has fenced it must see that it was stopped.
         await runtime.catchUp();

@@ -10,9 +10,10 @@ import {
 import { FatalError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
+import { requireClaim } from "../../connect/store/claims.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
 import { activeTasks, type Owner, type StoredConnector } from "../../connect/store/connector.ts";
-import { OffsetPartition } from "../../connect/store/offset_records.ts";
+import { type Ledger, OffsetPartition } from "../../connect/store/offset_records.ts";
 import { PartitionReplay } from "../../connect/store/partition_replay.ts";
 import type { StatusPartition } from "../../connect/store/status_records.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
@@ -116,6 +117,14 @@ export class Supervisor implements TaskRuntime {
     const point = restorePointOf(image);
     if (point !== null) checkRestoredSource(point, topic.id, stored, connector);
     return stored.offsets(connector);
+  }
+
+  checkClaim(connector: StoredConnector): Promise<void> {
+    return requireClaim(this.configs.connectors, connector, () => this.offsets.read());
+  }
+
+  async readLedger(connector: string): Promise<Ledger> {
+    return (await this.offsets.read()).ledger(connector);
   }
 
   reports(): TaskReport[] {

@@ -27,7 +27,11 @@ export class TaskPublisher {
 
   /** Writes the current status. Rejects unless this node leads the task's status partition. */
   async write(signal = this.options.signal): Promise<void> {
-    const { statuses, connector, task } = this.options;
+    const { statuses, connector, task, state } = this.options;
+    if (state.problems === undefined) {
+      const stored = await statuses.read(connector().tasks[task].partition);
+      state.problems ??= stored.problems(connector(), task);
+    }
     let topics: string[] = [];
     let topicsEpoch = 0;
     await statuses.write(connector().tasks[task].partition, () => {
@@ -77,13 +81,15 @@ export class TaskPublisher {
 
   private statusRecord(): TextRecord {
     const { node: { services: { nodeId, image } }, task } = this.options;
-    const { state, trace, failureKind, restarts, retryAtMs } = this.options.state;
+    const { state, trace, failureKind, restarts, retryAtMs, problems, failureProblem } =
+      this.options.state;
     const { name, id, tasks } = this.options.connector();
     const [{ host, port }] = image.brokers.get(nodeId)!.endpoints;
     return taskStatusRecord({
       ...{ connector: name, connectorId: id, task, generation: tasks[task].generation },
       ...{ state, nodeId, workerId: hostPort(host, port), trace, restarts, retryAtMs },
       ...state === "FAILED" && { failureKind },
+      ...{ problems, failureProblem },
     });
   }
 }

@@ -1,4 +1,9 @@
 /** The state of a task on its node, from which its status record and its report are built. */
+import {
+  listProblems,
+  type StoredProblem,
+  type TaskProblem,
+} from "../../connect/data/task_problem.ts";
 import type { TaskState } from "../../connect/store/status_records.ts";
 import { newCounters, type TaskCounters } from "../../connect/tasks/counters.ts";
 import type { FailureKind, TaskFailure } from "../../connect/tasks/failure.ts";
@@ -26,6 +31,9 @@ export class LocalTaskState {
   retryAtMs: number | undefined;
   private lastError: string | null = null;
   failureKind: FailureKind | undefined;
+  /** Undefined until those of the previous status have been read. */
+  problems: readonly StoredProblem[] | undefined;
+  failureProblem: TaskProblem | undefined;
   private endedRuns = newCounters();
   private sample: TaskSample | null = null;
 
@@ -34,14 +42,16 @@ export class LocalTaskState {
   enter(state: TaskState, trace?: string): void {
     this.state = state;
     this.trace = trace;
+    this.failureProblem = undefined;
     this.retryAtMs = undefined;
     if (trace !== undefined) this.lastError = trace.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX);
   }
 
   /** `retryAtMs` is null if the task stays failed. */
-  fail({ kind, trace }: TaskFailure, retryAtMs: number | null): void {
+  fail({ kind, trace, problem }: TaskFailure, retryAtMs: number | null): void {
     this.failureKind = kind;
     this.enter(retryAtMs === null ? "FAILED" : "RESTARTING", trace);
+    this.failureProblem = problem;
     this.retryAtMs = retryAtMs ?? undefined;
   }
 
@@ -63,6 +73,7 @@ export class LocalTaskState {
     const { state, counters, restarts, lastError, failureKind, sample } = this;
     const [lag, progress] = [counters.lagRecords, sample?.progress ?? {}];
     const nextAttemptMs = this.retryAtMs ?? null;
-    return { state, counters, lag, progress, restarts, nextAttemptMs, lastError, failureKind };
+    const errors = { lastError, failureKind, problems: listProblems(this) };
+    return { state, counters, lag, progress, restarts, nextAttemptMs, ...errors };
   }
 }

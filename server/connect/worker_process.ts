@@ -3,6 +3,8 @@ import type { RawConfig } from "../../connect/config/config_def.ts";
 import { requireNoEmptyVariables } from "../../connect/config/security_options.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
+import type { StoredProblem } from "../../connect/data/task_problem.ts";
+import type { Ledger } from "../../connect/store/offset_records.ts";
 import { pluginVariables } from "../../connect/plugins/typescript/discovery.ts";
 import {
   type Heartbeat,
@@ -47,6 +49,8 @@ export interface RunHandler {
   onState(state: "RUNNING" | "PAUSED"): void;
   onTopic(topic: string): void;
   onSample(sample: TaskSample): void;
+  onProblems(problems: readonly StoredProblem[]): void;
+  readLedger(): Promise<Ledger>;
   confirmOwnership(): Promise<void>;
   readOffsets(): Promise<SourceOffset[]>;
 }
@@ -203,6 +207,8 @@ export class WorkerProcess {
       resolveConfig: (config) => this.secrets.resolve(config, resolution),
       taskState: (run, state) => runs.get(run)?.onState(state),
       taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),
+      taskProblems: (run, problems) => runs.get(run)?.onProblems(problems),
+      readLedger: (run) => handlerOf(run).readLedger(),
       confirmOwnership: (run) => handlerOf(run).confirmOwnership(),
       readOffsets: (run) => handlerOf(run).readOffsets(),
     };

@@ -1,6 +1,14 @@
-/** The health of the Kafka Connect tasks on this node. */
+/** The health of the Kafka Connect tasks on this node, and the problems that any task reports. */
+import type { TaskProblem } from "../../connect/data/task_problem.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { type Problem, RETAINED_BYTES_MAX, type TaskReport } from "../../services/host.ts";
+
+/** Each connector's status has the rest. */
+const LISTED_PROBLEMS_MAX = 200;
+
+interface ConnectorProblem extends TaskProblem {
+  readonly connector: string;
+}
 
 /** Some tasks that have the same problem. */
 interface AffectedTasks {
@@ -15,11 +23,19 @@ export interface ConnectHealthInput {
   readonly restarting: AffectedTasks | null;
   readonly unassigned: AffectedTasks | null;
   readonly retaining: AffectedTasks | null;
+  readonly problems: readonly ConnectorProblem[];
+  readonly unlistedProblems: number;
 }
 
-/** Returns null if the node has no tasks. */
-export function connectHealthInput(all: readonly TaskReport[]): ConnectHealthInput | null {
-  if (all.length === 0) return null;
+/** Returns null if the node has no tasks, and the `remote` ones of other nodes have no problems. */
+export function connectHealthInput(
+  all: readonly TaskReport[],
+  remote: readonly TaskReport[] = [],
+): ConnectHealthInput | null {
+  const problems = [...all, ...remote]
+    .flatMap(({ connector, problems = [] }) => problems.map((each) => ({ connector, ...each })));
+  if (all.length === 0 && problems.length === 0) return null;
+  const unlistedProblems = problems.splice(LISTED_PROBLEMS_MAX).length;
   const affected = (tasks: readonly TaskReport[], detail: (task: TaskReport) => string | null) => {
     if (tasks.length === 0) return null;
     const [{ task, connector }] = tasks;
@@ -33,6 +49,8 @@ export function connectHealthInput(all: readonly TaskReport[]): ConnectHealthInp
     );
   return {
     tasks: all.length,
+    problems,
+    unlistedProblems,
     failed: inState("FAILED"),
     restarting: inState("RESTARTING"),
     unassigned: inState("UNASSIGNED"),
@@ -44,11 +62,12 @@ export function connectHealthInput(all: readonly TaskReport[]): ConnectHealthInp
 }
 
 export function connectWithoutNames(
-  { tasks, ...problems }: ConnectHealthInput,
+  { tasks, problems, unlistedProblems, ...affected }: ConnectHealthInput,
 ): ConnectHealthInput {
-  const entries = Object.entries(problems)
+  const entries = Object.entries(affected)
     .map(([name, each]) => [name, each && { ...each, example: "see the connectors' statuses" }]);
-  return { tasks, ...Object.fromEntries(entries) };
+  const hidden = { problems: [], unlistedProblems: unlistedProblems + problems.length };
+  return { tasks, ...hidden, ...Object.fromEntries(entries) };
 }
 
 const WAL_WARNING = "A PostgreSQL source retains WAL on the database's disk until it runs again.";
@@ -85,4 +104,21 @@ export function* connectProblems(facts: ConnectHealthInput): Iterable<Problem> {
     const subject = pluralize(tasks, `connector task ${one}`, `connector tasks ${many}`);
     yield { code, values: { tasks }, problem: `${subject} (${example}).`, remedy };
   }
+  const code = "connectTaskProblem";
+  for (const { connector, table, cause, remedy } of facts.problems) {
+    const subject = `Connector ${connector}${table === null ? "" : `, table ${table}`}`;
+    yield { code, problem: `${subject}: ${cause}`, remedy };
+  }
+  if (facts.unlistedProblems === 0) return;
+  yield {
+    code,
+    problem: `Connectors report ${pluralize(facts.unlistedProblems, "problem")} not listed here.`,
+    remedy: "See the connectors' statuses for the tables, causes and remedies.",
+  };
 }
+
+export const REMOTE_TASKS_UNKNOWN: Problem = {
+  code: "connectTasksUnknown",
+  problem: "A broker did not respond, so the problems of its connector tasks are unknown.",
+  remedy: "Check the other brokers and the connectors' statuses.",
+};

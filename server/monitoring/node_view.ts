@@ -29,7 +29,11 @@ export interface NodeView {
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly serviceRunner: { readonly failures: number; readonly status: ProcessStatus | null };
-  readonly connect: { localTasks(): TaskReport[]; localWorkers(): WorkerReport[] };
+  readonly connect: {
+    remoteTasks(): Promise<RemoteTasks>;
+    localTasks(): TaskReport[];
+    localWorkers(): WorkerReport[];
+  };
   /** Null without an object store, and until the broker has opened it. */
   readonly tiering: () => TieringView | null;
   readonly state: NodeState;
@@ -37,4 +41,10 @@ export interface NodeView {
   readonly memory: MemoryMonitor;
   readonly logging: { readonly droppedLines: number };
   readonly metadata: MetadataMonitor;
+}
+
+/** The Connect tasks of the other brokers. */
+export interface RemoteTasks {
+  readonly tasks: readonly TaskReport[];
+  readonly isComplete: boolean;
 }

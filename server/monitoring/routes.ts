@@ -7,6 +7,7 @@ import { type Chunks, Scrapes } from "./scrapes.ts";
 import { parseSelection } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
+import { connectHealthInput, REMOTE_TASKS_UNKNOWN } from "./connect_health.ts";
 import { healthInput, notReadyReason, withoutNames } from "./health_input.ts";
 import { findHealthProblems } from "./health_problems.ts";
 import type { HttpRoutes } from "../http/http_server.ts";
@@ -119,9 +120,15 @@ export function healthRoutes(view: NodeView): MonitoringRoutes {
     [
       "/health",
       readOnly(async (_request, _origin, showsNames: boolean) => {
-        const all = await view.services.pacer.run(healthInput(view));
+        const { tasks, isComplete } = await view.connect.remoteTasks();
+        const local = await view.services.pacer.run(healthInput(view));
+        const all = { ...local, connect: connectHealthInput(view.connect.localTasks(), tasks) };
         const facts = showsNames ? all : withoutNames(all);
-        return json({ ...facts, problems: findHealthProblems(facts) });
+        const problems = [
+          ...findHealthProblems(facts),
+          ...isComplete ? [] : [REMOTE_TASKS_UNKNOWN],
+        ];
+        return json({ ...facts, problems });
       }),
     ],
   ]);

@@ -1,4 +1,5 @@
 /** What a node's Kafka Connect runtime offers to its services. */
+import type { TaskProblem } from "../../connect/data/task_problem.ts";
 import type { TaskProgress } from "../../connect/plugins/plugin.ts";
 import type { OwnerCredential } from "../../connect/store/connector.ts";
 import type { TaskCounters } from "../../connect/tasks/counters.ts";
@@ -27,6 +28,8 @@ export interface TaskReport {
   readonly lastError: string | null;
   /** The kind of the latest failure, if there was one. */
   readonly failureKind?: FailureKind;
+  /** Older nodes omit them. */
+  readonly problems?: readonly TaskProblem[];
 }
 
 export interface ClusterTaskReports {

@@ -82,7 +82,7 @@ export const CONNECTORS: Scenarios = {
     await field(page, "Connector JSON").fill(text.replace('"0"', "1"));
     await button(page, "Create").click();
     await expectText(page, "Task 0 failed");
-    await expectText(page, "errors.tolerance=all");
+    await expectText(page, "The task cannot process a record.");
     const stored = await connectApi(fixture).call("GET", "/connectors/copy/config");
     assertEquals(stored, { ...config, "name": "copy", "tasks.max": "1" });
 

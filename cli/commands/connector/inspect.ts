@@ -5,8 +5,16 @@ import { printLine } from "../../format/output.ts";
 import { printJson, printResult, UNKNOWN } from "../../format/result.ts";
 import { sizeText } from "../../format/size.ts";
 import { type Cell, table } from "../../format/table.ts";
-import { connectorPath, unless } from "./api.ts";
-import { Expanded, type Progress, Status, StoredConfig, Topics } from "./responses.ts";
+import { type ConnectApi, connectorPath, unless } from "./api.ts";
+import {
+  Expanded,
+  type Progress,
+  type Snapshot,
+  Snapshots,
+  Status,
+  StoredConfig,
+  Topics,
+} from "./responses.ts";
 import { API_OPTIONS, openApi } from "./target.ts";
 
 /** The Java runtime ignores the expansion `progress`, so it is undefined there. */
@@ -44,6 +52,8 @@ function listRow(status: Status, progress: Reports): Cell[] {
   const { name, type, connector, tasks } = status;
   const counts = [...Map.groupBy(tasks, ({ state }) => state)]
     .map(([state, { length }]) => `${length} ${state}`);
+  const problems = tasks.flatMap((task) => task.problems ?? []);
+  if (problems.length > 0) counts.push(pluralize(problems.length, "problem"));
   const row = [name, type ?? UNKNOWN, connector.state, counts.join(", ") || null];
   if (progress === undefined) return row;
   const { of, lag, retained } = progressCells(status, progress);
@@ -101,6 +111,32 @@ function taskTable(status: Status, progress: Reports): string[] {
   return table(header, rows);
 }
 
+function problemLines({ tasks }: Status): string[] {
+  return tasks.flatMap(({ id, problems = [] }) =>
+    problems.flatMap(({ table, cause, remedy }) => [
+      "",
+      `Problem of task ${id}${table === null ? "" : ` with table ${table}`}:`,
+      `  Cause: ${cause}`,
+      `  Remedy: ${remedy}`,
+    ])
+  );
+}
+
+/** Null means unknown. */
+function snapshotLines(snapshots: readonly Snapshot[] | null): string[] {
+  if (snapshots === null) return ["", `Snapshots: ${UNKNOWN}`];
+  const rows = snapshots.map((
+    { tables, state, error },
+  ) => [state, tables.join(", "), error ?? null]);
+  return rows.length === 0 ? [] : ["", ...table(["SNAPSHOT", "TABLES", "ERROR"], rows)];
+}
+
+/** Returns null if a broker is unavailable. Earlier releases do not have the route. */
+function readSnapshots(api: ConnectApi, name: string): Promise<Snapshot[] | null> {
+  const response = unless([404], api.get(`${connectorPath(name)}/snapshots`, Snapshots));
+  return unless([503], response.then((body) => body?.snapshots ?? []));
+}
+
 function errorLines({ connector, tasks }: Status, progress: Reports): string[] {
   const section = (title: string, text: string | null | undefined) =>
     text ? ["", title, text.trimEnd().replace(/^/gm, "  ")] : [];
@@ -132,13 +168,20 @@ export const connectorDescribe: Command = {
     ]);
     const progress = expanded[name]?.progress;
     const topics = used?.[name]?.topics ?? null;
+    const snapshots = progress && status.type === "source" ? await readSnapshots(api, name) : [];
     const lines = [
       `Connector ${name} (${status.type ?? UNKNOWN}) is ${status.connector.state}.`,
       `Topics: ${topics === null ? UNKNOWN : topics.join(", ") || "-"}`,
       ...status.tasks.length === 0 ? [] : ["", ...taskTable(status, progress)],
+      ...snapshotLines(snapshots),
+      ...problemLines(status),
       ...errorLines(status, progress),
     ];
-    printResult(args, { ...status, topics, progress: progress ?? null }, lines.join("\n"));
+    printResult(
+      args,
+      { ...status, topics, progress: progress ?? null, snapshots },
+      lines.join("\n"),
+    );
     return ExitCode.OK;
   },
 };

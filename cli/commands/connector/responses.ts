@@ -7,11 +7,16 @@ const state = {
   trace: z.string().nullish(),
 };
 
+/** Only Takhin reports problems. */
+const problems = z.array(
+  z.looseObject({ table: z.string().nullable(), cause: z.string(), remedy: z.string() }),
+).optional();
+
 export const Status = z.looseObject({
   name: z.string(),
   type: z.string().nullish(),
   connector: z.looseObject(state),
-  tasks: z.array(z.looseObject({ id: z.number(), ...state })),
+  tasks: z.array(z.looseObject({ id: z.number(), ...state, problems })),
 });
 export type Status = z.infer<typeof Status>;
 
@@ -37,6 +42,16 @@ export const Expanded = z.record(
   z.string(),
   z.object({ status: Status.optional(), progress: z.array(Progress).optional() }),
 );
+
+export const Snapshot = z.looseObject({
+  id: z.string(),
+  tables: z.array(z.string()),
+  state: z.string(),
+  error: z.string().optional(),
+});
+export type Snapshot = z.infer<typeof Snapshot>;
+
+export const Snapshots = z.object({ snapshots: z.array(Snapshot) });
 
 export const Names = z.array(z.string());
 

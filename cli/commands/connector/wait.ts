@@ -37,9 +37,9 @@ interface Outcome {
 }
 
 /** Returns null without `--wait`. Throws `ArgumentError`. */
-export function waitSeconds(args: Arguments): number | null {
+export function waitSeconds(args: Arguments, fallback = TIMEOUT_SECONDS_DEFAULT): number | null {
   const seconds = args.integer("timeout", 1);
-  if (args.has("wait")) return seconds ?? TIMEOUT_SECONDS_DEFAULT;
+  if (args.has("wait")) return seconds ?? fallback;
   if (seconds !== undefined) throw new ArgumentError("--timeout requires --wait");
   return null;
 }

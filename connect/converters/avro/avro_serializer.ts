@@ -8,7 +8,12 @@ import {
 } from "../../../client/schema_registry/wire_format.ts";
 import type { AvroType } from "../../../lib/avro/types.ts";
 import { mismatch } from "../../data/check_value.ts";
-import { DataError, FatalError } from "../../data/errors.ts";
+import {
+  DataError,
+  FatalError,
+  IncompatibleSchemaError,
+  SchemaRejectedError,
+} from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
 import type { Awaitable, SchemaRegistry } from "../../plugins/plugin.ts";
@@ -19,6 +24,7 @@ import { type AvroConfig, subjectOf } from "./avro_config.ts";
 import { type AvroEncoder, compileAvro } from "./avro_encoder.ts";
 import { formatAvroSchema, parseAvroSchema } from "./avro_text.ts";
 import { compileWriter } from "./avro_writer.ts";
+import { incompatibleSchema } from "./schema_rejection.ts";
 
 export const CACHED_SCHEMAS_MAX = 1_000;
 const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
@@ -52,6 +58,12 @@ function recordWriter(id: number, type: AvroType, write: ValueWriter): RecordWri
   };
 }
 
+/** An error that precedes the writing of the value applies to every record with the schema. */
+function rejectSchema(error: unknown): never {
+  if (!(error instanceof DataError) || error instanceof SchemaRejectedError) throw error;
+  throw new SchemaRejectedError(error.message, "Correct the converter's config or the subject.");
+}
+
 export class AvroSerializer {
   private readonly encoders = new WeakMap<object, AvroEncoder>();
   private readonly writersByTopic = new WeakMap<AvroEncoder, Map<string, RecordWriter>>();
@@ -75,7 +87,12 @@ export class AvroSerializer {
     }
     let encoder = this.encoders.get(schema ?? this);
     if (encoder === undefined) {
-      this.encoders.set(schema ?? this, encoder = compileAvro(schema, this.config));
+      try {
+        encoder = compileAvro(schema, this.config);
+      } catch (error) {
+        rejectSchema(error);
+      }
+      this.encoders.set(schema ?? this, encoder);
       this.writersByTopic.set(encoder, new Map());
     }
     const writers = this.writersByTopic.get(encoder)!;
@@ -85,7 +102,7 @@ export class AvroSerializer {
       if (writers.size >= CACHED_SCHEMAS_MAX) writers.clear();
       writers.set(topic, write);
       return write(value);
-    });
+    }, rejectSchema);
   }
 
   private async resolve(
@@ -102,8 +119,14 @@ export class AvroSerializer {
     }
     const hasId = config["use.schema.id"] >= 0;
     if (config["auto.register.schemas"] || !hasId && !config["use.latest.version"]) {
-      const id = await this.idOf(subject, encoder.schemaText).catch((error) => {
-        throw this.withNameAdvice(error, schema, encoder);
+      const id = await this.idOf(subject, encoder.schemaText).catch(async (error) => {
+        if (!(error instanceof IncompatibleSchemaError)) {
+          throw this.withNameAdvice(error, schema, encoder);
+        }
+        const latest = await this.registry.latest(subject);
+        const previous = latest?.type === "AVRO" ? typeOf(latest) : null;
+        const isExternal = Boolean(config["schema.registry.url"]?.length);
+        throw incompatibleSchema({ subject, previous, next: encoder.type, isExternal }, error);
       });
       return recordWriter(id, encoder.type, encoder.write);
     }

@@ -49,6 +49,10 @@ const TASK_VALUES: readonly [Descriptor, (task: TaskReport) => number | null][] 
     taskGauge("last_commit_timestamp_seconds", "Time of the last commit, as Unix time."),
     ({ counters }) => seconds(counters.lastCommitMs),
   ],
+  [
+    taskGauge("problems", "Problems in the task's status, such as a table that is not captured."),
+    ({ problems }) => problems?.length ?? 0,
+  ],
   [taskGauge("lag_records", "Consumer lag of a sink task."), ({ lag }) => lag],
   [
     taskGauge("lag_bytes", "Bytes that a source has not yet read from its system."),

@@ -9,6 +9,7 @@ import {
 } from "../../../connect/store/connector.ts";
 import type { ValidationReport } from "../../../connect/validation/key_info.ts";
 import { hasPermission, isOwner, requirePermission } from "./authorization.ts";
+import { findClaimConflict } from "./claims.ts";
 import { changeConnector, type ConnectContext, findConnector } from "./context.ts";
 import { badRequest, conflict, type ConnectError, connectorNotFound } from "./errors.ts";
 import { requireConnectorCapacity } from "./limits.ts";
@@ -130,6 +131,8 @@ async function writeConfig(context: ConnectContext, write: ConfigWrite): Promise
     precondition?.(current);
     isCreated = current === undefined;
     requireConnectorCapacity(all, spec);
+    const taken = findClaimConflict(context, all, spec);
+    if (taken !== null) throw badRequest(`Connector configuration is invalid: ${taken.message}`);
     // Tools that reconcile configs repeat their writes, which must not restart the tasks.
     const isUnchanged = current !== undefined && isOwner(context, current) &&
       JSON.stringify(current.owner.credential) === JSON.stringify(spec.owner.credential) &&

@@ -82,6 +82,13 @@ async function changeSourceOffsets(
     const records = altered?.map((offset) => offsetRecord(name, offset)) ??
       stored.tombstones(name);
     requireOffsetCapacity(stored, records);
+    // A reset deletes the results of the snapshot requests, which would make them pending again.
+    await state.configs.change(name, (all) => {
+      const current = all.get(name);
+      return requested === null && current?.snapshots
+        ? { ...current, snapshots: undefined }
+        : undefined;
+    });
     await state.writeSourceOffsets(records);
   });
   return isChecked;

@@ -1,5 +1,6 @@
 /** Lists plugins, describes their keys and validates configs. */
 import { providerReferences } from "../../../config/provider_references.ts";
+import type { RawConfig } from "../../../connect/config/config_def.ts";
 import type { KeyInfo, ValidationReport } from "../../../connect/validation/key_info.ts";
 import type { PluginInfo } from "../../../connect/validation/plugin_jobs.ts";
 import type { ValidationResult } from "../../../connect/validation/validate.ts";
@@ -8,6 +9,7 @@ import { appliesToTopic, masksForRole } from "../../../config/mask_fields.ts";
 import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { isMaskExempt } from "../../../connect/config/mask_exemption.ts";
 import { requirePermission } from "./authorization.ts";
+import { findClaimConflict } from "./claims.ts";
 import { AUDIT_REQUEST, type ConnectContext, runJob } from "./context.ts";
 import { badRequest, notFound } from "./errors.ts";
 import { requireConfigSize } from "./limits.ts";
@@ -55,7 +57,7 @@ function auditVariables(
 }
 
 /** The caller must be authorized, because validation resolves secrets and opens connections. */
-export function runValidation(
+export async function runValidation(
   context: ConnectContext,
   config: RequestedConfig,
 ): Promise<ValidationResult> {
@@ -65,11 +67,20 @@ export function runValidation(
   }
   const name = config.get("name") ?? "";
   auditVariables(context, name, config);
-  return runJob(context, {
+  const result = await runJob(context, {
     kind: "validate",
     config: [...config],
     maskedTopics: maskedTopics(context, name),
   });
+  const claimIds = result.connector?.claimIds;
+  if (claimIds === undefined) return result;
+  const claimant = { name, config: Object.fromEntries(config) as RawConfig, claimIds };
+  const taken = findClaimConflict(context, await context.state.connectors(), claimant);
+  if (taken === null) return result;
+  const configs = result.report.configs.map(({ definition, value }) => (
+    { definition, value: value.name === taken.key ? { ...value, errors: [taken.message] } : value }
+  ));
+  return { report: { ...result.report, error_count: 1, configs }, connector: null };
 }
 
 const withoutSuffix = (className: string) => className.replace(/(?<=.)Connector$/s, "");

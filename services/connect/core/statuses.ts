@@ -1,5 +1,6 @@
 /** Derives the states of connectors and tasks from their configs and the status topic. */
 import { CONNECT_STATUS_PARTITIONS } from "../../../config/internal_topics.ts";
+import { listProblems, type TaskProblem } from "../../../connect/data/task_problem.ts";
 import { activeTasks, type StoredConnector } from "../../../connect/store/connector.ts";
 import type { TaskState, TaskStatus } from "../../../connect/store/status_records.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -18,6 +19,8 @@ export interface StateInfo {
 
 export interface TaskStateInfo extends StateInfo {
   readonly id: number;
+  /** Omitted if there are none. */
+  readonly problems?: readonly TaskProblem[];
 }
 
 export interface ConnectorStatus {
@@ -55,12 +58,14 @@ function describeTask(
   const status = currentStatus(connector, id, all);
   if (status !== null) {
     const { state, workerId, trace } = status;
+    const problems = listProblems(status);
     return {
       id,
       state,
       worker_id: workerId,
       version,
       ...trace && { trace: visibleError(context, connector.name, trace) },
+      ...problems.length > 0 && { problems },
     };
   }
   const assignment = connector.tasks[id];

@@ -26,6 +26,7 @@ import {
 import { connectorOffsets, modifyOffsets } from "../core/offsets.ts";
 import { listPlugins, pluginKeys, validateConnector } from "../core/plugins.ts";
 import { readProgress } from "../core/progress.ts";
+import { listSnapshots, requestSnapshot } from "../core/snapshots.ts";
 import {
   activeTopics,
   connectorStatus,
@@ -34,7 +35,13 @@ import {
   taskStatus,
   unreadableStatus,
 } from "../core/statuses.ts";
-import { parseConfigBody, parseCreateBody, parseOffsetsBody, readJson } from "./bodies.ts";
+import {
+  parseConfigBody,
+  parseCreateBody,
+  parseOffsetsBody,
+  parseSnapshotBody,
+  readJson,
+} from "./bodies.ts";
 
 /** The release of Kafka Connect whose API this is. Clients such as kcctl enable their commands by it. */
 const CONNECT_VERSION = "4.3.1";
@@ -222,6 +229,14 @@ export const ROUTES: readonly ConnectRoute[] = [
   query("delete", `${CONNECTOR}/offsets`, async (context, { params }) => (
     { message: await modifyOffsets(context, params.name, null) }
   )),
+
+  query("get", `${CONNECTOR}/snapshots`, async (context, { params }) => (
+    { snapshots: await listSnapshots(context, params.name) }
+  )),
+  route("post", `${CONNECTOR}/snapshots`, async (context, { params, request }) => {
+    const tables = parseSnapshotBody(await readJson(request));
+    return Response.json(await requestSnapshot(context, params.name, tables), { status: 202 });
+  }),
 
   query("get", "/connector-plugins", (context, request) => {
     return listPlugins(context, flag(request, "connectorsOnly", true));

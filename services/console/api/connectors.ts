@@ -33,7 +33,7 @@ export type TaskState = z.infer<typeof TaskState>;
 
 export const TaskProblem = z.object({
   task: Count,
-  code: z.enum(["failed", "unknown", "restarting", "unassigned", "walRetained"]),
+  code: z.enum(["failed", "unknown", "restarting", "unassigned", "reported", "walRetained"]),
   error: z.string().nullable().meta({ description: "The first line of the task's trace" }),
 }).meta({ id: "TaskProblem" });
 export type TaskProblem = z.infer<typeof TaskProblem>;
@@ -56,6 +56,14 @@ export const ConnectorTask = z.object({
   state: TaskState,
   nodeId: z.number().int().nullable(),
   problem: TaskProblem.nullable(),
+  problems: z.array(
+    z.object({
+      code: z.string(),
+      table: z.string().nullable(),
+      cause: z.string(),
+      remedy: z.string(),
+    }),
+  ).meta({ description: "The problems that the task reports, such as an incomplete table" }),
   trace: z.string().nullable().meta({ description: "Why the task is not running" }),
   failureKind: z.enum(["unavailable", "fenced", "unexpected", "data", "config", "fatal"])
     .nullable(),
@@ -145,6 +153,20 @@ export const SetTargetState = z.strictObject({ state: TargetState });
 export const RestartConnector = z.strictObject({
   task: Count.optional().meta({ description: "The task to restart (default: all)" }),
 });
+
+export const SnapshotTables = z.strictObject({
+  tables: z.array(z.string().min(1)).min(1).meta({ example: ["public.orders"] }),
+});
+
+export const ConnectorSnapshots = z.object({
+  snapshots: z.array(z.object({
+    id: z.string(),
+    tables: z.array(z.string()),
+    state: z.enum(["PENDING", "COMPLETED", "FAILED"]),
+    error: z.string().nullable(),
+  })).meta({ description: "The latest requests, oldest first" }),
+}).meta({ id: "ConnectorSnapshots" });
+export type ConnectorSnapshots = z.infer<typeof ConnectorSnapshots>;
 
 export const ConnectorChangeQuery = z.strictObject(dryRunQuery);
 

@@ -120,6 +120,8 @@ const API: Readonly<Record<string, RouteCase>> = {
   "patch /connectors/{name}/config": { needs: "admin", body: { config: {} }, status: 404 },
   "put /connectors/{name}/state": { needs: "admin", body: { state: "PAUSED" }, status: 404 },
   "post /connectors/{name}/restart": { needs: "admin", body: {}, status: 404 },
+  "get /connectors/{name}/snapshots": { needs: "view", status: 404 },
+  "post /connectors/{name}/snapshots": { needs: "admin", body: { tables: ["a.b"] }, status: 404 },
   "get /connectors/{name}/offsets": { needs: "view", status: 404 },
   "patch /connectors/{name}/offsets": {
     ...{ needs: "admin", body: { offsets: [{ partition: "{}", offset: "null" }] }, status: 404 },

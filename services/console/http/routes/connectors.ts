@@ -13,12 +13,14 @@ import {
   ConnectorOffsets,
   ConnectorPlugins,
   Connectors,
+  ConnectorSnapshots,
   ConnectorsQuery,
   ConnectorValidated,
   CreateConnector,
   PatchConnectorConfig,
   RestartConnector,
   SetTargetState,
+  SnapshotTables,
   ValidateConnector,
 } from "../../api/connectors.ts";
 import type { ApiContext } from "../context.ts";
@@ -192,6 +194,30 @@ const resetOffsets = operation({
     withConnect(api, (all, context) => all.setOffsets(context, name, null), query),
 });
 
+const readSnapshots = operation({
+  method: "get",
+  path: `${path}/snapshots`,
+  tag,
+  summary: "List a source's snapshot requests",
+  role: "view",
+  params,
+  response: ConnectorSnapshots,
+  run: ({ params: { name } }, api) =>
+    withConnect(api, (all, context) => all.snapshotsOf(context, name)),
+});
+
+const snapshot = operation({
+  ...change,
+  method: "post",
+  path: `${path}/snapshots`,
+  summary: "Request a snapshot of some of a source's tables",
+  description: "Restarts the task, which keeps its position in the stream.",
+  params,
+  body: SnapshotTables,
+  run: ({ params: { name }, query, body }, api) =>
+    withConnect(api, (all, context) => all.snapshot(context, name, body.tables), query),
+});
+
 const plugins = operation({
   method: "get",
   path: "/connector-plugins",
@@ -239,6 +265,8 @@ export const CONNECTOR_OPERATIONS = [
   readOffsets,
   alterOffsets,
   resetOffsets,
+  readSnapshots,
+  snapshot,
   plugins,
   keys,
   validate,

@@ -241,6 +241,7 @@ Deno.test("connector routes: ACLs hide a connector, and Describe reveals only it
     "patch /connectors/{name}/config": { config },
     "put /connectors/{name}/state": { state: "PAUSED" },
     "post /connectors/{name}/restart": {},
+    "post /connectors/{name}/snapshots": { tables: ["public.t"] },
     "patch /connectors/{name}/offsets": { offsets: [] },
     "post /connector-plugins/validate": { config },
   };
@@ -273,5 +274,6 @@ Deno.test("connector routes: ACLs hide a connector, and Describe reveals only it
     "get /connectors",
     "get /connectors/{name}",
     "get /connectors/{name}/offsets",
+    "get /connectors/{name}/snapshots",
   ]);
 });

@@ -10,6 +10,7 @@ import {
 import type { ConnectContext } from "../../../connect/core/context.ts";
 import { restartConnector, restartTask, setTargetState } from "../../../connect/core/lifecycle.ts";
 import { modifyOffsets } from "../../../connect/core/offsets.ts";
+import { requestSnapshot } from "../../../connect/core/snapshots.ts";
 import { parseOffsetsBody } from "../../../connect/http/bodies.ts";
 import type { Notice } from "../../api/common.ts";
 import type { ConnectorChanged, ConnectorOffset, TargetState } from "../../api/connectors.ts";
@@ -60,6 +61,15 @@ export async function restart(
 ): Promise<ConnectorChanged> {
   if (task !== undefined) await restartTask(context, name, task);
   else await restartConnector(context, name, { includeTasks: true, onlyFailed: false });
+  return changed(context);
+}
+
+export async function snapshot(
+  context: ConnectContext,
+  name: string,
+  tables: readonly string[],
+): Promise<ConnectorChanged> {
+  await requestSnapshot(context, name, tables);
   return changed(context);
 }
 

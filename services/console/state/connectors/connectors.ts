@@ -8,6 +8,7 @@ import { listConnectors, unreadableConnectors } from "../../../connect/core/conf
 import { type ConnectContext, findConnector } from "../../../connect/core/context.ts";
 import { connectorNotFound } from "../../../connect/core/errors.ts";
 import { connectorOffsets } from "../../../connect/core/offsets.ts";
+import { listSnapshots } from "../../../connect/core/snapshots.ts";
 import { activeTopics, readStatuses } from "../../../connect/core/statuses.ts";
 import { visibleConfig } from "../../../connect/core/visible_config.ts";
 import { topicNameProblem } from "../../../host.ts";
@@ -17,6 +18,7 @@ import {
   type ConnectorConfig,
   type ConnectorDetails,
   type ConnectorOffsets,
+  type ConnectorSnapshots,
   type ConnectorsQuery,
   type ConnectorTask,
   TaskProblem,
@@ -191,6 +193,15 @@ export async function connectorConfig(
   const { principal } = connector.owner;
   const owner = `${principal.type}:${principal.name}`;
   return { config: visibleConfig(context, connector), owner, isOwner: isOwner(context, connector) };
+}
+
+export async function snapshotsOf(
+  context: ConnectContext,
+  name: string,
+): Promise<ConnectorSnapshots> {
+  const snapshots = (await listSnapshots(context, name))
+    .map(({ id, tables, state, error = null }) => ({ id, tables: [...tables], state, error }));
+  return { snapshots };
 }
 
 export async function offsetsOf(context: ConnectContext, name: string): Promise<ConnectorOffsets> {

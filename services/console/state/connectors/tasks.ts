@@ -21,6 +21,7 @@ export interface TaskSources {
 function problemCode(
   state: TaskState,
   hasTrace: boolean,
+  hasProblems: boolean,
   retainedBytes: number | null,
 ): TaskProblem["code"] | null {
   if (state === "FAILED") return "failed";
@@ -28,6 +29,7 @@ function problemCode(
   // A task that is only starting has no trace.
   if (hasTrace && state === "RESTARTING") return "restarting";
   if (hasTrace && state === "UNASSIGNED") return "unassigned";
+  if (hasProblems) return "reported";
   return (retainedBytes ?? 0) > RETAINED_BYTES_MAX ? "walRetained" : null;
 }
 
@@ -49,7 +51,7 @@ function describeTask(
   info: TaskStateInfo,
   { context, statuses, reports, rates }: TaskSources,
 ): ConnectorTask {
-  const { id } = info;
+  const { id, problems = [] } = info;
   const { partition, generation } = connector.tasks[id];
   const nodeId = statuses.get(partition)?.leaderId ?? null;
   const status = currentStatus(connector, id, statuses);
@@ -62,7 +64,7 @@ function describeTask(
     error ? visibleError(context, connector.name, error) : null;
   const trace = visible(status?.trace);
   const retainedBytes = report?.progress.retainedBytes ?? null;
-  const code = problemCode(state, status?.trace !== undefined, retainedBytes);
+  const code = problemCode(state, status?.trace !== undefined, problems.length > 0, retainedBytes);
   const error = trace?.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX) ?? null;
   const rateKey = `task ${connector.id} ${id} ${generation} ${nodeId}`;
   return {
@@ -70,6 +72,7 @@ function describeTask(
     state,
     nodeId,
     problem: code && { task: id, code, error },
+    problems: [...problems],
     trace,
     failureKind: report?.failureKind ?? null,
     lastError: visible(report?.lastError),

@@ -97,6 +97,9 @@ function columnsOf(text: ReturnType<typeof useText>, common: ConnectorText): Col
     cell: (row) => (
       <>
         <TaskStates connector={row} />
+        {row.problem?.code === "reported" && (
+          <span className="tag aside" data-kind="warn">{common.problem}</span>
+        )}
         {row.problem?.code === "walRetained" && (
           <span className="tag aside" data-kind="warn">WAL</span>
         )}

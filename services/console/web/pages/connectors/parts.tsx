@@ -33,6 +33,8 @@ export const useConnectorText = texts({
   restarting: "A task is restarting after a failure.",
   unassigned: "A task is waiting for a worker process.",
   unknown: "The broker that stores the task's status is unavailable.",
+  reported: "A task reports a problem.",
+  problem: "Problem",
   walRetained: "The database retains over 1 GiB of WAL for this connector.",
 }, {
   connectors: "连接器",
@@ -57,6 +59,8 @@ export const useConnectorText = texts({
   restarting: "有任务失败后正在重启。",
   unassigned: "有任务正在等待 Worker 进程。",
   unknown: "保存任务状态的 Broker 不可用。",
+  reported: "任务报告了问题。",
+  problem: "问题",
   walRetained: "数据库为此连接器保留了超过 1 GiB 的 WAL。",
 });
 
@@ -116,4 +120,9 @@ export function typeOf({ type }: Connector, text: ConnectorText): string {
 
 export function simpleName(className: string): string {
   return className.replace(/^.*\.(?=.)/, "");
+}
+
+/** Renders the parts of a text that are in backticks as code. */
+export function WithCode({ text }: { readonly text: string }) {
+  return text.split("`").map((part, i) => i % 2 === 0 ? part : <code key={i}>{part}</code>);
 }

@@ -5,7 +5,7 @@ import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
 import { Callout } from "../../ui/notice.tsx";
-import { type KnownConnector, useConnectorText } from "./parts.tsx";
+import { type KnownConnector, useConnectorText, WithCode } from "./parts.tsx";
 import type { Commands } from "./use_commands.ts";
 
 const tasksOf = (ids: readonly number[]) => `Task${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
@@ -16,6 +16,7 @@ const useText = texts({
   unassigned: (ids: readonly number[]) => `${tasksOf(ids)} cannot start`,
   unknown: (ids: readonly number[]) => `${tasksOf(ids)}: state unknown`,
   walRetained: (ids: readonly number[]) => `${tasksOf(ids)}: WAL is accumulating`,
+  reported: (ids: readonly number[]) => `${tasksOf(ids)}: action required`,
   nextAttempt: (time: string) => `Next attempt: ${time}`,
   errorHidden: "Viewing the error requires the admin role and the AlterConfigs permission.",
   trace: "Stack trace",
@@ -29,6 +30,7 @@ const useText = texts({
   unassigned: (ids: readonly number[]) => `任务 ${ids.join(", ")} 无法启动`,
   unknown: (ids: readonly number[]) => `任务 ${ids.join(", ")} 状态未知`,
   walRetained: (ids: readonly number[]) => `任务 ${ids.join(", ")} 的 WAL 正在堆积`,
+  reported: (ids: readonly number[]) => `任务 ${ids.join(", ")} 需要处理`,
   nextAttempt: (time: string) => `下次尝试：${time}`,
   errorHidden: "查看错误需要 admin 角色和 AlterConfigs 权限。",
   trace: "堆栈跟踪",
@@ -39,11 +41,9 @@ const useText = texts({
 
 const useRemedies = texts({
   config: "Correct the config. Saving it restarts the tasks.",
-  sinkData: "The task cannot process a record. Fix the converter, a transform or the target, or " +
-    "set errors.tolerance=all and errors.deadletterqueue.topic.name to move bad records to a " +
-    "dead-letter topic.",
-  sourceData: "The task cannot process a record. Fix the converter or a transform, or set " +
-    "errors.tolerance=all to skip bad records, which loses them.",
+  sinkData: "The task cannot process a record. Fix the converter, a transform or the target.",
+  sourceData: "The task cannot process a record. Fix the converter, a transform or the topic.",
+  reported: "Apply the remedies below.",
   fatal: "Fix the cause, then restart the task. It continues from its committed offsets.",
   unavailable: "Check that the external system and the brokers are reachable.",
   fenced: "The task lost its transaction or group membership. If this repeats, check the " +
@@ -56,10 +56,9 @@ const useRemedies = texts({
     "database. Set max_slot_wal_keep_size in PostgreSQL to protect its disk.",
 }, {
   config: "请修正配置，保存后任务会重启。",
-  sinkData:
-    "任务无法处理某条消息。请修正 Converter、Transform 或目标系统；也可设置 errors.tolerance=all 和 errors.deadletterqueue.topic.name，将问题消息转入死信主题。",
-  sourceData:
-    "任务无法处理某条消息。请修正 Converter 或 Transform；也可设置 errors.tolerance=all 跳过问题消息，但这些消息会丢失。",
+  sinkData: "任务无法处理某条消息。请修正 Converter、Transform 或目标系统。",
+  sourceData: "任务无法处理某条消息。请修正 Converter、Transform 或主题。",
+  reported: "请按下列方法处理。",
   fatal: "请排除原因后重启任务，任务会从已提交的位移继续。",
   unavailable: "请检查外部系统和 Broker 是否可以连接。",
   fenced: "任务失去了事务或消费组成员身份。如果反复出现，请检查 Broker 的负载和网络。",
@@ -100,6 +99,17 @@ function ProblemNotice({ connector, commands, tasks }: ProblemsProps & { tasks: 
       <div className="issue-message">{text[code](ids)}</div>
       <div>{hasFailed && !connector.canAlter ? text.errorHidden : error ?? common[code]}</div>
       <div className="muted">{remedies[remedyOf(first, connector.type)]}</div>
+      {tasks.flatMap(({ problems }) => problems).map(({ table, cause, remedy }, i) => (
+        <div key={i} className="connector-text">
+          <div>
+            {table !== null && <strong>{`${table}: `}</strong>}
+            <WithCode text={cause} />
+          </div>
+          <div className="muted">
+            <WithCode text={remedy} />
+          </div>
+        </div>
+      ))}
       {first.trace?.includes("\n") && (
         <details className="disclosure">
           <summary>{text.trace}</summary>

@@ -8,6 +8,7 @@ import { Button } from "../../ui/button.tsx";
 import { Table, type TableColumn } from "../brokers/table.tsx";
 import { figure, type KnownConnector, lagOf, rateOf, State, useConnectorText } from "./parts.tsx";
 import { Problems } from "./problems.tsx";
+import { Snapshots } from "./snapshots.tsx";
 import type { Commands } from "./use_commands.ts";
 
 const useText = texts({
@@ -216,6 +217,7 @@ export function Status({ connector, commands }: StatusProps) {
         </p>
       </section>
       <Topics connector={connector} />
+      {connector.hasReplicationSlot && <Snapshots connector={connector} />}
     </>
   );
 }

@@ -3,6 +3,7 @@ import { type ClipboardEvent, useId, useState } from "react";
 import type { ConnectorKey, KeyProblem } from "../../../../api/connectors.ts";
 import { texts } from "../../../text.ts";
 import { plainChoices, Select } from "../../../ui/select.tsx";
+import { WithCode } from "../parts.tsx";
 
 const useText = texts({
   required: "required",
@@ -30,11 +31,6 @@ export function ProblemText({ problem: { severity, message } }: { readonly probl
   const text = useText();
   const isError = severity === "error";
   return <span className={isError ? "bad" : "warn"}>{!isError && text.warning}{message}</span>;
-}
-
-/** Renders the parts of a description that are in backticks as code. */
-function Description({ text }: { readonly text: string }) {
-  return text.split("`").map((part, i) => i % 2 === 0 ? part : <code key={i}>{part}</code>);
 }
 
 function Control({ id, ...props }: KeyFieldProps & { readonly id: string }) {
@@ -100,7 +96,7 @@ export function KeyField(props: KeyFieldProps) {
         {problems.map((problem) => <ProblemText key={problem.message} problem={problem} />)}
         {definition && (
           <span>
-            <Description text={definition.description} />
+            <WithCode text={definition.description} />
           </span>
         )}
       </div>
