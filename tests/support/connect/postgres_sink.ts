@@ -2,7 +2,10 @@
 import type { RawConfig } from "../../../connect/config/config_def.ts";
 import type { PostgresConnection } from "../../../connect/connectors/postgres/connection.ts";
 import { debeziumSink } from "../../../connect/connectors/postgres/sink/connectors.ts";
-import type { SinkConnector } from "../../../connect/plugins/plugin.ts";
+import type { SchemaAndValue } from "../../../connect/data/record.ts";
+import type { Schema, StructSchema } from "../../../connect/data/schema.ts";
+import { Struct, type Value } from "../../../connect/data/value.ts";
+import type { SinkConnector, SinkPosition } from "../../../connect/plugins/plugin.ts";
 import type { PostgresServer } from "./postgres.ts";
 import { type RecordParts, schemaless, sinkRecord, TestSinkContext } from "./sink_context.ts";
 
@@ -13,6 +16,19 @@ export const UPSERT: RawConfig = {
 };
 
 export const TOAST = "__debezium_unavailable_value";
+
+export type Fields = Record<string, [Schema, Value]>;
+
+export function struct(fields: Fields, name?: string): SchemaAndValue {
+  const entries = Object.entries(fields);
+  const schema: StructSchema = {
+    type: "struct",
+    optional: false,
+    name,
+    fields: entries.map(([name, [schema]]) => ({ name, schema })),
+  };
+  return { schema, value: new Struct(schema, entries.map(([, [, value]]) => value)) };
+}
 
 export function row(id: number, fields: object | null, topic = "t"): RecordParts {
   return { topic, key: schemaless({ id }), value: schemaless(fields && { id, ...fields }) };
@@ -36,6 +52,8 @@ export function keyChange(from: number, to: number, fields: object): RecordParts
 export interface WriteOptions {
   readonly connector?: SinkConnector;
   readonly context?: TestSinkContext;
+  /** The committed positions of an earlier task. */
+  readonly positions?: readonly SinkPosition[];
 }
 
 export class SinkDatabase {
@@ -68,12 +86,14 @@ export class SinkDatabase {
   async write(
     config: RawConfig,
     batches: readonly (readonly RecordParts[])[],
-    { connector = debeziumSink, context = new TestSinkContext() }: WriteOptions = {},
+    { connector = debeziumSink, context = new TestSinkContext(), positions = [] }: WriteOptions =
+      {},
   ): Promise<TestSinkContext> {
     const { "connection.username": user, ...rest } = this.config(config);
     const userKey = connector === debeziumSink ? "connection.username" : "connection.user";
     const task = await connector.open({ ...rest, [userKey]: user }, context);
     try {
+      await task.assigned!(positions);
       let offset = 0;
       for (const batch of batches) {
         await task.put(batch.map((parts) => sinkRecord(offset++, parts)));

@@ -3,6 +3,7 @@ import type { RawConfig } from "../../../connect/config/config_def.ts";
 import { jsonConverter } from "../../../connect/converters/json/json_converter.ts";
 import type { SchemaAndValue, SinkRecord } from "../../../connect/data/record.ts";
 import type { Restore } from "../../../connect/data/restore.ts";
+import type { TaskProblem } from "../../../connect/data/task_problem.ts";
 import type {
   SchemaRegistry,
   SinkPosition,
@@ -25,12 +26,17 @@ export class TestSinkContext implements SinkTaskContext {
   readonly registry: SchemaRegistry = REGISTRY;
   readonly rejected: { readonly offset: number; readonly message: string }[] = [];
   readonly commits: SinkPosition[] = [];
+  problems: readonly TaskProblem[] = [];
   partitions = 1;
   restore?: Restore;
 
   constructor(readonly toleratesErrors = false, readonly clock: Clock = systemClock) {}
 
   report(): void {}
+
+  reportProblems(problems: readonly TaskProblem[]): void {
+    this.problems = problems;
+  }
 
   topicId(): string {
     return "topic-id";

@@ -3,7 +3,9 @@ import { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { type Schema, STRING } from "../../../data/schema.ts";
 import { Struct, type Value } from "../../../data/value.ts";
+import { SNAPSHOT_HEADER } from "../snapshot_marker.ts";
 import type { SinkSettings } from "./config/settings.ts";
+import { problemError } from "./problems.ts";
 import type { LiteralInput } from "./values/literals.ts";
 import { memberOf } from "./values/members.ts";
 
@@ -21,6 +23,9 @@ export interface Change {
   readonly key: readonly FieldValue[];
   /** The fields that are not part of the key. */
   readonly fields: readonly FieldValue[];
+  readonly isCaptured: boolean;
+  /** Set for the marker and the rows of a repeated snapshot. A later snapshot's ID sorts higher. */
+  readonly snapshotId: string | null;
 }
 
 const KINDS: ReadonlyMap<Value | undefined, ChangeKind> = new Map([
@@ -45,6 +50,22 @@ function isEnvelope(value: Value): boolean {
   }
   return value instanceof Map && KINDS.has(value.get("op")) && value.get("source") instanceof Map &&
     (value.has("after") || value.has("before"));
+}
+
+/** Whether the record is from a CDC source, so that later records of its table will resemble it. */
+export function isCaptured({ value, valueSchema, keySchema, headers }: SinkRecord): boolean {
+  if (isEnvelope(value) || headers.some(({ key }) => key.startsWith("__debezium."))) return true;
+  return keySchema?.name?.endsWith(".Key") === true &&
+    (value === null || valueSchema?.name?.endsWith(".Value") === true);
+}
+
+function snapshotIdOf({ headers }: SinkRecord): string | null {
+  for (const { key, value } of headers) {
+    if (key === SNAPSHOT_HEADER && typeof value === "string" && /^s\d{13}$/.test(value)) {
+      return value;
+    }
+  }
+  return null;
 }
 
 /** Returns null if the value is neither a struct nor a JSON object. */
@@ -75,6 +96,15 @@ function selectKey(fields: FieldValue[], part: string, settings: SinkSettings): 
 
 function recordKey(record: SinkRecord, isFromEvent: boolean, settings: SinkSettings): FieldValue[] {
   const { keyFields, keyNames } = settings;
+  if (record.key === null && isEnvelope(record.value)) {
+    throw problemError(record, {
+      code: "key_missing",
+      cause: `The table's events have no key, which ${keyNames.keyMode}=record_key requires`,
+      remedy:
+        `Remove ${record.origin.topic} from the sink's topics. To copy the table, give it a ` +
+        "primary key or set message.key.columns on the source, delete the topic, and request a snapshot",
+    });
+  }
   if (record.key === null) {
     throw new DataError(`the record has no key, which ${keyNames.keyMode}=record_key requires`);
   }
@@ -153,7 +183,10 @@ export function toChange(record: SinkRecord, settings: SinkSettings): Change | n
   const { value } = record;
   const isEvent = isEnvelope(value);
   const kind = kindOf(record, isEvent);
-  if (kind !== "write") {
+  const snapshotId = snapshotIdOf(record);
+  // A sink that applies deletes is a copy, so it reports a truncate that it does not apply.
+  const isTracked = kind === "truncate" && (snapshotId !== null || settings.deletes === "apply");
+  if (kind !== "write" && !isTracked) {
     const handling = kind === "delete" ? settings.deletes : settings.truncates;
     if (handling === "skip") return null;
     if (handling === "reject") {
@@ -167,7 +200,9 @@ export function toChange(record: SinkRecord, settings: SinkSettings): Change | n
     if (value === null && settings.tableFormat.includes("${source.")) return null;
   }
   const tableName = tableNameOf(record, settings);
-  if (kind === "truncate") return { record, kind, tableName, key: [], fields: [] };
+  if (kind === "truncate") {
+    return { record, kind, tableName, key: [], fields: [], isCaptured: true, snapshotId };
+  }
   const row = isEvent ? memberOf(value, "after") ?? null : value;
   const all = kind === "write" ? valueFields(row, isEvent, settings) : [];
   // A tombstone's key has the same encoding as that of the delete event before it.
@@ -176,5 +211,13 @@ export function toChange(record: SinkRecord, settings: SinkSettings): Change | n
     !key.some((field) => field.name === name) && settings.includesField(record.topic, name)
   );
   if (key.length + fields.length === 0) throw new DataError("the record has no fields to write");
-  return { record, kind, tableName, key, fields };
+  return {
+    record,
+    kind,
+    tableName,
+    key,
+    fields,
+    isCaptured: isEvent || isCaptured(record),
+    snapshotId,
+  };
 }

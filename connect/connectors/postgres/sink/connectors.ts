@@ -2,6 +2,7 @@
 import type { ConfigDef, ConfigProblem, RawConfig } from "../../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../../data/errors.ts";
 import type { PluginContext, SinkConnector } from "../../../plugins/plugin.ts";
+import type { PostgresConnection } from "../connection.ts";
 import {
   CONFLUENT_DRIVER_KEYS,
   CONFLUENT_KEYS,
@@ -9,9 +10,32 @@ import {
 } from "./config/confluent_keys.ts";
 import { DEBEZIUM_DRIVER_KEYS, DEBEZIUM_KEYS, debeziumSettings } from "./config/debezium_keys.ts";
 import type { SinkSettings } from "./config/settings.ts";
+import { REPLICA_ADVICE } from "./order.ts";
 import { connect, PostgresSinkTask } from "./sink_task.ts";
 
 const VALIDATION_TIMEOUT_MS = 5_000;
+
+const LISTED_TABLES_MAX = 10;
+
+/** Transforms can rename topics, so a table is assumed to be written if a topic or the format ends with its name. */
+const FOREIGN_KEY_TABLES = `SELECT DISTINCT c.oid::regclass::text AS name
+  FROM pg_catalog.pg_constraint JOIN pg_catalog.pg_class c ON c.oid IN (conrelid, confrelid)
+  WHERE contype = 'f' AND current_setting('session_replication_role') <> 'replica'
+    AND ($1::text[] IS NULL OR EXISTS (SELECT FROM unnest($1::text[]) topic
+      WHERE lower(right(replace(topic, '.', '_'), length(relname))) = lower(relname)))
+  ORDER BY name LIMIT ${LISTED_TABLES_MAX}`;
+
+async function checkForeignKeys(
+  database: PostgresConnection,
+  { replicationRole, topics, tableFormat }: SinkSettings,
+): Promise<ConfigProblem[]> {
+  if (replicationRole !== null) return [];
+  const { rows } = await database.query(FOREIGN_KEY_TABLES, [topics && [...topics, tableFormat]]);
+  if (rows.length === 0) return [];
+  const message = `The foreign keys of tables such as ${rows.map(({ name }) => name).join(", ")} ` +
+    `can stop the task, because Kafka does not order records across partitions. ${REPLICA_ADVICE}.`;
+  return [{ key: "session.replication.role", severity: "warning", message }];
+}
 
 /** As with the Java sinks, a connector can be created before its database is ready. */
 async function checkConnection(
@@ -24,8 +48,8 @@ async function checkConnection(
   };
   const connection = { ...settings.connection, ...timeouts };
   try {
-    await (await connect({ ...settings, connection }, context)).close();
-    return [];
+    await using database = await connect({ ...settings, connection }, context);
+    return await checkForeignKeys(database, settings);
   } catch (error) {
     if (error instanceof ConfigError) throw error;
     if (!(error instanceof FatalError || error instanceof RetriableError)) throw error;

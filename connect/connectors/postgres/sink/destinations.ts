@@ -1,118 +1,158 @@
-/** Finds the table of each change in one batch, and creates or extends it if the settings allow that. */
+/** Finds the table of each change in one batch, and creates or alters it if the settings allow that. */
 import { DataError, FatalError } from "../../../data/errors.ts";
-import { type PostgresConnection, PostgresError, quoteIdentifier } from "../connection.ts";
+import { PostgresError } from "../connection.ts";
 import type { Change, FieldValue } from "./changes.ts";
-import type { SinkSettings } from "./config/settings.ts";
-import { findColumn, readTable, storedName, type Table, tableSql } from "./table.ts";
-import { columnDefinition } from "./values/column_types.ts";
+import { problemError, sqlRemedy } from "./problems.ts";
+import type { NarrowColumnError } from "./rows.ts";
+import { originStatement } from "./schema/column_origin.ts";
+import { createStatement, originStatements, retypeStatement } from "./schema/definitions.ts";
+import type { Evolution } from "./schema/evolution.ts";
+import { checkKey } from "./schema/primary_key.ts";
+import type { SinkSession } from "./session.ts";
+import { isDataError } from "./sql_errors.ts";
+import { readTable, type Table, tableSql } from "./table.ts";
+import { withLock } from "./transaction.ts";
+import { typeSql } from "./values/column_types.ts";
 
-/** Definitions are read again for each batch, so a change by another session takes effect immediately. */
+function haveSameSchemas(a: readonly FieldValue[], b: readonly FieldValue[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) {
+    if (a[i].name !== b[i].name || a[i].schema !== b[i].schema) return false;
+  }
+  return true;
+}
+
+/**
+ * Definitions are read again for each batch, so a change by another session takes effect immediately.
+ * The methods must be called outside a transaction.
+ */
 export class Destinations {
   private readonly tables = new Map<string, Table | null>();
+  /** The last change for which each table was prepared. */
+  private readonly prepared = new Map<string, Change>();
 
-  constructor(
-    private readonly database: PostgresConnection,
-    private readonly settings: SinkSettings,
-  ) {}
+  constructor(private readonly session: SinkSession, private readonly evolution: Evolution) {}
 
-  /** Returns the table if it was read before and has all the columns of the change. */
+  /** Returns the table if it has been prepared for a change with the same fields. */
   known(change: Change): Table | undefined {
-    const table = this.tables.get(change.tableName) ?? undefined;
-    return table !== undefined && this.missingFields(table, change).length === 0
-      ? table
-      : undefined;
+    const last = this.prepared.get(change.tableName);
+    const isSame = last !== undefined && haveSameSchemas(last.key, change.key) &&
+      (change.kind !== "write" ||
+        (last.kind === "write" && haveSameSchemas(last.fields, change.fields)));
+    return isSame ? this.tables.get(change.tableName)! : undefined;
   }
 
   /**
-   * Returns null for a delete or truncate in a table that has not been created yet. It must be called
-   * outside a transaction. Throws `DataError` if the change has a field that cannot get a column.
+   * Returns null for a delete or truncate in a table that has not been created yet. Throws `DataError` or
+   * `TaskProblemError` if the change has a field that cannot get a column.
    */
   async prepare(change: Change): Promise<Table | null> {
-    const { settings, settings: { keyNames } } = this;
-    const sql = tableSql(change.tableName, settings);
+    const { evolution } = this;
     let table = this.tables.get(change.tableName);
-    if (table === undefined) table = await this.read(change, sql);
-    if (table === null) {
-      if (!settings.createsTables) {
-        const advice = `create it, or set ${keyNames.createTables}`;
-        throw new FatalError(`the table ${sql} does not exist; ${advice}`);
-      }
-      if (change.kind !== "write") return null;
-      table = await this.define(change, sql, this.createStatement(change, sql));
-    }
-    const missing = this.missingFields(table, change);
-    if (missing.length === 0) return table;
-    const keyField = missing.find((field) => change.key.includes(field));
-    if (keyField !== undefined) {
-      throw new DataError(`the table ${sql} has no column for the key field ${keyField.name}`);
-    }
-    if (!settings.addsColumns) {
-      const advice = `add it, or set ${keyNames.addColumns}`;
-      throw new DataError(`the table ${sql} has no column ${missing[0].name}; ${advice}`);
-    }
-    const additions = missing.map((field) => {
-      // Existing rows have no value for a required field without a default.
-      const isRequired = !field.schema?.optional && field.schema?.defaultValue !== undefined;
-      return `ADD COLUMN IF NOT EXISTS ${this.column(field, false, isRequired)}`;
-    });
-    return await this.define(change, sql, `ALTER TABLE ${sql} ${additions.join(", ")}`);
-  }
-
-  private missingFields(table: Table, { key, fields }: Change): FieldValue[] {
-    return key.concat(fields).filter(({ name }) => !findColumn(table, name, this.settings));
-  }
-
-  private async read(change: Change, sql: string): Promise<Table | null> {
-    const table = await readTable(this.database, sql);
-    this.tables.set(change.tableName, table);
-    return table;
-  }
-
-  private columnName({ name }: FieldValue): string {
-    if (name === "") throw new DataError("a field with an empty name cannot have a column");
-    return quoteIdentifier(storedName(name, this.settings));
-  }
-
-  private column(field: FieldValue, isKey: boolean, isRequired: boolean): string {
-    if (field.schema === null) {
-      throw new DataError(`the field ${field.name} has no schema, so create its column yourself`);
-    }
-    const definition = columnDefinition(field.schema, field.value, isKey);
-    return `${this.columnName(field)} ${definition}${isRequired ? " NOT NULL" : ""}`;
-  }
-
-  private createStatement({ key, fields }: Change, sql: string): string {
-    if (key.concat(fields).some(({ schema }) => schema === null)) {
-      throw new FatalError(
-        `the table ${sql} does not exist, and a record without a schema cannot define it; ` +
-          "create the table, or use key and value converters with schemas",
+    if (table === undefined) table = await this.read(change);
+    table ??= await this.create(change);
+    if (table === null) return null;
+    const { statements, incomplete } = await evolution.plan(change, table);
+    // Differences are stored first, because they cannot be detected after the DDL.
+    await evolution.reportIncomplete(change, table, incomplete);
+    await evolution.checkStaleColumns(change, table);
+    if (statements.length > 0) {
+      table = await this.define(
+        change,
+        async (current) =>
+          current === null ? [] : (await evolution.plan(change, current)).statements,
       );
     }
-    const names = key.concat(fields).map((field) => this.columnName(field));
-    const duplicate = names.find((name, index) => names.indexOf(name) !== index);
-    if (duplicate !== undefined) throw new DataError(`two fields map to the column ${duplicate}`);
-    const parts = [
-      ...key.map((field) => this.column(field, true, true)),
-      ...fields.map((field) => this.column(field, false, !field.schema?.optional)),
-      ...key.length === 0 ? [] : [`PRIMARY KEY (${names.slice(0, key.length).join(", ")})`],
-    ];
-    return `CREATE TABLE IF NOT EXISTS ${sql} (${parts.join(", ")})`;
+    checkKey(change, table, this.session.settings);
+    this.prepared.set(change.tableName, change);
+    return table;
   }
 
-  private async define(change: Change, sql: string, statement: string): Promise<Table> {
-    const { database } = this;
-    await database.query("BEGIN");
-    try {
-      // IF NOT EXISTS alone fails if two tasks create a table concurrently.
-      await database.query("SELECT pg_advisory_xact_lock(hashtext('takhin'), hashtext($1))", [sql]);
-      await database.query(statement);
-    } catch (error) {
-      if (error instanceof PostgresError) await database.query("ROLLBACK");
-      throw error;
+  /** Widens a column that would round or reject a value, or throws an error that names the statement. */
+  async widen(change: Change, table: Table, { column, type }: NarrowColumnError): Promise<Table> {
+    const { settings, context } = this.session;
+    const statement = retypeStatement(table, column, type);
+    const cause =
+      `The column ${column.sql} of ${table.sql} has the type ${typeSql(column.type)}, ` +
+      "which cannot store the record's value exactly";
+    const hasSchema = change.record.valueSchema !== null;
+    if (settings.addsColumns && hasSchema && type.name !== "text") {
+      const origin = column.origin && { ...column.origin, type: typeSql(type) };
+      const comments = origin === null ? [] : [originStatement(table.sql, column.sql, origin)];
+      return await this.define(change, (current) => {
+        const stored = current?.columnsByName.get(column.name)?.type;
+        return stored && typeSql(stored) === typeSql(column.type) ? [statement, ...comments] : [];
+      });
     }
-    await database.query("COMMIT");
-    const table = await this.read(change, sql);
+    // A string that exceeds its column's length says nothing about later records.
+    const isSkippable = context.toleratesErrors && column.type.name.endsWith("char");
+    if (!change.isCaptured || isSkippable) {
+      throw new DataError(`${cause}; to accept such values, run ${statement}`);
+    }
+    const remedy = sqlRemedy(statement);
+    throw problemError(change.record, { code: "column_too_narrow", cause, remedy });
+  }
+
+  private async read({ tableName }: Change): Promise<Table | null> {
+    const table = await readTable(
+      this.session.database,
+      tableSql(tableName, this.session.settings),
+    );
+    this.tables.set(tableName, table);
+    return table;
+  }
+
+  private async create(change: Change): Promise<Table | null> {
+    const { settings } = this.session;
+    const sql = tableSql(change.tableName, settings);
+    const fields = change.key.concat(change.fields);
+    const hasSchema = fields.every(({ schema }) => schema !== null);
+    if (settings.createsTables && change.kind !== "write") return null;
+    if (!settings.createsTables || !hasSchema) {
+      const setting = settings.keyNames.createTables;
+      throw problemError(change.record, {
+        code: "table_missing",
+        cause: `The table ${sql} does not exist`,
+        remedy: hasSchema
+          ? `Set \`${setting}\`. Alternatively, create the table, and restart the task`
+          : `Create the table, and restart the task. Alternatively, use ${setting} and key and ` +
+            "value converters with schemas",
+      });
+    }
+    const statements = [
+      createStatement(change, sql, settings),
+      ...originStatements(change, sql, fields, settings),
+    ];
+    return await this.define(change, (current) => current === null ? statements : []);
+  }
+
+  /** `plan` receives the definition under the lock, because another task may have changed it. */
+  private async define(
+    change: Change,
+    plan: (current: Table | null) => string[] | Promise<string[]>,
+  ): Promise<Table> {
+    const { database, settings } = this.session;
+    const sql = tableSql(change.tableName, settings);
+    await withLock(database, sql, async () => {
+      for (const statement of await plan(await this.read(change))) {
+        await this.run(change, statement);
+      }
+    });
+    const table = await this.read(change);
     if (table === null) throw new FatalError(`the table ${sql} was dropped while it was in use`);
     return table;
+  }
+
+  private async run({ record, isCaptured }: Change, statement: string): Promise<void> {
+    try {
+      await this.session.database.query(statement);
+    } catch (error) {
+      if (!(error instanceof PostgresError) || (isDataError(error) && !isCaptured)) throw error;
+      const { code, message } = error;
+      // The message of a data error can quote a value.
+      const reason = isDataError(error) ? `SQLSTATE ${code}` : message;
+      const cause = `The sink failed to create or alter its table: ${reason}`;
+      throw problemError(record, { code: "ddl_failed", cause, remedy: sqlRemedy(statement) });
+    }
   }
 }

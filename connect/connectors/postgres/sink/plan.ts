@@ -32,7 +32,9 @@ export function planInOrder(changes: readonly RowChange[], mode: InsertMode): St
     const shape = isBarrier(change) ? null : shapeOf(change);
     // One statement cannot update a row twice.
     const id = change.kind === "write" && mode !== "insert" ? idOf(change) : null;
-    if (shape === null || shape !== lastShape || (id !== null && ids.has(id))) {
+    // A statement casts to the types of its first row, which differ once a column is widened.
+    const isAltered = change.table !== steps.at(-1)?.[0].table;
+    if (shape === null || shape !== lastShape || isAltered || (id !== null && ids.has(id))) {
       steps.push([]);
       ids.clear();
     }

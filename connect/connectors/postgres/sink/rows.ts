@@ -3,9 +3,12 @@ import { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
+import { problemError } from "./problems.ts";
+import { typeForLiteral } from "./schema/widening.ts";
 import { type Column, findColumn, type Table } from "./table.ts";
-import { toLiteral } from "./values/literals.ts";
-import { memberOf } from "./values/members.ts";
+import { headerKeyField } from "./values/header_key.ts";
+import { UnknownUnitError } from "./values/implied_unit.ts";
+import { type ColumnType, toLiteral } from "./values/literals.ts";
 import type { Placeholder } from "./values/placeholder.ts";
 
 /** Undefined leaves the column unchanged, or at its default in a new row. */
@@ -43,23 +46,51 @@ export function partitionOf({ record: { origin } }: RowChange): string {
   return `${origin.topic}:${origin.partition}`;
 }
 
-function literalOf(field: FieldValue, column: Column): string | null {
+/** The column would round or reject a value that `type` stores exactly. */
+export class NarrowColumnError extends Error {
+  constructor(readonly column: Column, readonly type: ColumnType) {
+    super(`the column ${column.sql} is too narrow`);
+  }
+}
+
+function literalOf(
+  { record }: Change,
+  field: FieldValue,
+  column: Column,
+  { timeUnit }: SinkSettings,
+): string | null {
   try {
-    return toLiteral(field, column.type);
+    return toLiteral(timeUnit === null ? field : { ...field, timeUnit }, column.type);
   } catch (error) {
+    if (error instanceof UnknownUnitError) {
+      throw problemError(record, {
+        code: "time_unit_unknown",
+        cause: `The field ${field.name} has no schema, and ${error.message}`,
+        remedy:
+          `If the source's column has a precision of ${
+            error.likely === "milliseconds" ? "0 to 3" : "4 to 6, or none"
+          }, ` +
+          `set \`schemaless.time.unit=${error.likely}\`. Otherwise, set the other unit`,
+      });
+    }
     if (!(error instanceof DataError)) throw error;
     throw new DataError(`invalid value in the field ${field.name}: ${error.message}`);
   }
 }
 
 /** Returns null if the header is missing, or if its converter did not preserve the key's fields. */
-function keyInHeader(change: Change, keyColumns: readonly Column[], name: string): string[] | null {
+function keyInHeader(
+  change: Change,
+  keyColumns: readonly Column[],
+  name: string,
+  settings: SinkSettings,
+): string[] | null {
   const header = change.record.headers.findLast(({ key }) => key === name);
   if (header === undefined || keyColumns.length === 0) return null;
   try {
     const literals = change.key.map((field, index) => {
-      const value = memberOf(header.value, field.name) ?? null;
-      return toLiteral({ ...field, value }, keyColumns[index].type);
+      const value = headerKeyField(header, field.name, field);
+      return literalOf(change, { ...field, value }, keyColumns[index], settings);
     });
     return literals.every((literal) => literal !== null) ? literals : null;
   } catch (error) {
@@ -68,7 +99,7 @@ function keyInHeader(change: Change, keyColumns: readonly Column[], name: string
   }
 }
 
-/** The table must have a column for each field. Throws `DataError`. */
+/** The table must have a column for each field. Throws `DataError`, `NarrowColumnError` or `TaskProblemError`. */
 export function toRowChange(
   change: Change,
   table: Table,
@@ -81,7 +112,9 @@ export function toRowChange(
     if (cells[column.index] !== undefined) {
       throw new DataError(`two fields map to the column ${column.sql}`);
     }
-    cells[column.index] = literalOf(field, column);
+    const literal = cells[column.index] = literalOf(change, field, column, settings);
+    const wider = literal === null ? null : typeForLiteral(literal, column.type);
+    if (wider !== null) throw new NarrowColumnError(column, wider);
   };
   const keyColumns = change.key.map((field) => {
     const column = findColumn(table, field.name, settings)!;
@@ -101,7 +134,11 @@ export function toRowChange(
   if (kind === "write" && cells.every((cell) => cell === undefined)) {
     throw new DataError("the record has no values to write");
   }
-  const oldKey = kind === "write" ? keyInHeader(change, keyColumns, "__debezium.oldkey") : null;
-  const newKey = kind === "delete" ? keyInHeader(change, keyColumns, "__debezium.newkey") : null;
+  const oldKey = kind === "write"
+    ? keyInHeader(change, keyColumns, "__debezium.oldkey", settings)
+    : null;
+  const newKey = kind === "delete"
+    ? keyInHeader(change, keyColumns, "__debezium.newkey", settings)
+    : null;
   return { record, kind, table, keyColumns, cells, unavailable, oldKey, newKey, move: null };
 }

@@ -1,7 +1,8 @@
 /** The task of the PostgreSQL sink. It writes each batch in one transaction, and buffers nothing. */
 import { sleep } from "../../../../lib/async/clock.ts";
-import { DataError, FatalError } from "../../../data/errors.ts";
+import { type DataError, FatalError, RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
+import { TaskProblemError } from "../../../data/task_problem.ts";
 import type {
   PluginContext,
   SinkPartition,
@@ -9,19 +10,28 @@ import type {
   SinkTask,
   SinkTaskContext,
 } from "../../../plugins/plugin.ts";
-import { type ConnectionContext, PostgresConnection, quoteIdentifier } from "../connection.ts";
+import {
+  type ConnectionContext,
+  PostgresConnection,
+  PostgresError,
+  quoteIdentifier,
+} from "../connection.ts";
 import { readTls } from "../tls_files.ts";
 import { restartCommand, restoredEnd } from "../../../data/restore.ts";
+import { BatchReader } from "./batch_reader.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
-import { toChange } from "./changes.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
-import { Destinations } from "./destinations.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
-import { type RowChange, toRowChange } from "./rows.ts";
-import { isDataError, isTransient, toDataError } from "./sql_errors.ts";
+import { sqlRemedy } from "./problems.ts";
+import type { RowChange } from "./rows.ts";
+import type { SinkSession } from "./session.ts";
+import { isTransient } from "./sql_errors.ts";
+import { Differences } from "./state/differences.ts";
+import { Snapshots } from "./state/snapshots.ts";
+import { StateTable } from "./state/state_table.ts";
 import { StepWriter } from "./step_writer.ts";
-import { Placeholder } from "./values/placeholder.ts";
+import { violationProblem } from "./violations.ts";
 
 const ATTEMPTS_MAX = 4;
 const BACKOFF_MS = 50;
@@ -37,8 +47,36 @@ const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '15s';
 /** A quota can delay the dead letters, which are written while the transaction is open. */
 const DEAD_LETTER_IDLE_LIMIT = "SET LOCAL idle_in_transaction_session_timeout = '2min'";
 
+const INSUFFICIENT_PRIVILEGE = "42501";
+
+async function setReplicationRole(
+  database: PostgresConnection,
+  role: string,
+  user: string,
+): Promise<void> {
+  const name = "session_replication_role";
+  try {
+    // Setting it needs a privilege even if the value stays the same.
+    await database.query("SELECT set_config($1, $2, false) WHERE current_setting($1) <> $2", [
+      name,
+      role,
+    ]);
+  } catch (error) {
+    if (!(error instanceof PostgresError) || error.code !== INSUFFICIENT_PRIVILEGE) throw error;
+    throw new TaskProblemError({
+      code: "replication_role_denied",
+      table: null,
+      cause: `The user ${user} may not set ${name}`,
+      remedy: `${sqlRemedy(`GRANT SET ON PARAMETER ${name} TO ${quoteIdentifier(user)}`)}. ` +
+        `Alternatively, before PostgreSQL 15, run \`ALTER ROLE ${
+          quoteIdentifier(user)
+        } SET ${name} = ${role}\``,
+    });
+  }
+}
+
 export async function connect(
-  { connection, tls, searchPath }: SinkSettings,
+  { connection, tls, searchPath, replicationRole }: SinkSettings,
   context: ConnectionContext & PluginContext,
 ): Promise<PostgresConnection> {
   const security = await readTls(connection.sslMode, tls, "connection.", context);
@@ -47,6 +85,9 @@ export async function connect(
     await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMITS}`);
     const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
     if (schemas !== undefined) await database.query(`SET search_path = ${schemas}`);
+    if (replicationRole !== null) {
+      await setReplicationRole(database, replicationRole, connection.user);
+    }
     return database;
   } catch (error) {
     await database.close();
@@ -55,7 +96,10 @@ export async function connect(
 }
 
 export class PostgresSinkTask implements SinkTask {
-  private readonly placeholder: Placeholder;
+  private readonly partitionCounts = new Map<string, number>();
+  private readonly session: SinkSession;
+  private readonly snapshots: Snapshots;
+  private readonly reader: BatchReader;
   private readonly writer: StepWriter;
   private readonly notes: CommitNotes;
 
@@ -65,7 +109,12 @@ export class PostgresSinkTask implements SinkTask {
     private readonly settings: SinkSettings,
     private readonly context: SinkTaskContext,
   ) {
-    this.placeholder = new Placeholder(settings.placeholder);
+    const state = new StateTable(database, context.connectorName);
+    const differences = new Differences(database, state, context);
+    const hasOnePartition = (topic: string) => this.hasOnePartition(topic);
+    this.session = { database, settings, context, state, differences, hasOnePartition };
+    this.snapshots = new Snapshots(this.session);
+    this.reader = new BatchReader(this.session, this.snapshots);
     this.writer = new StepWriter(database, settings);
     this.notes = new CommitNotes(database, auxiliary, context);
   }
@@ -82,6 +131,7 @@ export class PostgresSinkTask implements SinkTask {
 
   assigned(positions: readonly SinkPosition[]): Promise<void> {
     for (const position of positions) checkRestoredPosition(position, this.settings, this.context);
+    for (const { topic } of positions) this.snapshots.topics.add(topic);
     return this.notes.assigned(positions);
   }
 
@@ -92,77 +142,76 @@ export class PostgresSinkTask implements SinkTask {
   async put(records: readonly SinkRecord[]): Promise<void> {
     await this.writeWithRetries(this.notes.unwritten(records));
     this.notes.delivered(records);
+    await this.session.differences.report();
   }
 
-  flush(): Promise<readonly SinkPosition[]> {
-    return Promise.resolve(this.notes.positions);
+  async flush(isForced = false): Promise<readonly SinkPosition[]> {
+    if (!isForced && !this.session.differences.isEmpty) await this.refreshProblems();
+    return this.notes.positions;
   }
 
   async close(): Promise<void> {
     await Promise.all([this.database.close(), this.auxiliary.close()]);
   }
 
+  /** An operator or another task can resolve a problem while this task receives no records. */
+  private async refreshProblems(): Promise<void> {
+    try {
+      await this.session.state.load();
+      await this.session.differences.report();
+    } catch (error) {
+      // A task that is stopping has closed its connections, but must still commit its offsets.
+      if (!(error instanceof RetriableError && this.context.signal.aborted)) throw error;
+    }
+  }
+
+  private async hasOnePartition(topic: string): Promise<boolean> {
+    const counts = this.partitionCounts;
+    if (!counts.has(topic)) counts.set(topic, await this.context.partitionCount(topic));
+    return counts.get(topic) === 1;
+  }
+
   private async writeWithRetries(records: readonly SinkRecord[]): Promise<void> {
     for (let attempt = 1;; attempt++) {
       try {
-        return await this.write(records);
+        if (await this.write(records)) return;
       } catch (error) {
-        if (!isTransient(error) || attempt === ATTEMPTS_MAX) throw error;
+        if (!isTransient(error) || attempt >= ATTEMPTS_MAX) throw error;
       }
       await this.database.query("ROLLBACK");
       await sleep(this.context.clock, BACKOFF_MS * attempt);
     }
   }
 
-  /** If a bad record stops the task, no row of the batch is committed, so a restart repeats none. */
-  private async write(records: readonly SinkRecord[]): Promise<void> {
-    const { database, writer, context, settings, settings: { insertMode } } = this;
+  /**
+   * If a bad record stops the task, no row of the batch is committed, so a restart repeats none. Returns
+   * false if the batch must be read again, because another task has started a snapshot.
+   */
+  private async write(records: readonly SinkRecord[]): Promise<boolean> {
+    const { database, writer, context, settings, session, settings: { insertMode } } = this;
+    const { hasOnePartition } = session;
     const errors = new Map<SinkRecord, DataError>();
     const onBadRecord: BisectOptions["onBadRecord"] = async (record, error) => {
       if (context.toleratesErrors) errors.set(record, error);
       else await context.reject(record, error);
     };
-    // A topic can gain partitions, so their number is cached only for this batch.
-    const partitionCounts = new Map<string, number>();
-    const hasOnePartition = async (topic: string) => {
-      if (!partitionCounts.has(topic)) {
-        partitionCounts.set(topic, await context.partitionCount(topic));
-      }
-      return partitionCounts.get(topic) === 1;
-    };
-    const rows = await this.toRowChanges(records, onBadRecord);
+    const problemOf = (row: RowChange, error: PostgresError) =>
+      violationProblem(row, error, session);
+    this.partitionCounts.clear();
+    const { rows, stop } = await this.reader.read(records, onBadRecord);
+    const written = stop === null ? records : records.slice(0, records.indexOf(stop.record));
     const changes = await resolveKeyChanges(rows, { settings, hasOnePartition, onBadRecord });
     if (changes.length > 0) {
-      await database.query("BEGIN");
-      await writeBisecting(changes, { database, writer, insertMode, onBadRecord });
+      if (!await this.snapshots.begin()) return false;
+      await writeBisecting(changes, { database, writer, insertMode, problemOf, onBadRecord });
       if (errors.size > 0) await database.query(DEAD_LETTER_IDLE_LIMIT);
     }
     // A committed batch is not delivered again, so its dead letters must be written first.
-    const bad = records.filter((record) => errors.has(record));
+    const bad = written.filter((record) => errors.has(record));
     await Promise.all(bad.map((record) => context.reject(record, errors.get(record)!)));
-    if (changes.length > 0) await this.notes.commit(records);
-  }
-
-  private async toRowChanges(
-    records: readonly SinkRecord[],
-    onBadRecord: BisectOptions["onBadRecord"],
-  ): Promise<RowChange[]> {
-    const { settings } = this;
-    const destinations = new Destinations(this.database, settings);
-    const rows: RowChange[] = [];
-    for (const record of records) {
-      try {
-        const change = toChange(record, settings);
-        if (change === null) continue;
-        const table = destinations.known(change) ?? await destinations.prepare(change);
-        if (table !== null) rows.push(toRowChange(change, table, settings, this.placeholder));
-      } catch (cause) {
-        const error = isDataError(cause) ? toDataError(cause, "a new column") : cause;
-        if (!(error instanceof DataError)) throw error;
-        await onBadRecord(record, error);
-      }
-    }
-    return rows;
+    if (changes.length > 0) await this.notes.commit(written);
+    if (stop !== null) throw stop.error;
+    return true;
   }
 }
 

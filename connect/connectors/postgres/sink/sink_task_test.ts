@@ -12,6 +12,7 @@ import {
   keyChange,
   row,
   SinkDatabase,
+  struct,
   TOAST,
   UPSERT,
 } from "../../../../tests/support/connect/postgres_sink.ts";
@@ -23,25 +24,14 @@ import {
 } from "../../../../tests/support/connect/sink_context.ts";
 import { TemporaryDirectory } from "../../../../tests/support/temporary_directory.ts";
 import { DataError, FatalError, RetriableError } from "../../../data/errors.ts";
-import type { SchemaAndValue } from "../../../data/record.ts";
-import { OPTIONAL_STRING, type Schema, STRING, type StructSchema } from "../../../data/schema.ts";
-import { Struct, type Value } from "../../../data/value.ts";
+import { OPTIONAL_STRING, type Schema, STRING } from "../../../data/schema.ts";
+import type { Value } from "../../../data/value.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 
 const INT: Schema = { type: "int32", optional: false };
 const SIMPLE = "CREATE TABLE t (id int PRIMARY KEY, v text)";
 const tolerant = () => ({ context: new TestSinkContext(true) });
 const offsetsOf = ({ rejected }: TestSinkContext) => rejected.map(({ offset }) => offset);
-
-function struct(fields: Record<string, [Schema, Value]>): SchemaAndValue {
-  const entries = Object.entries(fields);
-  const schema: StructSchema = {
-    type: "struct",
-    optional: false,
-    fields: entries.map(([name, [schema]]) => ({ name, schema })),
-  };
-  return { schema, value: new Struct(schema, entries.map(([, [, value]]) => value)) };
-}
 
 function typed(id: number, fields: Record<string, [Schema, Value]>, topic = "t"): RecordParts {
   return { topic, key: struct({ id: [INT, id] }), value: struct({ id: [INT, id], ...fields }) };
@@ -170,7 +160,7 @@ const ORDER: Cases = {
     const children = [row(1, { parent: 1 }, "child"), row(1, { parent: 2 }, "child")];
     await db.write(UPSERT, [[...children, row(1, {}), row(2, {}), row(1, null)]]);
     assertEquals([await db.rows(), await db.rows("child")], [["(2)"], ["(1,2)"]]);
-    await db.write(UPSERT, [keyChange(2, 3, {})]);
+    await db.write({ ...UPSERT, "session.replication.role": "origin" }, [keyChange(2, 3, {})]);
     assertEquals([await db.rows(), await db.rows("child")], [["(3)"], ["(1,3)"]]);
     const records = [row(2, { parent: 9 }, "child"), row(3, { parent: 4 }, "child"), row(4, {})];
     assertEquals(offsetsOf(await db.write(UPSERT, [records], tolerant())), [0]);

@@ -1,9 +1,9 @@
 /** Executes the steps of a plan. */
-import { FatalError } from "../../../data/errors.ts";
 import { type PostgresConnection, PostgresError, type Row } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import type { Step } from "./plan.ts";
 import type { RowChange } from "./rows.ts";
+import { keyProblem } from "./schema/primary_key.ts";
 import { unavailableError } from "./sql_errors.ts";
 import {
   deleteStatement,
@@ -46,7 +46,11 @@ export class StepWriter {
     } else if (insertMode === "update") {
       await this.run(updateStatement(rows));
     } else if (first.unavailable.length === 0) {
-      await this.insert(rows);
+      const isPartial = insertMode === "upsert" &&
+        first.table.columns.some(({ index, needsValue }) =>
+          needsValue && first.cells[index] === undefined
+        );
+      await (isPartial ? this.updateOrInsert(rows) : this.insert(rows));
     } else if (insertMode === "insert") {
       throw unavailableError(first, "insert.mode is insert");
     } else {
@@ -58,6 +62,16 @@ export class StepWriter {
    * An upsert cannot omit a column that is NOT NULL, because PostgreSQL checks the proposed row before
    * it looks for a conflict.
    */
+  private async updateOrInsert(rows: Step): Promise<void> {
+    const found = new Set(
+      (await this.run(existsStatement(rows))).map(({ position }) => Number(position)),
+    );
+    const existing = rows.filter((_, index) => found.has(index + 1));
+    const added = rows.filter((_, index) => !found.has(index + 1));
+    if (existing.length > 0) await this.run(updateStatement(existing));
+    if (added.length > 0) await this.insert(added);
+  }
+
   private async updateExisting(rows: Step): Promise<void> {
     const returnsAll = async (statement: Statement) =>
       new Set((await this.run(statement)).map(({ position }) => position)).size === rows.length;
@@ -85,10 +99,8 @@ export class StepWriter {
       await this.run(insertStatement(rows, this.settings.insertMode === "upsert"));
     } catch (error) {
       if (!(error instanceof PostgresError) || error.code !== NO_MATCHING_UNIQUE_INDEX) throw error;
-      const [{ table, keyColumns }] = rows;
-      const columns = keyColumns.map(({ sql }) => sql).join(", ");
-      const advice = `add a primary key or unique index on (${columns})`;
-      throw new FatalError(`failed to upsert into ${table.sql}; ${advice}`);
+      const [{ record, table, keyColumns }] = rows;
+      throw keyProblem(record, table, keyColumns);
     }
   }
 

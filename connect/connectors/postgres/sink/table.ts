@@ -2,10 +2,11 @@
 import { FatalError } from "../../../data/errors.ts";
 import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
+import { type ColumnOrigin, parseOrigin } from "./schema/column_origin.ts";
 import type { ColumnType } from "./values/literals.ts";
 
 /** PostgreSQL truncates longer names. */
-const NAME_BYTES_MAX = 63;
+export const NAME_BYTES_MAX = 63;
 
 export interface Column {
   /** The position in `Table.columns`. */
@@ -23,12 +24,35 @@ export interface Column {
   /** Whether it is `GENERATED ALWAYS AS IDENTITY`, which can be inserted but not updated. */
   readonly isIdentity: boolean;
   readonly isToastable: boolean;
+  /** Whether it is part of the primary key. */
+  readonly isKey: boolean;
+  readonly isNotNull: boolean;
+  readonly hasDefault: boolean;
+  /** Whether a constraint can reject a new row that omits it. */
+  readonly needsValue: boolean;
+  readonly origin: ColumnOrigin | null;
+}
+
+/** A foreign key that changes the referring rows, with `CASCADE`, `SET NULL` or `SET DEFAULT`. */
+export interface Cascade {
+  readonly name: string;
+  readonly onDelete: boolean;
+  readonly onUpdate: boolean;
+  readonly isSelf: boolean;
+  readonly isOnPrimaryKey: boolean;
 }
 
 export interface Table {
   /** The same for all names of the table. */
   readonly oid: string;
   readonly sql: string;
+  readonly name: string;
+  readonly schemaSql: string;
+  /** The name of the constraint. */
+  readonly primaryKey: string | null;
+  readonly hasOtherUniqueIndex: boolean;
+  /** The cascades that changes to this table fire in this session. */
+  readonly cascades: readonly Cascade[];
   readonly columns: readonly Column[];
   readonly columnsByName: ReadonlyMap<string, Column>;
   /** Whether foreign keys, triggers or rules can observe each change and its order. */
@@ -38,7 +62,10 @@ export interface Table {
 }
 
 const TABLE_QUERY = `
-  SELECT c.oid,
+  SELECT c.oid, c.relname, c.relnamespace::regnamespace AS schema,
+    (SELECT conname FROM pg_catalog.pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS key,
+    EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
+      AS other_key,
     EXISTS (
       SELECT FROM pg_catalog.pg_class p
       WHERE p.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
@@ -46,6 +73,14 @@ const TABLE_QUERY = `
     ) AS ordered,
     EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = c.oid) AS referenced
   FROM pg_catalog.pg_class c WHERE c.oid = to_regclass($1)`;
+
+const CASCADE_QUERY = `
+  SELECT conname || ' of ' || conrelid::regclass AS name, conrelid = confrelid AS self,
+    confdeltype IN ('c', 'n', 'd') AS on_delete, confupdtype IN ('c', 'n', 'd') AS on_update,
+    (SELECT indisprimary FROM pg_catalog.pg_index WHERE indexrelid = conindid) AS on_key
+  FROM pg_catalog.pg_constraint
+  WHERE confrelid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))
+    AND current_setting('session_replication_role') <> 'replica'`;
 
 /** Follows each column's type through domains and arrays to its base type. */
 const COLUMN_QUERY = `
@@ -59,6 +94,10 @@ const COLUMN_QUERY = `
     WHERE t.typtype = 'd' OR (t.typcategory = 'A' AND t.typelem <> 0)
   )
   SELECT DISTINCT ON (attnum) attname, attgenerated, attidentity, attlen, modifier, is_array,
+    attnotnull, atthasdef OR attidentity <> '' AS has_default, col_description($1, attnum) AS comment,
+    depth > is_array::int AS is_domain,
+    ARRAY(SELECT contype FROM pg_catalog.pg_constraint WHERE conrelid = $1 AND attnum = ANY (conkey))
+      AS constraints,
     (SELECT typname FROM pg_catalog.pg_type WHERE oid = type),
     (SELECT typnamespace::regnamespace FROM pg_catalog.pg_type WHERE oid = type) AS namespace
   FROM types JOIN pg_catalog.pg_attribute USING (attnum)
@@ -81,7 +120,27 @@ function toColumn(row: TextRow, index: number): Column {
     isGenerated: row.attgenerated !== "",
     isIdentity: row.attidentity === "a",
     isToastable: row.attlen === "-1",
+    isKey: row.constraints.includes("p"),
+    isNotNull: row.attnotnull === "t",
+    hasDefault: row.has_default === "t",
+    needsValue: row.attgenerated === "" && (row.constraints.includes("c") ||
+      (row.has_default === "f" && (row.attnotnull === "t" || row.is_domain === "t"))),
+    origin: parseOrigin(row.comment),
   };
+}
+
+async function readCascades(database: PostgresConnection, oid: string): Promise<Cascade[]> {
+  return (await database.query<TextRow>(CASCADE_QUERY, [oid])).rows.map((row) => ({
+    name: row.name,
+    onDelete: row.on_delete === "t",
+    onUpdate: row.on_update === "t",
+    isSelf: row.self === "t",
+    isOnPrimaryKey: row.on_key === "t",
+  })).filter(({ onDelete, onUpdate }) => onDelete || onUpdate);
+}
+
+export async function hasRows(database: PostgresConnection, { sql }: Table): Promise<boolean> {
+  return (await database.query(`SELECT FROM ${sql} LIMIT 1`)).rowCount > 0;
 }
 
 /** Returns null if the table does not exist. */
@@ -93,6 +152,11 @@ export async function readTable(database: PostgresConnection, sql: string): Prom
   return {
     oid: table.oid,
     sql,
+    name: table.relname,
+    schemaSql: table.schema,
+    primaryKey: table.key,
+    hasOtherUniqueIndex: table.other_key === "t",
+    cascades: table.ordered === "t" ? await readCascades(database, table.oid) : [],
     columns,
     columnsByName: new Map(columns.map((column) => [column.name, column])),
     isOrdered: table.ordered === "t" || isReferenced,

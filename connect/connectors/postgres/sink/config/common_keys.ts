@@ -54,6 +54,17 @@ export const COMMON_KEYS = {
     doc: "Delete the row for a tombstone or a delete event. Requires the key mode record_key.",
     default: "false",
   }),
+  "session.replication.role": key.oneOf(["origin", "replica"], {
+    doc:
+      "With replica, foreign keys and triggers do not apply to the sink's writes. With origin, " +
+      "they do, even if a cascade can lose rows (default: stop before such a cascade).",
+    default: null,
+  }),
+  "schemaless.time.unit": key.oneOf(["milliseconds", "microseconds"], {
+    doc:
+      "Unit of an ambiguous time or timestamp in a change event without a schema (default: stop).",
+    default: null,
+  }),
   "unavailable.value.placeholder": key.string({
     doc: "The source's placeholder for an unchanged TOAST value. Such a column is not changed.",
     default: "__debezium_unavailable_value",
@@ -72,11 +83,22 @@ export function driverProperties(
 }
 
 export function commonSettings(
+  config: RawConfig,
   values: Parsed<typeof COMMON_KEYS>,
   userKey: string,
   user: string | null,
   properties: readonly DriverProperty[],
-): Pick<SinkSettings, "connection" | "tls" | "searchPath" | "insertMode" | "placeholder"> {
+): Pick<
+  SinkSettings,
+  | "connection"
+  | "tls"
+  | "searchPath"
+  | "insertMode"
+  | "placeholder"
+  | "replicationRole"
+  | "topics"
+  | "timeUnit"
+> {
   const declared = (["sslmode", "sslrootcert"] as const).flatMap((name) => {
     const value = values[`connection.${name}`];
     return value ? [{ key: `connection.${name}`, name, value }] : [];
@@ -98,7 +120,14 @@ export function commonSettings(
     const name = "unavailable.value.placeholder";
     throw new ConfigError(name, `${name} must not be empty.`);
   }
-  return { ...connection, insertMode: values["insert.mode"], placeholder };
+  return {
+    ...connection,
+    insertMode: values["insert.mode"],
+    placeholder,
+    replicationRole: values["session.replication.role"],
+    topics: config.topics?.trim() ? config.topics.split(",").map((topic) => topic.trim()) : null,
+    timeUnit: values["schemaless.time.unit"],
+  };
 }
 
 /** Throws `ConfigError` for an invalid combination of keys. */

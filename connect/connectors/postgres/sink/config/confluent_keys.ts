@@ -20,7 +20,7 @@ export const CONFLUENT_KEYS = {
     default: "",
   }),
   "auto.create": key.boolean({ doc: "Create missing tables.", default: "false" }),
-  "auto.evolve": key.boolean({ doc: "Add missing columns.", default: "false" }),
+  "auto.evolve": key.boolean({ doc: "Add and widen columns.", default: "false" }),
   "table.name.format": key.string({
     doc: "Name of the table, or SCHEMA.TABLE. It may contain ${topic}.",
     default: "${topic}",
@@ -31,7 +31,8 @@ export const CONFLUENT_KEYS = {
   }),
   "fields.whitelist": key.list({ doc: "Fields to write (default: all).", default: "" }),
   "replace.null.with.default": key.boolean({
-    doc: "Write a field's default instead of null.",
+    doc:
+      "Write a field's default instead of null. If omitted, it is false if the value converter is set to keep nulls.",
     default: "true",
   }),
   "string.output.value.column.name": key.string({
@@ -69,8 +70,11 @@ export function confluentSettings(config: RawConfig): SinkSettings {
   const properties = driverProperties(config, CONFLUENT_DRIVER_KEYS, CONFLUENT_KEYS);
   const included = new Set(values["fields.whitelist"]);
   const user = values["connection.user"];
+  const keepsNulls = !("replace.null.with.default" in config) &&
+    (config["value.converter.replace.null.with.default"]?.trim().toLowerCase() === "false" ||
+      config["value.converter.ignore.default.for.nullables"]?.trim().toLowerCase() === "true");
   return checked({
-    ...commonSettings(values, "connection.user", user, properties),
+    ...commonSettings(config, values, "connection.user", user, properties),
     keyMode: values["pk.mode"],
     keyFields: values["pk.fields"],
     deletes: values["delete.enabled"] ? "apply" : "reject",
@@ -81,7 +85,7 @@ export function confluentSettings(config: RawConfig): SinkSettings {
     replacesDots: false,
     preservesCase: values["quote.sql.identifiers"] === "always",
     includesField: (_topic, field) => included.size === 0 || included.has(field),
-    replacesNullWithDefault: values["replace.null.with.default"],
+    replacesNullWithDefault: values["replace.null.with.default"] && !keepsNulls,
     stringColumn: values["string.output.value.column.name"],
     statementRowsMax: Math.max(1, values["batch.size"]),
     keyNames: KEY_NAMES,

@@ -27,11 +27,11 @@ export const DEBEZIUM_KEYS = {
     default: "",
   }),
   "truncate.enabled": key.boolean({
-    doc: "Empty the table for a truncate event.",
+    doc: "Empty the table for a truncate event. The topic must have one partition.",
     default: "false",
   }),
   "schema.evolution": key.oneOf(["none", "basic"], {
-    doc: "With basic, create missing tables and add missing columns.",
+    doc: "With basic, create missing tables, and add and widen columns.",
     default: "none",
   }),
   "collection.name.format": key.string({
@@ -109,7 +109,13 @@ export function debeziumSettings(config: RawConfig): SinkSettings {
   const formerFormat = "collection.name.format" in config ? null : values["table.name.format"];
   const properties = driverProperties(config, DEBEZIUM_DRIVER_KEYS, DEBEZIUM_KEYS);
   return checked({
-    ...commonSettings(values, "connection.username", values["connection.username"], properties),
+    ...commonSettings(
+      config,
+      values,
+      "connection.username",
+      values["connection.username"],
+      properties,
+    ),
     keyMode: values["primary.key.mode"],
     keyFields: values["primary.key.fields"],
     deletes: values["delete.enabled"] ? "apply" : "skip",

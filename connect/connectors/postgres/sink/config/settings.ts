@@ -1,6 +1,7 @@
 /** The behavior of the PostgreSQL sink, independent of which connector class configured it. */
 import type { ConnectionSettings } from "../../connection.ts";
 import type { TlsValues } from "../../tls_files.ts";
+import type { TimeUnit } from "../values/implied_unit.ts";
 
 export type InsertMode = "insert" | "upsert" | "update";
 export type KeyMode = "none" | "kafka" | "record_key" | "record_value" | "record_header";
@@ -23,6 +24,11 @@ export interface SinkSettings {
   readonly tls: TlsValues;
   /** Replaces the role's `search_path`. */
   readonly searchPath: readonly string[] | null;
+  /** Null keeps the role that the database sets for the session. */
+  readonly replicationRole: "origin" | "replica" | null;
+  /** The subscribed topics, or null for a pattern. */
+  readonly topics: readonly string[] | null;
+  readonly timeUnit: TimeUnit | null;
   readonly insertMode: InsertMode;
   readonly keyMode: KeyMode;
   readonly keyFields: readonly string[];

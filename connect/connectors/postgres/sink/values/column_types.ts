@@ -1,8 +1,7 @@
-/** Selects the type and default of a new column from the schema of its field. */
+/** Selects the type of a new column from the schema of its field. */
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
 import type { Value } from "../../../../data/value.ts";
-import { quoteLiteral } from "../../connection.ts";
-import { BIT_LENGTH_MAX, type ColumnType, toLiteral } from "./literals.ts";
+import { BIT_LENGTH_MAX, type ColumnType, type LiteralInput } from "./literals.ts";
 import { memberOf } from "./members.ts";
 import { TEMPORAL_TYPES } from "./temporal.ts";
 
@@ -44,6 +43,8 @@ const PROPAGATED_TYPES: readonly string[] = `varchar jsonb money numeric inet ci
   bit varbit int4range int8range numrange tsrange tstzrange daterange box lseg path polygon`
   .split(/\s+/);
 
+export const GEOMETRY = "io.debezium.data.geometry.Geometry";
+
 const NUMERIC_PRECISION_MAX = 1000;
 
 function integerParameter(schema: Schema, name: string): number {
@@ -53,7 +54,7 @@ function integerParameter(schema: Schema, name: string): number {
 
 /** Boxes, segments, paths and polygons share a schema, but their values name their type. */
 function sourceTypeOf(schema: Schema, sample: Value): string {
-  const isGeometry = schema.name === "io.debezium.data.geometry.Geometry";
+  const isGeometry = schema.name === GEOMETRY;
   const name = schema.parameters?.get("__debezium.source.column.type") ??
     (isGeometry ? memberOf(memberOf(sample, "extensions"), "type") : null);
   return typeof name === "string" ? name.toLowerCase() : "";
@@ -72,23 +73,48 @@ function typeOf(schema: Schema, sample: Value, isKey: boolean): ColumnType {
   if (name === "varbit" && propagated !== name && length >= 1 && length <= BIT_LENGTH_MAX) {
     name = "bit";
   }
-  return { name, isArray: false, modifier: name === "bit" ? length || 1 : -1 };
-}
-
-function modifierText(schema: Schema, type: ColumnType): string {
-  if (schema.type === "array") return modifierText(schema.items, type);
-  if (type.modifier >= 0) return `(${type.modifier})`;
+  if (name !== "numeric") {
+    return { name, isArray: false, modifier: name === "bit" ? length || 1 : -1 };
+  }
   const precision = integerParameter(schema, "connect.decimal.precision");
-  const scale = integerParameter(schema, "scale");
-  const isValid = precision >= 1 && precision <= NUMERIC_PRECISION_MAX && scale <= precision;
-  return type.name === "numeric" && isValid ? `(${precision},${scale})` : "";
+  const modifier = numericModifier(precision, integerParameter(schema, "scale"));
+  return { name, isArray: false, modifier };
 }
 
-/** Returns the part of a column definition that has its type and default. Throws `DataError`. */
-export function columnDefinition(schema: Schema, sample: Value, isKey: boolean): string {
-  const type = typeOf(schema, sample, isKey);
-  const sql = `${type.name}${modifierText(schema, type)}${type.isArray ? "[]" : ""}`;
-  const value = isKey ? null : schema.defaultValue ?? null;
-  const literal = toLiteral({ schema, value, isFromEvent: false }, type);
-  return literal === null ? sql : `${sql} DEFAULT ${quoteLiteral(literal)}`;
+/** Without a schema, the type is only a suggestion for the operator. */
+export function typeOfField({ schema, value }: LiteralInput, isKey: boolean): ColumnType {
+  if (schema !== null) return typeOf(schema, value, isKey);
+  const names: Readonly<Record<string, string>> = {
+    bigint: "int8",
+    number: "numeric",
+    boolean: "bool",
+  };
+  return { name: names[typeof value] ?? "text", isArray: false, modifier: -1 };
+}
+
+/** Returns -1, which is unconstrained, for limits that some PostgreSQL versions reject. */
+export function numericModifier(precision: number, scale: number): number {
+  const isValid = precision >= 1 && precision <= NUMERIC_PRECISION_MAX && scale >= 0 &&
+    scale <= precision;
+  return isValid ? (precision << 16 | scale) + 4 : -1;
+}
+
+/** Returns null unless the type is a constrained `numeric`. The scale is an 11-bit signed integer. */
+export function numericLimits(
+  { name, modifier }: ColumnType,
+): { precision: number; scale: number } | null {
+  if (name !== "numeric" || modifier < 0) return null;
+  return { precision: (modifier - 4) >> 16, scale: ((modifier - 4) << 21) >> 21 };
+}
+
+export function typeSql(type: ColumnType): string {
+  const { name, modifier, isArray } = type;
+  const limits = numericLimits(type);
+  const length = name.endsWith("char")
+    ? modifier - 4
+    : name === "interval"
+    ? modifier & 0xffff
+    : modifier;
+  const size = limits === null ? length : `${limits.precision},${limits.scale}`;
+  return `${name}${modifier < 0 ? "" : `(${size})`}${isArray ? "[]" : ""}`;
 }

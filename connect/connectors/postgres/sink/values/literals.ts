@@ -5,16 +5,17 @@ import { floatToString } from "../../../../data/java_numbers.ts";
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
 import type { Value } from "../../../../data/value.ts";
 import { GEOMETRY_TEXTS } from "./geometry.ts";
+import { impliedTemporalType, type TimeUnit } from "./implied_unit.ts";
 import { jsonText } from "./json_text.ts";
 import { bytesOf, memberOf } from "./members.ts";
-import { fromIsoText, TEMPORAL_TYPES, temporalText, type TemporalType } from "./temporal.ts";
+import { fromIsoText, TEMPORAL_TYPES, temporalText } from "./temporal.ts";
 
 /** The type of a column, with domains resolved. */
 export interface ColumnType {
   /** The name in `pg_type` of the type, or of an array's element type. */
   readonly name: string;
   readonly isArray: boolean;
-  /** The length of a bit string or the precision of a time, or -1. */
+  /** PostgreSQL's type modifier, such as the length of a bit string or the precision of a time, or -1. */
   readonly modifier: number;
 }
 
@@ -23,6 +24,7 @@ export interface LiteralInput {
   readonly value: Value;
   /** Whether the value is from a Debezium change event, which implies its encoding if it has no schema. */
   readonly isFromEvent: boolean;
+  readonly timeUnit?: TimeUnit | null;
 }
 
 const TEMPORAL_COLUMN = /^(?:date|interval|time(?:stamp)?(?:tz)?)$/;
@@ -53,18 +55,6 @@ function bitsText(bytes: Uint8Array, schema: Schema | null, type: ColumnType): s
   return length <= BIT_LENGTH_MAX ? digits.padStart(length, "0") : digits;
 }
 
-/** Debezium's default `time.precision.mode` selects the unit by the precision of the column. */
-function impliedTemporalType({ name, modifier }: ColumnType): TemporalType | undefined {
-  const isMilliseconds = modifier >= 0 && modifier <= 3;
-  const names: Readonly<Record<string, string>> = {
-    date: "Date",
-    time: isMilliseconds ? "Time" : "MicroTime",
-    timestamp: isMilliseconds ? "Timestamp" : "MicroTimestamp",
-    interval: "MicroDuration",
-  };
-  return TEMPORAL_TYPES.get(`io.debezium.time.${names[name]}`);
-}
-
 function numberText(value: number | bigint, input: LiteralInput, type: ColumnType): string {
   const { schema, isFromEvent } = input;
   let temporal = schema?.name === undefined ? undefined : TEMPORAL_TYPES.get(schema.name);
@@ -74,7 +64,9 @@ function numberText(value: number | bigint, input: LiteralInput, type: ColumnTyp
     if (schema?.type === "float32" && !Number.isInteger(value)) return floatToString(Number(value));
     return Object.is(value, -0) ? "-0" : String(value);
   }
-  if (schema === null && isFromEvent) temporal = impliedTemporalType(type);
+  if (schema === null && isFromEvent) {
+    temporal = impliedTemporalType(value, type, input.timeUnit ?? null);
+  }
   if (temporal === undefined || (typeof value === "number" && !Number.isInteger(value))) {
     throw mismatch("a number without a unit", type, "use the TimestampConverter transform");
   }
@@ -161,7 +153,7 @@ function arrayText(input: LiteralInput, items: readonly Value[], type: ColumnTyp
   const schema = input.schema?.type === "array" ? input.schema.items : null;
   const texts = items.map((value) => {
     if (value === null) return "NULL";
-    const item = { schema, value, isFromEvent: input.isFromEvent };
+    const item = { ...input, schema, value };
     const isNested = Array.isArray(value) && !isJson(type);
     return isNested ? arrayText(item, value, type) : quoted(scalarText(item, type));
   });

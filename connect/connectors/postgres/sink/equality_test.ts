@@ -1,0 +1,390 @@
+/** The copy equals its source, or the sink reports a problem whose remedy works. */
+import {
+  assert,
+  assertEquals,
+  assertRejects,
+  assertStringIncludes,
+} from "../../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import {
+  event,
+  type Fields,
+  row,
+  SinkDatabase,
+  struct,
+  TOAST,
+  UPSERT,
+} from "../../../../tests/support/connect/postgres_sink.ts";
+import {
+  type RecordParts,
+  sinkRecord,
+  TestSinkContext,
+} from "../../../../tests/support/connect/sink_context.ts";
+import type { RawConfig } from "../../../config/config_def.ts";
+import { Decimal } from "../../../data/decimal.ts";
+import { parseString } from "../../../data/parse_string.ts";
+import {
+  DATE,
+  decimalSchema,
+  OPTIONAL_STRING,
+  type PrimitiveType,
+  type Schema,
+  STRING,
+} from "../../../data/schema.ts";
+import { type TaskProblem, TaskProblemError } from "../../../data/task_problem.ts";
+import type { Value } from "../../../data/value.ts";
+import { convertToString } from "../../../data/value_text.ts";
+import { SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
+import { confluentSink, debeziumSink } from "./connectors.ts";
+
+type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
+type Field = [Schema, Value];
+
+const EVOLVE = { ...UPSERT, "schema.evolution": "basic" };
+const plain = (type: PrimitiveType, name?: string): Schema => ({ type, optional: false, name });
+const INT = plain("int32");
+const ZONED = plain("string", "io.debezium.time.ZonedTimestamp");
+const MICROS = plain("int64", "io.debezium.time.MicroTimestamp");
+const codesOf = ({ problems }: TestSinkContext) => problems.map(({ code }) => code);
+const tolerant = (partitions = 1) => Object.assign(new TestSinkContext(true), { partitions });
+
+function decimal(precision: number, text: string): Field {
+  const value = Decimal.parse(text);
+  const parameters = new Map([["scale", `${value.scale}`], [
+    "connect.decimal.precision",
+    `${precision}`,
+  ]]);
+  return [{ ...decimalSchema(value.scale), parameters }, value];
+}
+
+let lsn = 0n;
+
+/** Returns a change event with schemas, whose LSN is higher than that of all earlier ones. */
+function change(op: string, id: number | Fields, fields: Fields = {}, table = "t"): RecordParts {
+  const key: Fields = typeof id === "number" ? { id: [INT, id] } : id;
+  const after = struct({ ...key, ...fields });
+  const source = struct({ table: [STRING, table], lsn: [plain("int64"), lsn++] });
+  const value = struct({
+    op: [STRING, op],
+    after: [after.schema!, after.value],
+    source: [source.schema!, source.value],
+  }, "t.Envelope");
+  return { topic: table, key: struct(key), value };
+}
+
+function inSnapshot(id: number, ...records: RecordParts[]): RecordParts[] {
+  const headers = [{ key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId(id) }];
+  return records.map((record) => ({ ...record, headers }));
+}
+
+async function failure(write: Promise<unknown>): Promise<TaskProblem> {
+  return (await assertRejects(() => write, TaskProblemError)).problem;
+}
+
+/** Runs a remedy's SQL, and returns its settings. */
+async function applyRemedy(db: SinkDatabase, { remedy }: TaskProblem): Promise<RawConfig> {
+  const settings: string[][] = [];
+  for (const [, step] of remedy.split(/Alternatively|Otherwise/)[0].matchAll(/`(.*?)`/g)) {
+    if (/^[A-Z]/.test(step)) await db.connection.query(step);
+    else if (!step.startsWith("takhin")) settings.push(step.split("="));
+  }
+  return Object.fromEntries(settings);
+}
+
+/** Expects the problem although errors are tolerated, applies its remedy, and restarts the task. */
+async function remedied(
+  db: SinkDatabase,
+  code: string,
+  config: RawConfig,
+  records: RecordParts[],
+  partitions = 1,
+): Promise<TestSinkContext> {
+  const context = tolerant(partitions);
+  const problem = await failure(db.write(config, [records], { context }));
+  assertEquals(problem.code, code);
+  await db.write({ ...config, ...await applyRemedy(db, problem) }, [records], {
+    context,
+    positions: context.commits,
+  });
+  assertEquals(context.rejected, []);
+  return context;
+}
+
+const family = (action: string) =>
+  `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
+  CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES t ON DELETE ${action});
+  INSERT INTO child VALUES (1, 1)`;
+
+const ORDER: Cases = {
+  async "a foreign key neither cascades nor skips a delete that arrives early"(db) {
+    for (const action of ["CASCADE", "SET NULL", "NO ACTION"]) {
+      for (const records of [[change("d", 1)], inSnapshot(1, change("t", 0), change("r", 2))]) {
+        await db.reset(family(action));
+        await remedied(db, "foreign_key", UPSERT, records);
+        assertEquals([await db.rows(), await db.rows("child")], [["(2)"], ["(1,1)"]]);
+      }
+    }
+  },
+  async "validation warns about the foreign keys of the sink's tables"(db) {
+    await db.reset(family("CASCADE"));
+    const validate = (config: RawConfig) => debeziumSink.validate!(db.config(config), tolerant());
+    assertStringIncludes((await validate({ topics: "a.child" }))[0].message, "such as child can");
+    assertEquals(await validate({ topics: "other" }), []);
+    assertEquals(await validate({ "session.replication.role": "replica" }), []);
+  },
+  async "a truncate in one of several partitions is a problem until a snapshot"(db) {
+    await db.reset();
+    const config = { ...EVOLVE, "truncate.enabled": "true" };
+    await remedied(db, "truncate_unordered", config, [change("c", 1), change("t", 0)], 3);
+    assertEquals(codesOf(await db.write(EVOLVE, [[]])), ["truncate_skipped"]);
+    assertEquals(codesOf(await db.write(EVOLVE, [inSnapshot(1, change("t", 0))])), []);
+    assertEquals(await db.rows(), []);
+  },
+  async "a unique index that partitions violate is a problem"(db) {
+    await db.reset(
+      "CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 1)",
+    );
+    await remedied(db, "unique_unordered", UPSERT, [event("c", 2, { v: 1 })], 2);
+  },
+  async "names that truncation or folding merges stop the task"(db) {
+    await db.reset();
+    const [a, b] = ["a", "b"].map((end) => change("c", 1, {}, "x".repeat(63) + end));
+    await db.write(EVOLVE, [[a]]);
+    const folded = [change("c", 1, {}, "a.b_c"), change("c", 1, {}, "a_b.c")];
+    for (const records of [[b], folded, folded.slice(1)]) {
+      assertEquals((await failure(db.write(EVOLVE, [records]))).code, "table_name_collision");
+    }
+  },
+};
+
+/** Returns three partitions in which snapshots follow lost deletes, and the source's final rows. */
+function historyWithGaps(random: SeededRandom) {
+  const partitions: RecordParts[][] = [[], [], []];
+  const rows = new Map<number, number>();
+  for (let step = 1; step < 60; step++) {
+    const id = random.below(12);
+    if (step % 25 === 0) {
+      for (const key of rows.keys()) if (random.below(2) === 0) rows.delete(key);
+      for (const records of partitions) records.push(...inSnapshot(step, event("t", 0)));
+      for (const [key, v] of rows) {
+        partitions[key % 3].push(...inSnapshot(step, event("r", key, { v })));
+      }
+    } else {
+      rows.set(id, step);
+      partitions[id % 3].push(event("u", id, { v: step }));
+    }
+  }
+  return { partitions, expected: [...rows].map((row) => `(${row})`).sort() };
+}
+
+const SNAPSHOTS: Cases = {
+  async "a snapshot replaces the rows, however concurrent tasks interleave and replay"(db) {
+    for (let seed = 1; seed <= 3; seed++) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (99, 0)");
+      const random = new SeededRandom(seed);
+      const { partitions, expected } = historyWithGaps(random);
+      const consume = async (partition: number) => {
+        const records = partitions[partition].map((parts, offset) =>
+          sinkRecord(offset, { ...parts, partition })
+        );
+        const task = await debeziumSink.open(db.config(UPSERT), tolerant(3));
+        await using _ = { [Symbol.asyncDispose]: () => task.close() };
+        while (records.length > 0) await task.put(records.splice(0, 1 + random.below(12)));
+      };
+      await Promise.all([0, 1, 2].slice(0, seed).map(consume));
+      await Promise.all([0, 1, 2].slice(seed).map(consume));
+      assertEquals(await db.rows(), expected);
+      await consume(seed % 3);
+      assertEquals(await db.rows(), expected);
+    }
+  },
+  async "a snapshot keeps the rows of a shared table, and of a sink without deletes"(db) {
+    const cases: [RawConfig, string[]][] = [
+      [{ "collection.name.format": "t", topics: "t,u" }, ["stale_rows"]],
+      [{ "delete.enabled": "false" }, []],
+    ];
+    for (const [config, codes] of cases) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)");
+      const context = await db.write({ ...UPSERT, ...config }, [
+        inSnapshot(1, change("t", 0), change("r", 1)),
+      ]);
+      assertEquals([codesOf(context), await db.rows()], [codes, ["(1)", "(9)"]]);
+    }
+  },
+  async "a role that cannot create the state table gets a remedy"(db) {
+    await db.reset(`CREATE TABLE t (id int PRIMARY KEY); CREATE ROLE w LOGIN PASSWORD 'p';
+      GRANT USAGE ON SCHEMA public TO w; GRANT ALL ON t TO w`);
+    const config = { ...UPSERT, "connection.username": "w", "connection.password": "p" };
+    await remedied(db, "state_table_missing", config, inSnapshot(1, change("t", 0)));
+    await db.connection.query("DROP SCHEMA takhin_w CASCADE");
+    const denied = await failure(
+      db.write({ ...config, "session.replication.role": "replica" }, []),
+    );
+    assertEquals(denied.code, "replication_role_denied");
+  },
+};
+
+const list = ([items, value]: Field): Field => [{ type: "array", optional: false, items }, [value]];
+
+/** A value before and after a migration, and the text of the second. */
+const RETYPES: [Field, Field, string][] = [
+  [decimal(10, "1.25"), decimal(12, "0.0049"), "0.0049"],
+  [decimal(3, "1.25"), decimal(6, "1000.25"), "1000.25"],
+  [list(decimal(10, "1.25")), list(decimal(12, "0.0049")), "{0.0049}"],
+  [[DATE, 1], [MICROS, 1n], '"1970-01-01 00:00:00.000001"'],
+  [[plain("float32"), 1.5], [plain("float64"), 1.23456789012], "1.23456789012"],
+  [[INT, 1], [plain("int64"), 2n ** 31n], "2147483648"],
+  [[INT, 1], decimal(5, "1.5"), "1.5"],
+  [[INT, 1], [STRING, "a"], "a"],
+];
+
+const MIGRATIONS: Cases = {
+  async "a retyped column is widened, or the task names the statement"(db) {
+    for (const [before, after, text] of RETYPES) {
+      const records = [change("c", 1, { v: before }), change("c", 2, { v: after })];
+      await db.reset();
+      await db.write(EVOLVE, [records]);
+      assertEquals((await db.rows())[1], `(2,${text})`);
+      await db.reset();
+      await db.write(EVOLVE, [records.slice(0, 1)]);
+      await remedied(db, "column_too_narrow", UPSERT, records);
+      assertEquals((await db.rows())[1], `(2,${text})`);
+    }
+  },
+  async "a value that its column would round is a bad record"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY, n numeric(4,2), at timestamp(0), r real)");
+    const rounded = [{ n: 1e-9 }, { at: "2024-01-01T00:00:00.5" }, { r: 16777217 }];
+    const exact = { n: "99.9900", at: "2024-01-01T00:00:00.000Z", r: 1.1 };
+    const records = [...rounded, exact].map((fields, id) => row(id, fields));
+    const { rejected } = await db.write(UPSERT, [records], { context: tolerant() });
+    assertEquals(await db.rows(), ['(3,99.99,"2024-01-01 00:00:00",1.1)']);
+    assert(rejected.every(({ message }) => message.includes("ALTER TABLE")));
+  },
+  async "a column with an unrelated type gets that type from a snapshot"(db) {
+    await db.reset();
+    const v: Field = [plain("boolean"), true];
+    const context = await db.write(EVOLVE, [[
+      change("c", 1, { v: [INT, 1] }),
+      change("c", 2, { v }),
+    ]]);
+    assertEquals(codesOf(context), ["column_incomplete"]);
+    await db.write(EVOLVE, [inSnapshot(1, change("t", 0), change("r", 1, { v }))], { context });
+    assertEquals([codesOf(context), await db.rows()], [[], ["(1,t)"]]);
+  },
+  async "an added column is not filled with a default that the source's rows may lack"(db) {
+    await db.reset();
+    const added: Fields = {
+      at: [{ ...ZONED, defaultValue: "1970-01-01T00:00:00.000000Z" }, "2024-01-01T00:00:00Z"],
+      s: [{ type: "boolean", optional: true, defaultValue: true }, true],
+      c: [{ ...STRING, defaultValue: "x" }, "y"],
+    };
+    const context = await db.write(EVOLVE, [[change("c", 1)], [change("c", 2, added)]]);
+    assertEquals([(await db.rows())[0], codesOf(context)], ["(1,,,x)", ["column_incomplete"]]);
+  },
+  async "a column that later events lack is reported, also after a restart"(db) {
+    for (const rest of [{}, { renamed: [OPTIONAL_STRING, TOAST] }] as Fields[]) {
+      await db.reset();
+      const older = change("c", 2);
+      assertEquals(
+        codesOf(await db.write(EVOLVE, [[change("r", 1, { v: [STRING, "a"] }), older]])),
+        [],
+      );
+      const { problems } = await db.write(EVOLVE, [[change("u", 1, rest)]]);
+      await applyRemedy(db, problems.find(({ code }) => code === "stale_column")!);
+      assertEquals(
+        codesOf(await db.write(EVOLVE, [[]])),
+        rest.renamed ? ["column_incomplete"] : [],
+      );
+    }
+  },
+  async "a table that no longer suits the events is a problem, not a bad record"(db) {
+    const v: Field = [STRING, "a"];
+    const cases: [string, RecordParts][] = [
+      ["column_required", change("c", 2, { v: [OPTIONAL_STRING, null] })],
+      ["column_required", change("c", 2)],
+      ["column_missing", change("c", 2, { v, w: v })],
+      ["key_mismatch", change("c", { renamed: [INT, 2] }, { v })],
+      ["key_mismatch", change("c", { id: [INT, 1], v: [STRING, "b"] })],
+      ["key_mismatch", change("c", { id: [INT, 1], w: v }, { v })],
+    ];
+    for (const [code, record] of cases) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY, v text NOT NULL)");
+      await remedied(db, code, UPSERT, [change("c", 1, { v }), record]);
+      assertEquals((await db.rows()).length, 2);
+    }
+  },
+};
+
+const KEYS: [Field, Value][] = [
+  [[plain("bytes"), Uint8Array.of(1)], Uint8Array.of(255, 0)],
+  [[ZONED, "2024-01-02T00:00:00.000Z"], "2024-01-02T03:04:05.678Z"],
+  [decimal(6, "1.10"), Decimal.parse("2.00")],
+  [[STRING, "2024-01-02"], "10:00:00.000Z"],
+  [[plain("float64"), 0.1], 2],
+  [[DATE, 19000], 19001],
+];
+
+const VALUES: Cases = {
+  async "a key change keeps a TOAST value, whatever type the header converter guesses"(db) {
+    await db.reset();
+    const header = (key: string, fields: Fields) => {
+      const { schema, value } = struct(fields);
+      return [{ key: `__debezium.${key}`, ...parseString(convertToString(schema, value)) }];
+    };
+    const keys = KEYS.flatMap(([id, next]) =>
+      ([{}, { n: [STRING, "a"] }] as Fields[]).map((
+        rest,
+      ): Fields[] => [{ id, ...rest }, { id: [id[0], next], ...rest }])
+    );
+    await db.write(
+      EVOLVE,
+      keys.map(([from, to], index) => [
+        change("c", from, { big: [STRING, "kept"] }, `t${index}`),
+        { ...change("d", from, {}, `t${index}`), headers: header("newkey", to) },
+        {
+          ...change("c", to, { big: [STRING, TOAST] }, `t${index}`),
+          headers: header("oldkey", from),
+        },
+      ]),
+    );
+    for (const index of keys.keys()) {
+      assertEquals(await db.rows(`(SELECT big FROM t${index})`), ["(kept)"]);
+    }
+  },
+  async "an upsert of an existing row may omit a constrained column"(db) {
+    for (const constraint of ["NOT NULL", "CHECK (a IS NOT NULL)"]) {
+      await db.reset(
+        `CREATE TABLE t (id int PRIMARY KEY, a int ${constraint}, b int); INSERT INTO t VALUES (1, 1, 1)`,
+      );
+      const { rejected } = await db.write(UPSERT, [[row(1, { b: 2 }), row(2, { b: 2 })]], {
+        context: tolerant(),
+      });
+      assertEquals([await db.rows(), rejected.length], [["(1,1,2)"], 1]);
+    }
+  },
+  async "the unit of a timestamp without a schema is not taken from the target"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY, a timestamp, b timestamp(3))");
+    const ms = Date.UTC(2024, 4, 5, 10);
+    await remedied(db, "time_unit_unknown", UPSERT, [event("c", 1, { a: ms, b: ms * 1000 })]);
+    assertEquals(await db.rows(), ['(1,"2024-05-05 10:00:00","2024-05-05 10:00:00")']);
+  },
+  async "Confluent's class keeps a null that the converter is set to keep"(db) {
+    await db.reset("CREATE TABLE t (v text)");
+    const value = struct({ v: [{ ...OPTIONAL_STRING, defaultValue: "x" }, null] });
+    await db.write({ "value.converter.replace.null.with.default": "false" }, [[{ value }]], {
+      connector: confluentSink,
+    });
+    await db.write({}, [[{ value }]], { connector: confluentSink });
+    assertEquals(await db.rows(), ["()", "(x)"]);
+  },
+};
+
+postgresTest("PostgreSQL sink: equality", async (test) => {
+  await using server = await PostgresServer.start();
+  await using connection = await server.connect();
+  const db = new SinkDatabase(server, connection);
+  for (const [name, run] of [ORDER, SNAPSHOTS, MIGRATIONS, VALUES].flatMap(Object.entries)) {
+    await test.step(name, () => run(db));
+  }
+});

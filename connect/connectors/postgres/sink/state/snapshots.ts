@@ -1,0 +1,182 @@
+/**
+ * Replaces a table's rows when its source repeats a snapshot (ADR 51). The snapshot starts with a marker
+ * in every partition. The first marker that any task reads empties the table, and from then on the
+ * records before the other markers are superseded.
+ */
+import { z } from "zod";
+import type { SinkRecord } from "../../../../data/record.ts";
+import { quoteIdentifier } from "../../connection.ts";
+import type { Change } from "../changes.ts";
+import { foreignKeyProblem } from "../order.ts";
+import { problemError, problemOf, snapshotAdvice, sourceField, sqlRemedy } from "../problems.ts";
+import type { SinkSession } from "../session.ts";
+import { isDataError, isForeignKeyViolation } from "../sql_errors.ts";
+import { hasRows, readTable, type Table, tableSql } from "../table.ts";
+import { beginShared, withLock } from "../transaction.ts";
+
+const ENTRY = "snapshot";
+
+/**
+ * A record that is this much newer than the first marker is never superseded. Its partition may have
+ * no marker, because it was added later, or because retention has deleted the marker.
+ */
+const CLOCK_SKEW_MS_MAX = 5_000;
+
+const SNAPSHOT = z.object({
+  id: z.string(),
+  topic: z.string(),
+  timestamp: z.number().nullable(),
+  replacesRows: z.boolean(),
+  /** The offset of the marker, for each partition that has reached it. */
+  offsets: z.record(z.string(), z.int()),
+});
+
+type Snapshot = z.infer<typeof SNAPSHOT>;
+
+function isSuperseded({ origin, timestamp }: SinkRecord, snapshot: Snapshot | null): boolean {
+  if (!snapshot?.replacesRows || snapshot.topic !== origin.topic) return false;
+  return origin.offset < (snapshot.offsets[origin.partition] ?? Infinity) &&
+    (timestamp ?? 0) <= (snapshot.timestamp ?? Infinity) + CLOCK_SKEW_MS_MAX;
+}
+
+function isNew({ snapshotId, record: { origin } }: Change, snapshot: Snapshot | null): boolean {
+  if (snapshotId === null) return false;
+  if (snapshot === null || snapshotId > snapshot.id) return true;
+  return snapshotId === snapshot.id && origin.topic === snapshot.topic &&
+    snapshot.offsets[origin.partition] === undefined;
+}
+
+const lastPart = (topic: string): string => topic.slice(topic.lastIndexOf(".") + 1);
+
+export class Snapshots {
+  /** The topics that have been assigned to this task. */
+  readonly topics = new Set<string>();
+  /** The topic of each table name, or null if it has several. */
+  private readonly feeders = new Map<string, string | null>();
+  /** The snapshots by which the current batch was filtered, by table name. */
+  private readonly current = new Map<string, Snapshot | null>();
+  private readonly lock: string;
+
+  constructor(private readonly session: SinkSession) {
+    this.lock = `snapshots of ${session.context.connectorName}`;
+  }
+
+  /** Applies the markers, and returns the changes that remain to be written. */
+  async apply(changes: readonly Change[]): Promise<Change[]> {
+    const { current, feeders } = this;
+    current.clear();
+    for (const { tableName, record: { origin: { topic } } } of changes) {
+      if (feeders.get(tableName) !== topic) {
+        feeders.set(tableName, feeders.has(tableName) ? null : topic);
+      }
+      if (!current.has(tableName)) current.set(tableName, this.stored(tableName));
+    }
+    for (const change of changes) {
+      if (!isNew(change, current.get(change.tableName)!) || !await this.hasState(change)) continue;
+      await withLock(this.session.database, this.lock, () => this.reach(change));
+      current.set(change.tableName, this.stored(change.tableName));
+    }
+    return changes.filter(({ kind, snapshotId, record, tableName }) =>
+      !(kind === "truncate" && snapshotId !== null) &&
+      !isSuperseded(record, current.get(tableName)!)
+    );
+  }
+
+  /** Starts the batch's transaction. Returns false if another task has started a snapshot since `apply`. */
+  async begin(): Promise<boolean> {
+    await beginShared(this.session.database, this.lock);
+    await this.session.state.load();
+    return this.current.entries().every(([name, used]) => this.stored(name)?.id === used?.id);
+  }
+
+  private get removesRows(): boolean {
+    const { deletes, truncates, insertMode } = this.session.settings;
+    return (deletes === "apply" || truncates === "apply") && insertMode !== "update";
+  }
+
+  private stored(tableName: string): Snapshot | null {
+    const value = this.session.state.get(tableSql(tableName, this.session.settings), ENTRY);
+    return value === undefined ? null : SNAPSHOT.parse(JSON.parse(value));
+  }
+
+  private async hasState({ record }: Change): Promise<boolean> {
+    const { state, settings: { connection: { user } } } = this.session;
+    if (!this.removesRows || await state.create()) return state.exists;
+    const schema = quoteIdentifier(`takhin_${user}`);
+    throw problemError(record, {
+      code: "state_table_missing",
+      cause: "The sink needs a table to track the snapshot, but its role cannot create one",
+      remedy: sqlRemedy(`CREATE SCHEMA ${schema} AUTHORIZATION ${quoteIdentifier(user)}`),
+    });
+  }
+
+  private async reach(change: Change): Promise<void> {
+    const { state, settings, differences } = this.session;
+    const { origin: { topic, partition, offset }, timestamp } = change.record;
+    const target = tableSql(change.tableName, settings);
+    await state.load();
+    let snapshot = this.stored(change.tableName);
+    if (!isNew(change, snapshot)) return;
+    if (snapshot === null || snapshot.id !== change.snapshotId) {
+      await differences.clear(target);
+      const replacesRows = this.removesRows && await this.empty(change, target);
+      snapshot = { id: change.snapshotId!, topic, timestamp, replacesRows, offsets: {} };
+    }
+    snapshot.offsets[partition] = offset;
+    await state.set({ target, name: ENTRY, value: JSON.stringify(snapshot) });
+  }
+
+  /** Returns false if the rows must stay, because the snapshot might not restore all of them. */
+  private async empty(change: Change, target: string): Promise<boolean> {
+    const { database, differences, hasOnePartition } = this.session;
+    const { record } = change;
+    const hasMarkers = sourceField(record, "table") !== null ||
+      await hasOnePartition(record.origin.topic);
+    const isSafe = hasMarkers && this.hasOneSource(change);
+    const table = await readTable(database, target);
+    if (table === null || !await hasRows(database, table)) return isSafe;
+    if (isSafe) {
+      await this.deleteRows(record, table);
+      return true;
+    }
+    const reason = hasMarkers
+      ? "other source tables may be written to it"
+      : "its records are unwrapped, and their topic has several partitions";
+    const problem = problemOf(record, {
+      code: "stale_rows",
+      cause: `The snapshot did not remove deleted rows from ${target}, because ${reason}`,
+      remedy: `While the source tables are idle, run \`DELETE FROM ${target}\` in the target ` +
+        `database, and then ${snapshotAdvice(record)}, with a --table for each of them`,
+    });
+    await differences.add(table, problem);
+    return false;
+  }
+
+  private async deleteRows(record: SinkRecord, table: Table): Promise<void> {
+    const cascade = table.cascades.find(({ onDelete, isSelf }) => onDelete && !isSelf);
+    if (cascade !== undefined) throw foreignKeyProblem(record, table, cascade.name);
+    try {
+      // TRUNCATE would need another privilege, and rejects a table that a foreign key refers to.
+      await this.session.database.query(`SET CONSTRAINTS ALL IMMEDIATE; DELETE FROM ${table.sql}`);
+    } catch (error) {
+      if (!isDataError(error) || !isForeignKeyViolation(error)) throw error;
+      throw foreignKeyProblem(record, table, error.constraint);
+    }
+  }
+
+  /** Whether the names show that no other source table is routed to the target table. */
+  private hasOneSource({ record, tableName }: Change): boolean {
+    const { tableFormat, topics } = this.session.settings;
+    const { topic } = record.origin;
+    if (this.feeders.get(tableName) === null) return false;
+    const table = (sourceField(record, "table") ?? lastPart(topic)).replace(/[^\w.-]/g, "_");
+    const hasTable = tableFormat.includes("${source.table}");
+    const hasTopic = tableFormat.includes("${topic}");
+    if (hasTable && tableFormat.includes("${source.schema}")) return true;
+    if (!hasTable && !topic.endsWith(table)) return false;
+    if (topics?.length === 1 || (hasTopic && record.topic === topic)) return true;
+    const hasNamesake = [...this.topics, ...topics ?? []]
+      .some((other) => other !== topic && lastPart(other) === lastPart(topic));
+    return !hasNamesake && (hasTable || (hasTopic && record.topic.endsWith(table)));
+  }
+}
