@@ -3,6 +3,7 @@ import type { SourceConnector } from "../../../plugins/plugin.ts";
 import { SOURCE_KEYS } from "./config/keys.ts";
 import { checkOffsets } from "./offset.ts";
 import { monitorPausedSlot } from "./slot_monitor.ts";
+import { checkSnapshot } from "./tables/snapshot_scope.ts";
 import { readChanges } from "./task.ts";
 import { validate } from "./validation.ts";
 
@@ -14,6 +15,7 @@ export const postgresSource: SourceConnector = {
   verifiesOffset: true,
   validate,
   checkOffsets,
+  checkSnapshot,
   read: readChanges,
   whilePaused: monitorPausedSlot,
 };

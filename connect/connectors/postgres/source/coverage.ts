@@ -1,6 +1,13 @@
 /** Finds the changes that the topics will lack, and the writes that publishing a table will block. */
+import type { TaskProblem } from "../../../data/task_problem.ts";
 import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
-import { isCaptured, qualifiedName, type SourceConfig } from "./config/source_config.ts";
+import { withoutSalt } from "./config/column_rules.ts";
+import {
+  isCaptured,
+  qualifiedName,
+  type SourceConfig,
+  type TableName,
+} from "./config/source_config.ts";
 import { type CatalogTable, describeTables, type ListedTable } from "./database/catalog.ts";
 import type { ServerInfo } from "./database/database.ts";
 import {
@@ -17,6 +24,35 @@ import { tableTopic } from "./events/topics.ts";
 const WARNINGS_PER_KEY_MAX = 10;
 
 const quoted = ({ schema, name }: ListedTable | CatalogTable) => quoteIdentifier(schema, name);
+
+/** A warning for validation, and the same as a running task's problem. */
+export interface Finding extends FormatWarning {
+  readonly problem: TaskProblem;
+  /** Whether a running task's remedy must end with a snapshot of the table. */
+  readonly needsSnapshot: boolean;
+}
+
+export const NOT_PUBLISHED = "table_not_published";
+/** The changes are captured, but not in the topic that has the table's snapshot. */
+const IN_OTHER_TOPIC = "changes_in_other_topic";
+
+function finding(
+  key: string,
+  code: string,
+  table: TableName | null,
+  cause: string,
+  remedy: string,
+): Finding {
+  return {
+    key,
+    message: `${cause} ${remedy.replace(/ `(.*)`\.$/s, ": $1")}`,
+    problem: { code, table: table && qualifiedName(table), cause, remedy },
+    needsSnapshot: code === NOT_PUBLISHED,
+  };
+}
+
+const gap = (code: string, table: TableName | null, cause: string, remedy: string): Finding =>
+  finding("publication.name", code, table, cause, remedy);
 
 /** The publication as it will be once the task has created or updated it. */
 class Coverage {
@@ -53,24 +89,34 @@ class Coverage {
   }
 
   /** Returns why a captured table's topic will lack changes, or null if it gets all of them. */
-  findGap(table: ListedTable): string | null {
+  findGap(table: ListedTable): Finding | null {
     const name = qualifiedName(table);
     if (table.isPartitioned && !this.isViaRoot) return this.findPartitionGap(table);
-    if (!table.isLogged) return `The table ${name} is unlogged, so its changes cannot be captured.`;
+    if (!table.isLogged) {
+      const cause = `The table ${name} is unlogged, so its changes cannot be captured.`;
+      return gap(NOT_PUBLISHED, table, cause, `Run \`ALTER TABLE ${quoted(table)} SET LOGGED\`.`);
+    }
     const source = this.streamedAs(table);
     if (source === null) {
       const publication = this.config["publication.name"];
-      return `The publication ${publication} omits ${name}, so its changes are not captured. ` +
-        `Run: ALTER PUBLICATION ${quoteIdentifier(publication)} ADD TABLE ${quoted(table)}`;
+      const cause =
+        `The publication ${publication} omits ${name}, so its changes are not captured.`;
+      const sql = `ALTER PUBLICATION ${quoteIdentifier(publication)} ADD TABLE ${quoted(table)}`;
+      return gap(NOT_PUBLISHED, table, cause, `Run \`${sql}\`.`);
     }
     if (source !== table) {
-      return `Changes of the partition ${name} are published as changes of ` +
-        `${qualifiedName(source)}. Capture that table instead of its partitions.`;
+      const cause = `Changes of the partition ${name} are published as changes of ${
+        qualifiedName(source)
+      }.`;
+      const code = isCaptured(this.config, source) ? IN_OTHER_TOPIC : "parent_not_captured";
+      return gap(code, table, cause, "Capture that table instead of its partitions.");
     }
     const child = table.isPartitioned ? undefined : this.findUncaptured(table);
     if (child === undefined) return null;
-    return `The table ${qualifiedName(child)} inherits from ${name} but is not captured, so a ` +
-      `snapshot of ${name} has its rows, and the stream lacks their changes. Capture both tables.`;
+    const cause =
+      `The table ${qualifiedName(child)} inherits from ${name} but is not captured, so a ` +
+      `snapshot of ${name} has its rows, and the stream lacks their changes.`;
+    return gap("child_not_captured", table, cause, "Capture both tables.");
   }
 
   private findUncaptured(parent: ListedTable): ListedTable | undefined {
@@ -78,36 +124,38 @@ class Coverage {
       .find((table) => !table.isPartitioned && !isCaptured(this.config, table));
   }
 
-  private findPartitionGap(table: ListedTable): string | null {
+  private findPartitionGap(table: ListedTable): Finding {
     const name = qualifiedName(table);
     const fix = this.publication === null
       ? "set publish.via.partition.root=true"
-      : `run: ALTER PUBLICATION ${quoteIdentifier(this.config["publication.name"])} ` +
-        "SET (publish_via_partition_root)";
+      : `run \`ALTER PUBLICATION ${quoteIdentifier(this.config["publication.name"])} ` +
+        "SET (publish_via_partition_root)`.";
     const partition = this.findUncaptured(table);
     if (partition !== undefined) {
-      return `Changes of ${name} are published under the names of its partitions, and the ` +
-        `partition ${qualifiedName(partition)} is not captured. Capture the partitions, or ${fix}`;
+      const cause = `Changes of ${name} are published under the names of its partitions, and the ` +
+        `partition ${qualifiedName(partition)} is not captured.`;
+      return gap(NOT_PUBLISHED, table, cause, `Capture the partitions, or ${fix}`);
     }
-    return `Changes of ${name} go to the topics of its partitions, so its own topic gets at most ` +
-      `a snapshot. Capture only the partitions, or ${fix}`;
+    const cause =
+      `Changes of ${name} go to the topics of its partitions, so its own topic gets at most a snapshot.`;
+    return gap(IN_OTHER_TOPIC, table, cause, `Capture only the partitions, or ${fix}`);
   }
 }
 
-function identityWarning(table: CatalogTable): FormatWarning {
+function identityWarning(table: CatalogTable): Finding {
   const [lacks, fix] = table.identityClause === "NOTHING"
     ? ["has REPLICA IDENTITY NOTHING", "Run"]
     : ["has no primary key or replica identity", "Add a primary key, or run"];
-  const message = `The table ${qualifiedName(table)} ${lacks}, so PostgreSQL will reject each ` +
-    `UPDATE and DELETE on it once it is published. ${fix}: ` +
-    `ALTER TABLE ${quoted(table)} REPLICA IDENTITY FULL`;
-  return { key: "publication.autocreate.mode", message };
+  const cause = `The table ${qualifiedName(table)} ${lacks}, so PostgreSQL will reject each ` +
+    "UPDATE and DELETE on it once it is published.";
+  const remedy = `${fix} \`ALTER TABLE ${quoted(table)} REPLICA IDENTITY FULL\`.`;
+  return finding("publication.autocreate.mode", "writes_blocked", table, cause, remedy);
 }
 
 function generatedIdentityWarning(
   table: CatalogTable,
   publication: Publication | null,
-): FormatWarning[] {
+): Finding[] {
   const column = table.columns.find(({ name, isGenerated, isVirtual }) =>
     isGenerated && (isVirtual || !publication?.hasGeneratedColumns) &&
     (table.identityColumns?.includes(name) ?? true)
@@ -116,10 +164,10 @@ function generatedIdentityWarning(
   const fix = column.isVirtual
     ? "Use the primary key as the replica identity."
     : "Use a publication with publish_generated_columns = stored.";
-  const message = `The replica identity of ${qualifiedName(table)} has the generated column ` +
+  const cause = `The replica identity of ${qualifiedName(table)} has the generated column ` +
     `${column.name}, so PostgreSQL will reject each UPDATE and DELETE on the table once it is ` +
-    `published. ${fix}`;
-  return [{ key: "publication.autocreate.mode", message }];
+    "published.";
+  return [finding("publication.autocreate.mode", "writes_blocked", table, cause, fix)];
 }
 
 /** Applies `replica.identity.autoset.values`. The key approximates `DEFAULT` and `USING INDEX`. */
@@ -136,17 +184,25 @@ export async function publicationWarnings(
   server: ServerInfo,
   publication: Publication | null,
   tables: readonly ListedTable[],
-): Promise<FormatWarning[]> {
+): Promise<Finding[]> {
   const operations = [...OPERATION_NAMES.keys()].filter((op) =>
     publication?.operations[op] ?? publishedOperations(config).includes(op)
   );
-  const omitted = [...OPERATION_NAMES]
-    .filter(([op]) => !operations.includes(op) && !config["skipped.operations"].has(op))
-    .map(([, op]) => `The publication ${config["publication.name"]} omits each ${op}.`);
+  const name = config["publication.name"];
+  const wanted = [...OPERATION_NAMES].filter(([op]) =>
+    operations.includes(op) || !config["skipped.operations"].has(op)
+  );
+  const remedy = `Run \`ALTER PUBLICATION ${quoteIdentifier(name)} SET (publish = '${
+    wanted.map(([, op]) => op)
+  }')\`.`;
+  const omitted = wanted.filter(([op]) => !operations.includes(op))
+    .map(([, op]) =>
+      gap("operation_not_published", null, `The publication ${name} omits each ${op}.`, remedy)
+    );
   const coverage = new Coverage(config, publication, tables);
   const gaps = tables.filter((table) => isCaptured(config, table))
     .flatMap((table) => coverage.findGap(table) ?? []);
-  const warnings = [...omitted, ...gaps].map((message) => ({ key: "publication.name", message }));
+  const warnings = [...omitted, ...gaps];
   if (!operations.includes("u") && !operations.includes("d")) return warnings;
   const withRows = [...coverage.members].filter((table) => !table.isPartitioned);
   const blocked = (await describeTables(connection, withRows)).flatMap((current) => {
@@ -162,21 +218,51 @@ export async function publicationWarnings(
 export function filterWarnings(
   config: SourceConfig,
   tables: readonly ListedTable[],
-): FormatWarning[] {
+): Finding[] {
+  const key = "table.include.list";
   const captured = tables.filter((table) => isCaptured(config, table));
   const names = captured.map(qualifiedName);
+  const notFound = (cause: string, remedy: string): Finding =>
+    finding(key, "table_not_found", null, cause, remedy);
   const unmatched = captured.length === 0
-    ? ["No table matches the filters. Patterns of tables have the form schema.table."]
-    : config["table.include.list"].filter((pattern) => !names.some((n) => pattern.matches(n)))
-      .map(({ source }) => `No captured table matches ${source}.`);
+    ? [notFound("No table matches the filters.", "Patterns of tables have the form schema.table.")]
+    : config[key].filter((pattern) => !names.some((n) => pattern.matches(n)))
+      .map(({ source }) =>
+        notFound(`No captured table matches ${source}.`, `Create the table, or correct ${key}.`)
+      );
   const shared = [...Map.groupBy(captured, (table) => tableTopic(config, table))]
     .filter(([, sharing]) => sharing.length > 1)
-    .map(([topic, [first, second]]) =>
-      `The tables ${qualifiedName(first)} and ${qualifiedName(second)} share the topic ${topic}, ` +
-      "because topic names have only ASCII letters, digits, dots, hyphens and underscores. " +
-      "Capture them with separate connectors."
-    );
-  return [...unmatched, ...shared].map((message) => ({ key: "table.include.list", message }));
+    .map(([topic, [first, second]]) => {
+      const cause =
+        `The tables ${qualifiedName(first)} and ${
+          qualifiedName(second)
+        } share the topic ${topic}, ` +
+        "because topic names have only ASCII letters, digits, dots, hyphens and underscores.";
+      return finding(key, "topic_shared", second, cause, "Capture them with separate connectors.");
+    });
+  return [...unmatched, ...shared];
+}
+
+/** Finds the patterns that hide no column, as after a typo or a rename. */
+export function columnRuleWarnings(
+  config: SourceConfig,
+  captured: readonly CatalogTable[],
+): Finding[] {
+  const names = captured.flatMap((table) =>
+    table.columns.map(({ name }) => `${qualifiedName(table)}.${name}`)
+  );
+  const excluded = "column.exclude.list";
+  return [{ key: excluded, columns: config[excluded] }, ...config.columnRules].flatMap((
+    { key, columns },
+  ) =>
+    columns.filter((pattern) => !names.some((name) => pattern.matches(name))).map(({ source }) => {
+      const cause = `No captured column matches ${source} in ${
+        withoutSalt(key)
+      }, so it hides nothing.`;
+      const remedy = "Correct or remove the pattern, which has the form schema.table.column.";
+      return finding(excluded, "column_not_found", null, cause, remedy);
+    })
+  );
 }
 
 /** Replaces the excess warnings of each key by their number. */

@@ -113,8 +113,8 @@ async function lostPosition(db: CdcDatabase): Promise<void> {
   await db.sql("SELECT pg_drop_replication_slot('debezium')");
   await rejects("the replication slot debezium does not exist");
   await using run = db.run({ "snapshot.mode": "when_needed" }, committed);
-  await run.untilCount(3);
-  assertEquals(committed.records.map(summary), ["c 2", "r 1", "r 2"]);
+  await run.untilCount(4);
+  assertEquals(committed.records.map(summary), ["c 2", "t", "r 1", "r 2"]);
 }
 
 async function writesDuringSnapshot(db: CdcDatabase): Promise<void> {
@@ -203,6 +203,8 @@ async function snapshotModes(db: CdcDatabase): Promise<void> {
     await run.untilCount(3);
     assertEquals(committed.records.map(summary), ["d 2", "tombstone", "r 1 a"]);
   }
+  await db.untilSlotsAreIdle();
+  await db.sql("SELECT pg_replication_slot_advance('debezium', pg_current_wal_lsn())");
   await db.sql("INSERT INTO t VALUES (3)");
   await using reset = db.run();
   await reset.untilStreaming();

@@ -9,6 +9,7 @@ import { EventWriter } from "./events/event_writer.ts";
 import { type FormatSettings, type TableDefinition, TableFormat } from "./events/table_format.ts";
 import { type Position, sourcePartition, toOffset } from "./offset.ts";
 import { identityFields, type WalIdentity } from "./wal_identity.ts";
+import { TableLedger } from "./tables/table_ledger.ts";
 
 /**
  * The garbage collector copies the batch in progress, so larger ones are slower. A batch also ends
@@ -18,6 +19,7 @@ export const BATCH_RECORDS_MAX = 256;
 
 export class Session implements FormatSettings {
   readonly writer: EventWriter;
+  readonly ledger: TableLedger;
   readonly moneyScale: number;
   /** The LSN of the last committed offset. Nothing later is ever confirmed to the server. */
   committedLsn = 0n;
@@ -39,13 +41,14 @@ export class Session implements FormatSettings {
     readonly server: ServerInfo,
   ) {
     this.writer = new EventWriter(config, context.clock);
+    this.ledger = new TableLedger(this);
     this.moneyScale = server.moneyScale;
     const message =
       "a record lacks a value; event.converting.failure.handling.mode=fail would stop the task";
     this.lostValue = new RateLimitedWarning(message, context.logger, context.clock);
   }
 
-  /** Returns the pending records, with the position after them. */
+  /** Returns the pending records, with the position after them as the last offset. */
   takeBatch(position: Position): SourceBatch {
     const partition = sourcePartition(this.config["topic.prefix"]);
     const onCommit = () => {
@@ -55,7 +58,7 @@ export class Session implements FormatSettings {
     };
     return {
       records: this.writer.take(),
-      offsets: [{
+      offsets: [...this.ledger.takeOffsets(), {
         partition,
         offset: { ...toOffset(position), ...identityFields(this.walIdentity, position.lsn) },
       }],

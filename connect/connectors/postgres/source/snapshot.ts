@@ -1,5 +1,6 @@
 /** Reads the existing rows of the captured tables in one transaction. */
 import { FatalError, RetriableError } from "../../../data/errors.ts";
+import type { Header } from "../../../data/record.ts";
 import type { Struct } from "../../../data/value.ts";
 import type { SourceBatch } from "../../../plugins/plugin.ts";
 import {
@@ -8,12 +9,8 @@ import {
   quoteIdentifier,
   quoteLiteral,
 } from "../connection.ts";
-import {
-  isCaptured,
-  isInSnapshot,
-  qualifiedName,
-  type SourceConfig,
-} from "./config/source_config.ts";
+import { snapshotId } from "../snapshot_marker.ts";
+import { isCaptured, qualifiedName, type SourceConfig } from "./config/source_config.ts";
 import {
   type CatalogTable,
   describeTables,
@@ -35,6 +32,9 @@ import {
 import type { Position } from "./offset.ts";
 import { snapshotRowLimit } from "./row_limit.ts";
 import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
+import { INCOMPLETE } from "./tables/migrations.ts";
+import type { SnapshotScope } from "./tables/snapshot_scope.ts";
+import type { TableShape } from "./tables/table_shape.ts";
 
 /** The table, one of its columns or its schema was dropped or renamed. */
 const CHANGED_CONCURRENTLY = ["42P01", "42703", "3F000"];
@@ -57,6 +57,26 @@ const ESCAPES: Readonly<Record<string, string>> = {
 interface SnapshotTable {
   readonly format: TableFormat;
   readonly select: string;
+  /** Whether its rows replace the earlier records of its topic. */
+  readonly isReplaced: boolean;
+}
+
+export interface SnapshotPoint {
+  readonly lsn: bigint;
+  readonly xid: bigint;
+}
+
+/** Starts the transaction, in the exported snapshot if there is one. */
+export async function beginTransaction(
+  connection: PostgresConnection,
+  { name, lsn }: { readonly name: string | null; readonly lsn: bigint },
+): Promise<SnapshotPoint> {
+  const { rows: [{ xid }] } = await connection.query(`
+    BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+    ${name === null ? "" : `SET TRANSACTION SNAPSHOT ${quoteLiteral(name)};`}
+    SET LOCAL jit = off;
+    SELECT txid_snapshot_xmax(txid_current_snapshot()) AS xid`);
+  return { lsn, xid: BigInt(xid!) };
 }
 
 /** Parses a line of `COPY`'s text format. */
@@ -117,11 +137,13 @@ function hasCapturedChildren(table: ListedTable, tree: TableTree, config: Source
 async function planTables(
   session: Session,
   connection: PostgresConnection,
+  scope: SnapshotScope,
 ): Promise<SnapshotTable[]> {
   const { config, server } = session;
   const all = await listTables(connection);
   const tree = new TableTree(all);
-  const listed = all.filter((table) => isInSnapshot(config, table));
+  const { read, replaced } = scope.select(all.filter((table) => isCaptured(config, table)));
+  const listed = all.filter((table) => read.has(qualifiedName(table)));
   const parents = listed.filter((table) => hasCapturedChildren(table, tree, config));
   const parentOids = new Set(parents.map(({ oid }) => oid));
   const described = await describeTables(connection, listed);
@@ -138,7 +160,11 @@ async function planTables(
     const from = override
       ? `(${override}\n) AS selected`
       : only + quoteIdentifier(table.schema, table.name) + where;
-    return { format, select: selectStatement(definition, format, from) };
+    return {
+      format,
+      select: selectStatement(definition, format, from),
+      isReplaced: replaced.has(format.qualifiedName),
+    };
   });
 }
 
@@ -162,30 +188,27 @@ export class Snapshot {
   private held: { table: TableFormat; tuple: Tuple; isFirstInTable: boolean } | null = null;
   /** The `source` field that all rows of the held table share, except the first and last. */
   private commonSource: Struct | null = null;
+  /** The headers of the rows of each replaced table. */
+  private readonly headers = new Map<TableFormat, readonly Header[]>();
 
   private constructor(
     private readonly session: Session,
     private readonly connection: PostgresConnection,
     private readonly tables: readonly SnapshotTable[],
+    private readonly scope: SnapshotScope,
     private readonly xid: bigint,
-    readonly lsn: bigint,
+    private readonly lsn: bigint,
   ) {}
 
-  /**
-   * Starts the transaction, in the exported snapshot if there is one, and locks the tables against
-   * `TRUNCATE` and `ALTER TABLE`, which are not MVCC-safe.
-   */
-  static async begin(
+  /** Locks the tables against `TRUNCATE` and `ALTER TABLE`, which are not MVCC-safe. */
+  static async prepare(
     session: Session,
     connection: PostgresConnection,
-    { name, lsn }: { readonly name: string | null; readonly lsn: bigint },
+    { xid, lsn }: SnapshotPoint,
+    scope: SnapshotScope,
   ): Promise<Snapshot> {
     const { config } = session;
-    const { rows: [{ xid }] } = await connection.query(`
-      BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-      ${name === null ? "" : `SET TRANSACTION SNAPSHOT ${quoteLiteral(name)};`}
-      SELECT txid_snapshot_xmax(txid_current_snapshot()) AS xid`);
-    const tables = await planTables(session, connection);
+    const tables = await planTables(session, connection, scope);
     await connection.query(RESTORE_SEARCH_PATH);
     for (const table of tables) {
       await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
@@ -196,16 +219,25 @@ export class Snapshot {
         `the table ${rewritten.relname} was rewritten as the snapshot started`,
       );
     }
-    return new Snapshot(session, connection, tables, BigInt(xid!), lsn);
+    return new Snapshot(session, connection, tables, scope, xid, lsn);
   }
 
   /** The last batch has the last row, and the offset that marks the snapshot as complete. */
-  async *read(start: Position): AsyncGenerator<SourceBatch, Position> {
+  async *read(
+    start: Position,
+    shapes: readonly TableShape[],
+  ): AsyncGenerator<SourceBatch, Position> {
     const { session } = this;
     const { lastCommitLsn } = start;
     const time = currentTime(session.context.clock);
     const origin = { time, xid: this.xid, lastCommitLsn, upstream: null, metadata: null };
-    const pending = { lsn: this.lsn, lastCommitLsn, partial: null, isSnapshotPending: true };
+    const pending = {
+      lsn: this.lsn,
+      lastCommitLsn,
+      partial: null,
+      isSnapshotPending: this.scope.isFull,
+    };
+    this.writeMarkers(origin);
     for (const { format, select } of this.tables) {
       const limit = snapshotRowLimit(session.config, format.qualifiedName);
       const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`, limit);
@@ -226,8 +258,24 @@ export class Snapshot {
     this.release("last", origin);
     const complete = { ...pending, isSnapshotPending: false };
     await this.connection.close();
-    yield session.takeBatch(complete);
+    const names = new Set(this.tables.map(({ format }) => format.qualifiedName));
+    for (const shape of shapes) {
+      if (names.has(qualifiedName(shape))) session.ledger.completeSnapshot(shape);
+    }
+    yield { ...session.takeBatch(complete), completedSnapshots: this.scope.results() };
     return complete;
+  }
+
+  /** All markers precede all rows, because tables may share a topic. */
+  private writeMarkers(origin: EventOrigin): void {
+    const { ledger, writer } = this.session;
+    let id: string | undefined;
+    for (const { format } of this.tables.filter(({ isReplaced }) => isReplaced)) {
+      id ??= snapshotId(ledger.nextSnapshotMs());
+      const source = writer.source(format, origin, this.lsn, "true");
+      this.headers.set(format, writer.replaceTable(format, source, id));
+      ledger.addGap(format.qualifiedName, INCOMPLETE);
+    }
   }
 
   private hold(table: TableFormat, tuple: Tuple, origin: EventOrigin): void {
@@ -240,7 +288,12 @@ export class Snapshot {
     }
     if (held.isFirstInTable) {
       this.release(this.isFirstRow() ? "first" : "first_in_data_collection", origin);
-    } else this.session.writer.snapshotRow(table, held.tuple, this.commonSource!);
+    } else {this.session.writer.snapshotRow(
+        table,
+        held.tuple,
+        this.commonSource!,
+        this.headers.get(table),
+      );}
     held.tuple = tuple;
     held.isFirstInTable = false;
   }
@@ -255,6 +308,11 @@ export class Snapshot {
     if (this.held === null) return;
     const { table, tuple } = this.held;
     const { writer } = this.session;
-    writer.snapshotRow(table, tuple, writer.source(table, origin, this.lsn, marker));
+    writer.snapshotRow(
+      table,
+      tuple,
+      writer.source(table, origin, this.lsn, marker),
+      this.headers.get(table),
+    );
   }
 }

@@ -1,8 +1,11 @@
 /** Runs the source: it checks the slot, takes a snapshot if one is due, and then streams. */
 import type { RawConfig } from "../../../config/config_def.ts";
-import { FatalError, RetriableError } from "../../../data/errors.ts";
+import { RetriableError } from "../../../data/errors.ts";
+import { resetCommands } from "../../../data/restore.ts";
+import { TaskProblemError } from "../../../data/task_problem.ts";
 import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
-import { parseSourceConfig } from "./config/source_config.ts";
+import { quoteLiteral } from "../sql.ts";
+import { parseSourceConfig, takesSnapshots } from "./config/source_config.ts";
 import { listTables } from "./database/catalog.ts";
 import { Database, readServerInfo } from "./database/database.ts";
 import { parseLsn } from "./database/lsn.ts";
@@ -12,55 +15,41 @@ import {
   runPublicationStatement,
   setReplicaIdentities,
 } from "./database/publication.ts";
-import { createSlot, createTemporarySlot, findIdleSlot } from "./database/slot.ts";
+import { createSlot } from "./database/slot.ts";
 import { parseOffset, type Position, positionAt, sourcePartition } from "./offset.ts";
 import { Session } from "./session.ts";
 import { SlotMonitor } from "./slot_monitor.ts";
-import { Snapshot } from "./snapshot.ts";
+import { beginTransaction, Snapshot } from "./snapshot.ts";
 import { findStart, type Start } from "./start.ts";
 import { streamChanges } from "./stream/stream.ts";
-
-const START_OVER = "To start again with a new snapshot, stop the connector and reset its offsets";
+import { CHANGES_LOST } from "./tables/migrations.ts";
+import { SnapshotScope } from "./tables/snapshot_scope.ts";
+import { readCatalog } from "./tables/table_ledger.ts";
+import { takeSnapshot } from "./take_snapshot.ts";
 
 /** The publication must exist before the slot, because decoding sees the catalog as of each change. */
 async function preparePublication(session: Session, isResuming: boolean): Promise<void> {
   const { catalog, config } = session;
   const publication = await findPublication(catalog, config);
   if (publication === null && isResuming) {
-    throw new FatalError(
-      `the publication ${config["publication.name"]} does not exist, so changes may have been ` +
-        `lost. ${START_OVER}, and drop its slot`,
-    );
+    const drop = `SELECT pg_drop_replication_slot(${quoteLiteral(config["slot.name"])})`;
+    throw new TaskProblemError({
+      code: "publication_missing",
+      table: null,
+      cause: `the publication ${
+        config["publication.name"]
+      } does not exist, so changes may have been lost in every captured table`,
+      remedy:
+        `To start again with a new snapshot, create the publication unless the connector does, run \`${drop}\`, ` +
+        `then stop the connector and reset its offsets: ${
+          resetCommands(session.context.connectorName)
+        }`,
+    });
   }
   const tables = await listTables(catalog);
   const statement = publicationStatement(config, publication, tables);
   await setReplicaIdentities(catalog, config, tables);
   if (statement !== null) await runPublicationStatement(catalog, statement);
-}
-
-/**
- * Reads the rows as of one LSN, and returns that position. If earlier records exist, it first streams
- * up to that LSN, because a snapshot cannot show that one of their rows has since been deleted.
- */
-async function* takeSnapshot(
-  session: Session,
-  start: Start,
-): AsyncGenerator<SourceBatch, Position> {
-  const { database, config, catalog, context } = session;
-  await using connection = await database.connectReader("snapshot");
-  let snapshot: Snapshot;
-  {
-    await using replication = await database.connectReader("replication");
-    const exported = start.slot === null
-      ? await createSlot(replication, config)
-      : await createTemporarySlot(replication);
-    snapshot = await Snapshot.begin(session, connection, exported);
-  }
-  if (start.position === null) return yield* snapshot.read(positionAt(snapshot.lsn));
-  const caughtUp = yield* streamChanges(session, start.position, snapshot.lsn);
-  const position = yield* snapshot.read(caughtUp);
-  await findIdleSlot(catalog, config, context.clock);
-  return position;
 }
 
 async function* skipSnapshot(
@@ -73,6 +62,7 @@ async function* skipSnapshot(
     await using replication = await session.database.connectReader("replication");
     ({ lsn } = await createSlot(replication, session.config));
   }
+  await session.ledger.update(await readCatalog(session, session.catalog));
   // The stored offset lets a later run detect that the slot was dropped.
   yield session.takeBatch(positionAt(lsn));
   return positionAt(lsn);
@@ -83,13 +73,16 @@ async function* snapshotOnly(
   session: Session,
   stored: Position | null,
 ): AsyncGenerator<SourceBatch> {
-  if (stored === null || stored.isSnapshotPending) {
+  const scope = new SnapshotScope(session, stored?.isSnapshotPending ?? true);
+  session.context.reportProblems([]);
+  if (!scope.isEmpty) {
     session.context.report({ phase: "snapshot" });
     await using connection = await session.database.connectReader("snapshot");
     const current = session.server.isStandby ? "pg_last_wal_replay_lsn" : "pg_current_wal_lsn";
     const lsn = parseLsn((await connection.query(`SELECT ${current}() AS lsn`)).rows[0].lsn!);
-    const snapshot = await Snapshot.begin(session, connection, { name: null, lsn });
-    yield* snapshot.read(positionAt(lsn));
+    const point = await beginTransaction(connection, { name: null, lsn });
+    const snapshot = await Snapshot.prepare(session, connection, point, scope);
+    yield* snapshot.read(positionAt(lsn), []);
   }
   session.context.report({ phase: "snapshot complete" });
 }
@@ -100,11 +93,18 @@ async function* capture(session: Session, stored: Position | null): AsyncGenerat
   const start = yield* findStart(session, stored);
   await preparePublication(session, start.position !== null);
   session.committedLsn = start.position?.lsn ?? 0n;
-  const isSnapshotDue = mode === "always" ||
-    (mode !== "no_data" && mode !== "never" && (start.position?.isSnapshotPending ?? true));
+  if (stored === null || start.position?.lsn !== stored.lsn) {
+    session.ledger.addGapToAll(CHANGES_LOST);
+  }
+  const isSnapshotDue = (mode === "always" && !session.context.isResumed) ||
+    (takesSnapshots(session.config) && (start.position?.isSnapshotPending ?? true));
+  const scope = new SnapshotScope(session, isSnapshotDue);
   using monitor = new SlotMonitor(session);
-  if (isSnapshotDue) monitor.setPhase("snapshot");
-  const position = yield* (isSnapshotDue ? takeSnapshot : skipSnapshot)(session, start);
+  if (!scope.isEmpty) monitor.setPhase("snapshot");
+  let position = isSnapshotDue ? start.position : yield* skipSnapshot(session, start);
+  if (position === null || !scope.isEmpty) {
+    position = yield* takeSnapshot(session, scope, start.slot, position);
+  }
   monitor.setPhase("streaming");
   yield* streamChanges(session, position, null);
 }
@@ -118,6 +118,8 @@ export async function* readChanges(
   try {
     const database = await Database.of(config, context);
     await using catalog = await database.connect();
+    // Compiling a catalog query takes much longer than running it.
+    await catalog.query("SET jit = off");
     const session = new Session(
       config,
       context,

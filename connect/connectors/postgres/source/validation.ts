@@ -13,7 +13,12 @@ import {
   type SourceConfig,
 } from "./config/source_config.ts";
 import { REMOVED_KEYS } from "./config/unsupported_keys.ts";
-import { filterWarnings, limitWarnings, publicationWarnings } from "./coverage.ts";
+import {
+  columnRuleWarnings,
+  filterWarnings,
+  limitWarnings,
+  publicationWarnings,
+} from "./coverage.ts";
 import {
   type CatalogTable,
   describeTables,
@@ -209,6 +214,7 @@ async function checkTables(target: Target): Promise<ConfigProblem[]> {
   const checked = captured.map((t) => checkTable(target, t, parts.get(t.oid), resolveType));
   return [
     ...filterWarnings(config, tables).map(asProblem),
+    ...columnRuleWarnings(config, captured).map(asProblem),
     ...checked.flatMap(({ problems }) => problems),
     ...nullWarnings(target.raw, checked.map(({ format }) => format)).map(asProblem),
   ];

@@ -2,9 +2,13 @@
 import { postgresSource } from "../../../../connect/connectors/postgres/source/connector.ts";
 import type { RawConfig } from "../../../../connect/config/config_def.ts";
 import type { ConnectRecord, JsonObject } from "../../../../connect/data/record.ts";
+import type { TaskProblem } from "../../../../connect/data/task_problem.ts";
+import { TASK_STATE_KEY } from "../../../../connect/data/task_state.ts";
 import type {
   PluginContext,
   SchemaRegistry,
+  SnapshotRequest,
+  SnapshotResult,
   SourceBatch,
   TaskProgress,
 } from "../../../../connect/plugins/plugin.ts";
@@ -26,11 +30,17 @@ export const PLUGIN_CONTEXT: PluginContext = {
 export class Committed {
   readonly records: ConnectRecord[] = [];
   offset: JsonObject | null = null;
+  /** By the value of `TASK_STATE_KEY`. */
+  readonly state = new Map<unknown, JsonObject | null>();
+  /** The pending snapshot requests. */
+  requests: readonly SnapshotRequest[] = [];
+  readonly results: SnapshotResult[] = [];
 }
 
 export class SourceRun implements AsyncDisposable {
   readonly warnings: string[] = [];
   progress: TaskProgress = {};
+  problems: readonly TaskProblem[] | null = null;
   private readonly stopping = new AbortController();
   private readonly batches: AsyncIterator<SourceBatch>;
 
@@ -47,7 +57,12 @@ export class SourceRun implements AsyncDisposable {
         taskCount: 1,
         signal: this.stopping.signal,
         report: (progress: TaskProgress) => this.progress = progress,
-        offset: () => offset,
+        reportProblems: (problems: readonly TaskProblem[]) => this.problems = problems,
+        snapshotRequests: committed.requests,
+        offset: (partition: JsonObject) =>
+          TASK_STATE_KEY in partition
+            ? committed.state.get(partition[TASK_STATE_KEY]) ?? null
+            : offset,
       }),
     )[Symbol.asyncIterator]();
   }
@@ -60,7 +75,14 @@ export class SourceRun implements AsyncDisposable {
 
   commit(batch: SourceBatch): void {
     this.committed.records.push(...batch.records);
-    this.committed.offset = batch.offsets.at(-1)?.offset ?? this.committed.offset;
+    for (const { partition, offset } of batch.offsets) {
+      if (TASK_STATE_KEY in partition) this.committed.state.set(partition[TASK_STATE_KEY], offset);
+      else this.committed.offset = offset;
+    }
+    for (const result of batch.completedSnapshots ?? []) {
+      this.committed.results.push(result);
+      this.committed.requests = this.committed.requests.filter(({ id }) => id !== result.id);
+    }
     batch.onCommit?.();
   }
 

@@ -41,6 +41,10 @@ function parseAction(key: string): ColumnAction {
   );
 }
 
+export function withoutSalt(key: string): string {
+  return key.replace(/(?<=\.salt\.).*/s, "SALT");
+}
+
 /** Throws `ConfigError`. */
 export function parseColumnRules(config: RawConfig): readonly ColumnRule[] {
   const keys = Object.keys(config).filter((key) => /^column\.(mask|truncate)\./.test(key));
@@ -49,8 +53,7 @@ export function parseColumnRules(config: RawConfig): readonly ColumnRule[] {
       return { key, columns: parsePatternList(config[key]), action: parseAction(key) };
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
-      const shown = key.replace(/(?<=\.salt\.).*/s, "SALT");
-      throw new ConfigError(key, `Invalid configuration ${shown}: ${error.message}`);
+      throw new ConfigError(key, `Invalid configuration ${withoutSalt(key)}: ${error.message}`);
     }
   });
   const rank = (rule: ColumnRule) => PRECEDENCE.indexOf(rule.action.kind);

@@ -6,6 +6,7 @@ import { type ColumnRule, parseColumnRules } from "./column_rules.ts";
 import { SOURCE_KEYS, type SUPPORTED_KEYS } from "./keys.ts";
 
 export interface SourceConfig extends Parsed<typeof SUPPORTED_KEYS> {
+  readonly raw: RawConfig;
   readonly columnRules: readonly ColumnRule[];
   /** The snapshot's queries by `schema.table`. */
   readonly selectOverrides: ReadonlyMap<string, string>;
@@ -50,7 +51,7 @@ export function parseSourceConfig(raw: RawConfig): SourceConfig {
   const config = parseConfig(SOURCE_KEYS, raw);
   checkCombinations(config, raw);
   const selectOverrides = new Map(config[OVERRIDES].map((table) => selectOverride(raw, table)));
-  return { ...config, columnRules: parseColumnRules(raw), selectOverrides };
+  return { ...config, raw, columnRules: parseColumnRules(raw), selectOverrides };
 }
 
 export function qualifiedName({ schema, name }: TableName): string {
@@ -72,11 +73,14 @@ export function isIncluded(
   return !matchesAny(config[`${subject}.exclude.list`], name);
 }
 
-/** Whether a snapshot reads the table. */
+export function takesSnapshots({ "snapshot.mode": mode }: SourceConfig): boolean {
+  return mode !== "no_data" && mode !== "never";
+}
+
+/** Whether the snapshot of `snapshot.mode` reads the table. */
 export function isInSnapshot(config: SourceConfig, table: TableName): boolean {
-  const mode = config["snapshot.mode"];
   const only = config["snapshot.include.collection.list"];
-  return mode !== "no_data" && mode !== "never" && isCaptured(config, table) &&
+  return takesSnapshots(config) && isCaptured(config, table) &&
     (only.length === 0 || matchesAny(only, qualifiedName(table)));
 }
 

@@ -8,12 +8,18 @@ import {
   type SourceConfig,
   type TableName,
 } from "../config/source_config.ts";
-import { type CatalogTable, describeTables, type ListedTable, queryJson } from "./catalog.ts";
+import {
+  type CatalogTable,
+  describeTables,
+  type ListedTable,
+  listTables,
+  queryJson,
+} from "./catalog.ts";
 import type { ServerInfo } from "./database.ts";
 
 const MODE = "publication.autocreate.mode";
-/** The version that added column lists and row filters. */
-const PARTS_SINCE_VERSION = 150000;
+/** The version that added column lists, row filters and publications of schemas. */
+export const PARTS_SINCE_VERSION = 150000;
 /** The version that can publish generated columns, and requires that for those in a replica identity. */
 export const GENERATED_COLUMNS_SINCE_VERSION = 180000;
 const INSUFFICIENT_PRIVILEGE = "42501";
@@ -66,6 +72,30 @@ export async function findPublication(
   return rows[0] ?? null;
 }
 
+/** What a later reading needs to show that the publication was altered. */
+export interface PublicationVersion {
+  /** The transaction that last changed its options or its owner. */
+  readonly version: string;
+  readonly owner: string;
+  readonly hasTruncates: boolean;
+  /** The OIDs of the catalog rows through which it can publish a future table. */
+  readonly memberships: readonly string[];
+}
+
+export async function findPublicationVersion(
+  connection: PostgresConnection,
+  { config, server }: { readonly config: SourceConfig; readonly server: ServerInfo },
+): Promise<PublicationVersion | null> {
+  const schemas = "UNION SELECT oid FROM pg_publication_namespace WHERE pnpubid = p.oid";
+  const sql = `
+    SELECT xmin::text AS version, pubowner::text AS owner, pubtruncate AS "hasTruncates",
+      ARRAY(SELECT p.oid UNION SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid
+        ${server.version >= PARTS_SINCE_VERSION ? schemas : ""} ORDER BY 1)::text[] AS memberships
+    FROM pg_publication p WHERE pubname = $1`;
+  return (await queryJson<PublicationVersion>(connection, sql, config["publication.name"]))[0] ??
+    null;
+}
+
 /** The part of a table that a publication has. */
 export interface PublishedPart {
   readonly oid: number;
@@ -108,7 +138,7 @@ export function withPublishedColumns(table: CatalogTable, part?: PublishedPart):
   return { ...table, columns, keyColumns };
 }
 
-function tableList(tables: readonly ListedTable[]): string {
+function tableList(tables: readonly TableName[]): string {
   if (tables.length === 0) {
     throw new ConfigError(MODE, `No table matches the filters, which ${MODE}=filtered requires`);
   }
@@ -189,6 +219,25 @@ export async function runPublicationStatement(
       `failed to set up the publication: ${error.message}. Run this as a superuser: ${statement}`,
     );
   }
+}
+
+/** Publishes the captured tables that the role owns, unless that would block their updates. */
+export async function publishNewTables(
+  connection: PostgresConnection,
+  config: SourceConfig,
+): Promise<void> {
+  const publication = await findPublication(connection, config);
+  if (!publication?.isOwned || publication.isForAllTables) return;
+  const published = new Set([...publication.listedTables, ...publication.publishedTables]);
+  const missing = (await listTables(connection)).filter((table) =>
+    table.isLogged && table.isOwned && !published.has(table.oid) && isCaptured(config, table)
+  );
+  const added = (await describeTables(connection, missing)).filter(({ identityColumns }) =>
+    identityColumns?.length !== 0
+  );
+  if (added.length === 0) return;
+  const name = quoteIdentifier(config["publication.name"]);
+  await connection.query(`ALTER PUBLICATION ${name} ADD TABLE ${tableList(added)}`);
 }
 
 /** Returns the clause that `replica.identity.autoset.values` has for a table. Throws `ConfigError`. */

@@ -1,8 +1,10 @@
 /** Builds Debezium's events, and collects them for the next batch. */
 import type { Clock } from "../../../../../lib/async/clock.ts";
+import { ALL_PARTITIONS } from "../../../../data/all_partitions.ts";
 import type { ConnectRecord, Header } from "../../../../data/record.ts";
 import { STRING } from "../../../../data/schema.ts";
 import { Struct } from "../../../../data/value.ts";
+import { SNAPSHOT_HEADER } from "../../snapshot_marker.ts";
 import type { Operation } from "../config/keys.ts";
 import type { SourceConfig, TableName } from "../config/source_config.ts";
 import { type BinaryFormat, binaryFormat } from "../types/type_mapping.ts";
@@ -130,10 +132,26 @@ export class EventWriter {
     ]);
   }
 
-  snapshotRow(table: TableFormat, tuple: Tuple, source: Struct): void {
+  /** Returns the headers for the rows that follow. The event has a key because a compacted topic requires one. */
+  replaceTable(table: TableFormat, source: Struct, snapshotId: string): readonly Header[] {
+    const { ms, us, ns } = this.time();
+    const headers = [...this.headers, { key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId }];
+    const key = table.keySchema &&
+      new Struct(table.keySchema, table.keyColumns.map(({ absent }) => absent));
+    const value = new Struct(table.envelopeSchema, [null, null, source, null, "t", ms, us, ns]);
+    this.add(table.topic, key, value, headers, ALL_PARTITIONS);
+    return headers;
+  }
+
+  snapshotRow(
+    table: TableFormat,
+    tuple: Tuple,
+    source: Struct,
+    headers: readonly Header[] = this.headers,
+  ): void {
     const { ms, us, ns } = this.time();
     const values = [null, table.row(tuple), source, null, "r", ms, us, ns];
-    this.add(table.topic, table.key(tuple), new Struct(table.envelopeSchema, values), this.headers);
+    this.add(table.topic, table.key(tuple), new Struct(table.envelopeSchema, values), headers);
   }
 
   insert(change: Change, after: Tuple): void {
@@ -234,10 +252,11 @@ export class EventWriter {
     key: Struct | null,
     value: Struct | null,
     headers: readonly Header[],
+    partition: number | null = null,
   ): void {
     this.records.push({
       topic,
-      partition: null,
+      partition,
       keySchema: key && key.schema,
       key,
       valueSchema: value && value.schema,

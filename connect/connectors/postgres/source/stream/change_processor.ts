@@ -1,16 +1,25 @@
 /** Turns pgoutput's messages into events, and tracks the position after each one. */
 import { FatalError, RetriableError } from "../../../../data/errors.ts";
-import { isCaptured, isIncluded, isInSnapshot, qualifiedName } from "../config/source_config.ts";
+import { isCaptured, isIncluded, qualifiedName } from "../config/source_config.ts";
 import { currentTime, type EventOrigin, eventTime } from "../events/event_writer.ts";
 import { type TableFormat, type Tuple, UNCHANGED } from "../events/table_format.ts";
 import { TransactionMetadata } from "../events/transaction_metadata.ts";
 import type { PartialTransaction, Position } from "../offset.ts";
 import type { Session } from "../session.ts";
+import { TRUNCATED } from "../tables/migrations.ts";
+import type { SnapshotScope } from "../tables/snapshot_scope.ts";
 import type { Begin, LogicalMessage, Message, Relation, RowChange } from "./pgoutput.ts";
 import { StreamedTable } from "./streamed_table.ts";
 
 /** The server never reports that a table was dropped, so only a new connection evicts it. */
 const TABLES_MAX = 100_000;
+
+/** A stream that ends where a snapshot starts. */
+export interface CatchUp {
+  readonly untilLsn: bigint;
+  readonly scope: SnapshotScope;
+  readonly isDeletesOnly: boolean;
+}
 
 interface Transaction {
   readonly commitLsn: bigint;
@@ -28,7 +37,11 @@ export class ChangeProcessor {
   /** The part of a transaction that an earlier run committed, until the stream is past it. */
   private resumed: PartialTransaction | null;
 
-  constructor(private readonly session: Session, private readonly start: Position) {
+  constructor(
+    private readonly session: Session,
+    private readonly start: Position,
+    private readonly catchUp: CatchUp | null,
+  ) {
     this.lsn = start.lsn;
     this.lastCommitLsn = start.lastCommitLsn;
     this.resumed = start.partial;
@@ -117,6 +130,7 @@ export class ChangeProcessor {
     const table = isCaptured(this.session.config, relation)
       ? await StreamedTable.load(this.session, relation, previous)
       : null;
+    await this.session.ledger.onRelation(relation);
     if (previous !== null && table === null) {
       this.session.context.logger.warn("a table was renamed, and is no longer captured", {
         table: previous.format.qualifiedName,
@@ -166,7 +180,12 @@ export class ChangeProcessor {
     const { writer, config } = this.session;
     const { before, after, lsn } = change;
     const context = { table: table.format, origin, lsn };
-    if (change.op === "c") return writer.insert(context, after!);
+    if (change.op === "c") {
+      if (!this.catchUp?.isDeletesOnly || !this.catchUp.scope.completes(table.format, true)) {
+        writer.insert(context, after!);
+      }
+      return;
+    }
     if (after === null) {
       if (!config["skipped.operations"].has("d")) this.checkDeletedKey(table);
       return writer.delete(context, before!);
@@ -204,17 +223,25 @@ export class ChangeProcessor {
    * reached the row, and then no consumer has the TOAST values that the update lacks.
    */
   private awaitsSnapshot(table: TableFormat, after: Tuple): boolean {
-    if (!this.start.isSnapshotPending) return false;
-    const { config } = this.session;
-    return table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED) &&
-      isInSnapshot(config, table) && !config.selectOverrides.has(table.qualifiedName);
+    const { catchUp } = this;
+    if (catchUp === null) return false;
+    const isOmitted = catchUp.isDeletesOnly ||
+      table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
+    return isOmitted && catchUp.scope.completes(table, this.start.isSnapshotPending);
   }
 
   private onTruncate(lsn: bigint, oids: readonly number[]): void {
     this.step(lsn, (origin) => {
       for (const oid of oids) {
         const table = this.table(oid);
-        if (table !== null) this.session.writer.truncate({ table: table.format, origin, lsn });
+        if (table === null) continue;
+        const { config, ledger, writer } = this.session;
+        const skipped = config["skipped.operations"];
+        // A connector that also skips deletes is meant to retain removed rows.
+        if (skipped.has("t") && !skipped.has("d")) {
+          ledger.addGap(table.format.qualifiedName, TRUNCATED);
+        }
+        writer.truncate({ table: table.format, origin, lsn });
       }
     });
   }

@@ -1,13 +1,11 @@
 /** Streams changes from the slot as batches. */
 import { every, type Timer } from "../../../../../lib/async/clock.ts";
 import type { SourceBatch } from "../../../../plugins/plugin.ts";
-import { filterWarnings, limitWarnings, publicationWarnings } from "../coverage.ts";
-import { listTables } from "../database/catalog.ts";
 import { withRoleSearchPath } from "../database/database.ts";
-import { findPublication } from "../database/publication.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
-import { ChangeProcessor } from "./change_processor.ts";
+import { TableMonitor } from "../tables/table_monitor.ts";
+import { type CatchUp, ChangeProcessor } from "./change_processor.ts";
 import type { Message } from "./pgoutput.ts";
 import { ReplicationLink } from "./replication_link.ts";
 
@@ -45,28 +43,18 @@ function reaches(message: Message, lsn: bigint): boolean {
   return message.kind === "keepalive" && message.lsn >= lsn;
 }
 
-/** Tables and the publication may have changed since the config was validated. */
-async function logGaps({ catalog, config, context, server }: Session): Promise<void> {
-  const tables = await listTables(catalog);
-  const publication = await findPublication(catalog, config);
-  const warnings = [
-    ...filterWarnings(config, tables),
-    ...await publicationWarnings(catalog, config, server, publication, tables),
-  ];
-  for (const { message } of limitWarnings(warnings)) context.logger.warn(message);
-}
-
-/** Streams the transactions that committed before `untilLsn`, or forever if it is null. */
+/** Streams up to a snapshot, or forever if `catchUp` is null. */
 export async function* streamChanges(
   session: Session,
   start: Position,
-  untilLsn: bigint | null,
+  catchUp: CatchUp | null,
 ): AsyncGenerator<SourceBatch, Position> {
   const { writer } = session;
-  if (untilLsn === null) await logGaps(session);
-  const processor = new ChangeProcessor(session, start);
+  const untilLsn = catchUp?.untilLsn ?? null;
+  const processor = new ChangeProcessor(session, start, catchUp);
   using link = await ReplicationLink.start(session, start.lsn);
   using heartbeats = new Heartbeats(session, () => link.wake());
+  using monitor = catchUp === null ? new TableMonitor(session, () => link.wake()) : null;
   let storedLsn = start.lsn;
   const takeBatch = () => {
     const position = processor.position();
@@ -74,6 +62,14 @@ export async function* streamChanges(
     return session.takeBatch(position);
   };
   for (;;) {
+    if (monitor?.isDue) {
+      await monitor.check();
+      const offsets = session.ledger.takeOffsets();
+      if (offsets.length > 0) {
+        const batch = takeBatch();
+        yield { ...batch, offsets: [...offsets, ...batch.offsets] };
+      }
+    }
     if (heartbeats.isDue) {
       await heartbeats.write();
       yield takeBatch();

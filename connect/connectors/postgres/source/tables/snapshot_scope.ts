@@ -1,0 +1,98 @@
+/** Decides which tables a snapshot reads, and for which of them it replaces the earlier records. */
+import type { RawConfig } from "../../../../config/config_def.ts";
+import { DataError } from "../../../../data/errors.ts";
+import type { SnapshotRequest, SnapshotResult } from "../../../../plugins/plugin.ts";
+import {
+  isCaptured,
+  isInSnapshot,
+  parseSourceConfig,
+  qualifiedName,
+  type TableName,
+} from "../config/source_config.ts";
+import { tableTopic } from "../events/topics.ts";
+import type { Session } from "../session.ts";
+import { compileDestination } from "./destinations.ts";
+
+/** Throws `DataError` unless the filters match each table. */
+export function checkSnapshot(raw: RawConfig, tables: readonly string[]): void {
+  const config = parseSourceConfig(raw);
+  for (const table of tables) {
+    // The schema and the table may both have dots in their names.
+    const isMatched = table.matchAll(/\./g).some(({ index }) =>
+      isCaptured(config, { schema: table.slice(0, index), name: table.slice(index + 1) })
+    );
+    if (isMatched) continue;
+    throw new DataError(
+      `the connector does not capture ${table}; use the form schema.table, and check table.include.list`,
+    );
+  }
+}
+
+export interface SelectedTables {
+  readonly read: ReadonlySet<string>;
+  readonly replaced: ReadonlySet<string>;
+}
+
+export class SnapshotScope {
+  private readonly requests: readonly SnapshotRequest[];
+  private readonly requested: ReadonlySet<string>;
+  private readonly failures = new Map<string, string>();
+  private readonly route: (topic: string) => string;
+
+  /** With `isFull`, it is the snapshot of `snapshot.mode`, and also serves the requests. */
+  constructor(private readonly session: Session, readonly isFull: boolean) {
+    this.requests = session.context.snapshotRequests ?? [];
+    this.requested = new Set(this.requests.flatMap(({ tables }) => tables));
+    this.route = compileDestination(session.config.raw, session.context);
+  }
+
+  get isEmpty(): boolean {
+    return !this.isFull && this.requests.length === 0;
+  }
+
+  /** Whether the snapshot will send every row of a table whose consumers may lack some. */
+  completes(table: TableName, isFullPending: boolean): boolean {
+    const { config, ledger } = this.session;
+    const name = qualifiedName(table);
+    if (config.selectOverrides.has(name)) return false;
+    return (isFullPending && isInSnapshot(config, table)) ||
+      (this.requested.has(name) && ledger.hasGap(name));
+  }
+
+  select(captured: readonly TableName[]): SelectedTables {
+    const { config, ledger } = this.session;
+    for (const name of this.requested.difference(new Set(captured.map(qualifiedName)))) {
+      this.failures.set(name, `the table ${name} does not exist, or is not captured`);
+    }
+    const [read, replaced] = [new Set<string>(), new Set<string>()];
+    for (
+      const group of Map.groupBy(captured, (table) => this.route(tableTopic(config, table)))
+        .values()
+    ) {
+      const names = group.map(qualifiedName);
+      const due = group.filter((table) => this.isFull && isInSnapshot(config, table)).map(
+        qualifiedName,
+      );
+      const requested = names.filter((name) => this.requested.has(name));
+      // A consumer is meant to have rows that these snapshots lack.
+      const isPartial = config["skipped.operations"].has("d") ||
+        names.some((name) => config.selectOverrides.has(name));
+      const replaces = !isPartial &&
+        (requested.length > 0 ||
+          (due.length === names.length && due.some((name) => ledger.hasGap(name))));
+      for (const name of replaces ? names : [...due, ...requested]) {
+        read.add(name);
+        if (replaces) replaced.add(name);
+      }
+    }
+    return { read, replaced };
+  }
+
+  /** `failure` applies to all requests. */
+  results(failure?: string): SnapshotResult[] {
+    return this.requests.map(({ id, tables }) => {
+      const error = failure ?? tables.flatMap((name) => this.failures.get(name) ?? []).join("; ");
+      return error === "" ? { id } : { id, error };
+    });
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * Records each captured table's last known shape, and whether its topic has a gap (ADR 50). Only a
+ * snapshot clears a gap. Tables are identified by name, as their topics are.
+ */
+import type { SourceOffset } from "../../../../data/record.ts";
+import type { PostgresConnection } from "../../connection.ts";
+import { isCaptured, qualifiedName, takesSnapshots } from "../config/source_config.ts";
+import { type ListedTable, listTables } from "../database/catalog.ts";
+import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
+import type { Session } from "../session.ts";
+import type { Relation } from "../stream/pgoutput.ts";
+import { LedgerStore } from "./ledger_store.ts";
+import {
+  type Gap,
+  isRewritten,
+  isStreamedSinceCreation,
+  migrationGaps,
+  NOT_SNAPSHOTTED,
+  type PossibleGap,
+  REPLACED,
+  REPUBLISHED,
+  streamedGaps,
+} from "./migrations.ts";
+import { includedColumns, isEmpty, readShapes, type TableShape } from "./table_shape.ts";
+
+/** Beyond this, the oldest name is evicted, and a table that reuses it counts as new. */
+const FORMER_TABLES_MAX = 1_000;
+
+interface LedgerEntry {
+  shape: TableShape;
+  gap: Gap | null;
+  formerColumns: readonly string[];
+}
+
+interface StoredLedger {
+  readonly entries: readonly LedgerEntry[];
+  readonly formerTables: readonly string[];
+  readonly publication: PublicationVersion | null;
+  readonly knownOids: readonly number[];
+  readonly lastSnapshotMs: number;
+}
+
+/** The catalog at one moment. */
+export interface CatalogReading {
+  readonly tables: readonly ListedTable[];
+  /** Only of the captured tables. */
+  readonly shapes: readonly TableShape[];
+  readonly publication: PublicationVersion | null;
+}
+
+export async function readCatalog(
+  session: Session,
+  connection: PostgresConnection,
+): Promise<CatalogReading> {
+  const { config } = session;
+  const tables = await listTables(connection);
+  const shapes = await readShapes(
+    connection,
+    session,
+    tables.filter((table) => isCaptured(config, table)),
+  );
+  return {
+    tables,
+    shapes: shapes.filter((shape) => isCaptured(config, shape)),
+    publication: await findPublicationVersion(connection, session),
+  };
+}
+
+const entryOf = (shape: TableShape): LedgerEntry => ({ shape, gap: null, formerColumns: [] });
+
+export class TableLedger {
+  readonly entries: Map<string, LedgerEntry>;
+  private readonly store: LedgerStore;
+  /** The names without a captured table whose topics may have rows. */
+  private readonly formerTables: Set<string>;
+  /** The tables that have been seen under any name, captured or not. */
+  private knownOids: Set<number>;
+  private readonly namesByOid = new Map<number, string>();
+  private publication: PublicationVersion | null;
+  private lastSnapshotMs: number;
+  /** False for a new connector and one from an earlier version. Its first reading counts as complete. */
+  private hasBaseline: boolean;
+  private mayHaveChanged = false;
+
+  constructor(private readonly session: Session) {
+    this.store = new LedgerStore(session.config["topic.prefix"], session.context);
+    const stored: StoredLedger | null = JSON.parse(this.store.read() ?? "null");
+    this.hasBaseline = stored !== null;
+    this.entries = new Map(stored?.entries.map((entry) => [qualifiedName(entry.shape), entry]));
+    this.formerTables = new Set(stored?.formerTables);
+    this.knownOids = new Set(stored?.knownOids);
+    this.publication = stored?.publication ?? null;
+    this.lastSnapshotMs = stored?.lastSnapshotMs ?? 0;
+  }
+
+  /** Returns the offsets that store the changes since the last call. */
+  takeOffsets(): SourceOffset[] {
+    if (!this.mayHaveChanged || !this.hasBaseline) return [];
+    this.mayHaveChanged = false;
+    const stored: StoredLedger = {
+      entries: [...this.entries.values()],
+      formerTables: [...this.formerTables].slice(-FORMER_TABLES_MAX),
+      publication: this.publication,
+      knownOids: [...this.knownOids].sort((a, b) => a - b),
+      lastSnapshotMs: this.lastSnapshotMs,
+    };
+    return this.store.write(JSON.stringify(stored));
+  }
+
+  hasGap(table: string): boolean {
+    return (this.entries.get(table)?.gap ?? null) !== null;
+  }
+
+  /** Retains an earlier gap, which has the same remedy. */
+  addGap(table: string, { code, cause }: Gap): void {
+    const entry = this.entries.get(table);
+    if (entry === undefined || entry.gap !== null) return;
+    entry.gap = { code, cause };
+    this.mayHaveChanged = true;
+  }
+
+  addGapToAll(gap: Gap): void {
+    for (const table of this.entries.keys()) this.addGap(table, gap);
+  }
+
+  /** Returns a Unix time that is higher than that of each earlier snapshot. */
+  nextSnapshotMs(): number {
+    this.mayHaveChanged = true;
+    const nowMs = Math.floor(this.session.context.clock.now());
+    return this.lastSnapshotMs = Math.max(nowMs, this.lastSnapshotMs + 1);
+  }
+
+  /** `shape` must be from the snapshot's transaction, so that the next check finds every later migration. */
+  completeSnapshot(shape: TableShape): void {
+    this.entries.set(qualifiedName(shape), entryOf(shape));
+    this.formerTables.delete(qualifiedName(shape));
+    this.mayHaveChanged = true;
+  }
+
+  async update({ tables, shapes, publication }: CatalogReading): Promise<void> {
+    const names = new Set(shapes.map(qualifiedName));
+    for (const name of this.entries.keys()) {
+      if (names.has(name)) continue;
+      this.entries.delete(name);
+      this.formerTables.add(name);
+    }
+    this.namesByOid.clear();
+    for (const shape of shapes) await this.updateTable(shape);
+    const old = this.publication;
+    if (
+      old !== null && publication !== null && old.version !== publication.version &&
+      old.owner === publication.owner
+    ) {
+      this.addGapToAll(REPUBLISHED);
+    }
+    this.publication = publication;
+    this.knownOids = new Set(tables.map(({ oid }) => oid));
+    this.hasBaseline = this.mayHaveChanged = true;
+  }
+
+  /** The stream describes a table before its first change, and again after each migration. */
+  async onRelation(relation: Relation): Promise<void> {
+    const { config, catalog } = this.session;
+    const name = qualifiedName(relation);
+    const lastName = this.namesByOid.get(relation.oid) ?? name;
+    if (lastName !== name) this.addGap(lastName, REPLACED);
+    if (isCaptured(config, relation)) {
+      // The shape must not be older than the message.
+      const [shape] = await readShapes(catalog, this.session, [relation]);
+      if (shape !== undefined && qualifiedName(shape) === name) {
+        await this.updateTable(shape);
+        await this.checkStreamedColumns(relation, this.entries.get(name)!);
+      } else if (this.entries.has(name)) this.addGap(name, REPLACED);
+      else this.formerTables.add(name);
+    } else if (this.knownOids.has(relation.oid)) return;
+    this.knownOids.add(relation.oid);
+    this.mayHaveChanged = true;
+  }
+
+  private async checkStreamedColumns(relation: Relation, entry: LedgerEntry): Promise<void> {
+    const streamed = includedColumns(this.session.config, relation);
+    entry.gap ??= await this.firstGap(streamedGaps(streamed, entry.shape));
+    this.addFormerColumns(entry, streamed);
+  }
+
+  private addFormerColumns(
+    entry: LedgerEntry,
+    earlier: readonly { readonly name: string }[],
+  ): void {
+    const names = new Set([...entry.formerColumns, ...earlier.map(({ name }) => name)]);
+    for (const { name } of entry.shape.columns) names.delete(name);
+    entry.formerColumns = [...names];
+  }
+
+  private async updateTable(shape: TableShape): Promise<void> {
+    const name = qualifiedName(shape);
+    const entry = this.entries.get(name);
+    this.namesByOid.set(shape.oid, name);
+    if (entry === undefined) {
+      this.entries.set(name, {
+        ...entryOf(shape),
+        gap: await this.firstGap(this.newTableGaps(shape)),
+      });
+      this.formerTables.delete(name);
+      return;
+    }
+    const before = entry.shape;
+    entry.gap ??= await this.firstGap(migrationGaps(before, shape, entry.formerColumns));
+    if (this.publication?.hasTruncates === false && isRewritten(before, shape)) {
+      const cause = "The table was truncated or rewritten, and the publication omits truncates.";
+      this.addGap(name, { code: "truncate_skipped", cause });
+    }
+    entry.shape = shape;
+    this.addFormerColumns(entry, before.columns);
+  }
+
+  private newTableGaps(shape: TableShape): PossibleGap[] {
+    if (!this.hasBaseline) return [];
+    if (this.formerTables.has(qualifiedName(shape))) return [REPLACED];
+    const isComplete = this.knownOids.has(shape.oid)
+      ? !takesSnapshots(this.session.config)
+      : isStreamedSinceCreation(shape, this.publication?.memberships ?? []);
+    return isComplete ? [] : [{ ...NOT_SNAPSHOTTED, unlessEmpty: shape.storage }];
+  }
+
+  private async firstGap(gaps: Iterable<PossibleGap>): Promise<Gap | null> {
+    for (const { code, cause, unlessEmpty } of gaps) {
+      if (unlessEmpty === undefined || !await isEmpty(this.session.catalog, unlessEmpty)) {
+        return { code, cause };
+      }
+    }
+    return null;
+  }
+}

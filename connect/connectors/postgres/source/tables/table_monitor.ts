@@ -1,0 +1,151 @@
+/** Checks the tables and the publication periodically, and reports the task's problems. */
+import type { Timer } from "../../../../../lib/async/clock.ts";
+import { RetriableError } from "../../../../data/errors.ts";
+import {
+  describeProblem,
+  snapshotCommand,
+  type TaskProblem,
+} from "../../../../data/task_problem.ts";
+import { PostgresError, quoteIdentifier } from "../../connection.ts";
+import { deferrableKeyProblem } from "../column_checks.ts";
+import { isCaptured, qualifiedName } from "../config/source_config.ts";
+import {
+  columnRuleWarnings,
+  filterWarnings,
+  NOT_PUBLISHED,
+  publicationWarnings,
+} from "../coverage.ts";
+import { type CatalogTable, describeTables, listTables } from "../database/catalog.ts";
+import { findPublication, publishNewTables } from "../database/publication.ts";
+import type { Session } from "../session.ts";
+import { readCatalog } from "./table_ledger.ts";
+
+const INTERVAL_MS = 5_000;
+const INTERVAL_MS_MAX = 45_000;
+/** The stream waits during a check, so the interval is at least this multiple of a check's duration. */
+const INTERVAL_PER_DURATION = 20;
+const LOCK_TIMEOUT_MS = 200;
+/** A table is locked, or was dropped or published during a query. XX000 is "could not open relation". */
+const CONCURRENT_DDL = ["55P03", "40P01", "42P01", "42710", "23505", "XX000"];
+
+function isConcurrentDdl(error: unknown): error is Error {
+  const cause = error instanceof RetriableError ? error.cause : error;
+  return cause instanceof PostgresError && CONCURRENT_DDL.includes(cause.code);
+}
+
+export class TableMonitor implements Disposable {
+  isDue = true;
+  private timer: Timer | null = null;
+  private coverage: readonly TaskProblem[] = [];
+  private unreadable: ReadonlyMap<string, CatalogTable> = new Map();
+  private reported: ReadonlySet<string> | null = null;
+
+  constructor(private readonly session: Session, private readonly onDue: () => void) {}
+
+  async check(): Promise<void> {
+    const { session, session: { catalog, config, context: { clock } } } = this;
+    const startMs = clock.monotonic();
+    if (config["publication.autocreate.mode"] === "filtered" && !session.server.isStandby) {
+      await this.unlessLocked(() => publishNewTables(catalog, config));
+    }
+    await session.ledger.update(await readCatalog(session, catalog));
+    await this.unlessLocked(() => this.checkCoverage());
+    this.report();
+    const intervalMs = Math.max(
+      Math.min(INTERVAL_MS, config["status.update.interval.ms"]),
+      Math.min(INTERVAL_MS_MAX, (clock.monotonic() - startMs) * INTERVAL_PER_DURATION),
+    );
+    this.isDue = false;
+    this.timer = clock.schedule(intervalMs, () => {
+      this.isDue = true;
+      this.onDue();
+    });
+  }
+
+  private report(): void {
+    const { context, ledger } = this.session;
+    // A snapshot helps only once the table is published, so that problem's remedy includes it.
+    const unpublished = new Set(
+      this.coverage.filter(({ code }) => code === NOT_PUBLISHED).map(({ table }) => table),
+    );
+    const gaps = [...ledger.entries]
+      .flatMap(([table, { gap }]) =>
+        gap === null || unpublished.has(table)
+          ? []
+          : { ...gap, table, remedy: `Run ${snapshotCommand(context.connectorName, [table])}.` }
+      );
+    const problems = [...gaps, ...this.coverage].map((problem) => this.withGrant(problem));
+    const messages = new Set(problems.map(describeProblem));
+    if (this.reported?.symmetricDifference(messages).size === 0) return;
+    for (const message of messages) if (!this.reported?.has(message)) context.logger.warn(message);
+    this.reported = messages;
+    context.reportProblems(problems);
+  }
+
+  [Symbol.dispose](): void {
+    this.timer?.cancel();
+  }
+
+  /** One table's migration must not block the stream of all others. The next check repeats the work. */
+  private async unlessLocked(work: () => Promise<void>): Promise<void> {
+    const { catalog, context } = this.session;
+    await catalog.query(`BEGIN; SET LOCAL lock_timeout = ${LOCK_TIMEOUT_MS}`);
+    try {
+      await work();
+    } catch (error) {
+      if (!isConcurrentDdl(error)) throw error;
+      context.logger.debug("postponed the check of the publication", { error: error.message });
+    }
+    await catalog.query("COMMIT");
+  }
+
+  private async checkCoverage(): Promise<void> {
+    const { catalog, config, context, server } = this.session;
+    const tables = await listTables(catalog);
+    const publication = await findPublication(catalog, config);
+    const captured = await describeTables(
+      catalog,
+      tables.filter((table) => isCaptured(config, table)),
+    );
+    // The publication counts as it is, and not as the task would set it up.
+    const actual = {
+      ...config,
+      "publication.autocreate.mode": "disabled",
+      "replica.identity.autoset.values": [],
+    } as const;
+    const findings = [
+      ...await publicationWarnings(catalog, actual, server, publication, tables),
+      ...filterWarnings(config, tables),
+      ...columnRuleWarnings(config, captured),
+    ];
+    this.coverage = [
+      ...findings.map(({ problem, needsSnapshot }) => {
+        if (!needsSnapshot) return problem;
+        const command = snapshotCommand(context.connectorName, [problem.table!]);
+        return { ...problem, remedy: `${problem.remedy} Then run ${command}.` };
+      }),
+      ...captured.flatMap((table) => deferrableKeyProblem(config, table) ?? []),
+    ];
+    this.unreadable = new Map(
+      captured.filter(({ isReadable }) => !isReadable).map((
+        table,
+      ) => [qualifiedName(table), table]),
+    );
+  }
+
+  /** A new or replaced table often lacks the privileges that its snapshot needs. */
+  private withGrant(problem: TaskProblem): TaskProblem {
+    const { config, context } = this.session;
+    const table = this.unreadable.get(problem.table ?? "");
+    if (
+      table === undefined ||
+      !problem.remedy.includes(snapshotCommand(context.connectorName, [problem.table!]))
+    ) {
+      return problem;
+    }
+    const role = quoteIdentifier(config["database.user"]);
+    const grant = `GRANT USAGE ON SCHEMA ${quoteIdentifier(table.schema)} TO ${role}; ` +
+      `GRANT SELECT ON ${quoteIdentifier(table.schema, table.name)} TO ${role}`;
+    return { ...problem, remedy: `Run \`${grant}\`. ${problem.remedy}` };
+  }
+}

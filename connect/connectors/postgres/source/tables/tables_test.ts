@@ -1,0 +1,293 @@
+import {
+  assert,
+  assertEquals,
+  assertStringIncludes,
+  assertThrows,
+} from "../../../../../lib/testing/assert.ts";
+import {
+  CdcDatabase,
+  field,
+  summary,
+} from "../../../../../tests/support/connect/cdc/cdc_database.ts";
+import type { Committed, SourceRun } from "../../../../../tests/support/connect/cdc/source_run.ts";
+import { postgresTest } from "../../../../../tests/support/connect/postgres.ts";
+import type { RawConfig } from "../../../../config/config_def.ts";
+import { DataError } from "../../../../data/errors.ts";
+import type { Struct } from "../../../../data/value.ts";
+import { checkSnapshot } from "./snapshot_scope.ts";
+
+const EMPTY = "CREATE TABLE @ (id int PRIMARY KEY, v varchar(9));";
+const FILL = "INSERT INTO @ VALUES (1, 'a'), (2, 'b');";
+const PLAIN = EMPTY + FILL;
+const PARTITIONED = `CREATE TABLE @ (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
+  CREATE TABLE @_1 PARTITION OF @ FOR VALUES FROM (0) TO (5); ${FILL}`;
+const OTHER = "CREATE TABLE @_2 (LIKE @ INCLUDING ALL); INSERT INTO @_2 VALUES (7, 'c');";
+
+/** `@` is the table's name. A migration without a code must leave the topic complete. */
+type Migration = readonly [setup: string, sql: string, code?: string];
+
+const MIGRATIONS: readonly Migration[] = [
+  [PLAIN, "ALTER TABLE @ ADD c int; ALTER TABLE @ ALTER c SET DEFAULT 1"],
+  [PLAIN, "ALTER TABLE @ ALTER v TYPE text, ALTER v SET NOT NULL"],
+  [PLAIN, "ALTER TABLE @ DROP v"],
+  [PLAIN, "CLUSTER @ USING @_pkey"],
+  [EMPTY, "ALTER TABLE @ ADD c int DEFAULT 1"],
+  [
+    PLAIN,
+    "ALTER TABLE @ ADD c int DEFAULT 1; ALTER TABLE @ ALTER c DROP DEFAULT",
+    "column_changed",
+  ],
+  [PLAIN, "ALTER TABLE @ ADD c serial", "column_changed"],
+  [PLAIN, "ALTER TABLE @ ADD c int GENERATED ALWAYS AS (id * 2) STORED", "column_changed"],
+  [PLAIN, "ALTER TABLE @ RENAME v TO w", "column_changed"],
+  [
+    PLAIN,
+    "ALTER TABLE @ RENAME v TO w; UPDATE @ SET w = 'x'; ALTER TABLE @ RENAME w TO v",
+    "column_changed",
+  ],
+  [PLAIN, "ALTER TABLE @ ALTER v TYPE varchar(9) USING upper(v)", "column_changed"],
+  [PLAIN, "ALTER TABLE @ DROP v; ALTER TABLE @ ADD v varchar(9)", "column_changed"],
+  [
+    PLAIN,
+    "ALTER TABLE @ ADD c int; UPDATE @ SET c = 1; ALTER TABLE @ DROP c; ALTER TABLE @ ADD c int",
+    "column_changed",
+  ],
+  [
+    `CREATE TYPE @_e AS ENUM ('a', 'b'); ${PLAIN.replace("varchar(9)", "@_e")}`,
+    "ALTER TYPE @_e RENAME VALUE 'a' TO 'z'",
+    "column_changed",
+  ],
+  [PLAIN, "ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (id, v)", "key_changed"],
+  [PLAIN, "TRUNCATE @", "truncate_skipped"],
+  [PLAIN, `${OTHER} DROP TABLE @; ALTER TABLE @_2 RENAME TO @`, "table_replaced"],
+  [
+    PLAIN,
+    "ALTER TABLE @ RENAME TO @_2; DELETE FROM @_2; ALTER TABLE @_2 RENAME TO @",
+    "table_replaced",
+  ],
+  ["", PLAIN],
+  ["", `${PLAIN} ALTER TABLE @ ADD c int DEFAULT 1`, "column_changed"],
+  [PLAIN.replaceAll("@", "@_2"), "ALTER TABLE @_2 RENAME TO @", "snapshot_missing"],
+  [PARTITIONED, "CREATE TABLE @_2 PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (7, 'c')"],
+  [PARTITIONED, `${OTHER} ALTER TABLE @ ATTACH PARTITION @_2 DEFAULT`, "partition_changed"],
+  [PARTITIONED, "ALTER TABLE @ DETACH PARTITION @_1", "partition_changed"],
+  [PARTITIONED, "TRUNCATE @_1", "partition_changed"],
+  [PARTITIONED, "ALTER TABLE @ ADD c int DEFAULT 1", "column_changed"],
+];
+
+const FREQUENT_CHECKS = { "status.update.interval.ms": "20" };
+
+const problemsOf = ({ problems }: SourceRun): string[] =>
+  (problems ?? []).map(({ table, code }) => `${table} ${code}`).sort();
+
+/** Applies the table's events as a sink does, and compares the result with the table. */
+async function assertCopied(db: CdcDatabase, { records }: Committed, table: string): Promise<void> {
+  const copy = new Map<unknown, Record<string, unknown>>();
+  for (const record of records.filter(({ topic, value }) => topic === `shop.${table}` && value)) {
+    const id = (record.key as Struct).get("id");
+    const row = field(record, "after") as Struct | null;
+    if (field(record, "op") === "t") copy.clear();
+    else if (row === null) copy.delete(id);
+    else {copy.set(id, {
+        ...copy.get(id),
+        ...Object.fromEntries(row.schema.fields.map(({ name }, i) => [name, row.values[i]])),
+      });}
+  }
+  const rows = (await db.sql(`SELECT to_json(r) FROM ${table} r`)).map((json) => JSON.parse(json!));
+  assertEquals(copy.size, rows.length, table);
+  for (const row of rows) {
+    assertEquals(
+      Object.keys(row).map((name) => copy.get(row.id)?.[name] ?? null),
+      Object.values(row),
+      table,
+    );
+  }
+}
+
+/** Streams all changes so far, and returns the problems that a further start reports. */
+async function catchUp(
+  db: CdcDatabase,
+  config: RawConfig,
+  committed: Committed,
+): Promise<SourceRun> {
+  const [lsn] = await db.sql("SELECT pg_current_wal_flush_lsn() - '0/0'");
+  {
+    await using run = db.run({ ...config, ...FREQUENT_CHECKS }, committed);
+    await run.until(({ offset, requests }) =>
+      requests.length === 0 && Number(offset?.lsn) >= Number(lsn) && !offset!.snapshot
+    );
+  }
+  await using run = db.run({ ...config, "heartbeat.interval.ms": "60000" }, committed);
+  await run.next();
+  assert(run.problems !== null);
+  return run;
+}
+
+/** Runs the SQL and the snapshots that the remedies specify, and checks the tables. */
+async function remedy(
+  db: CdcDatabase,
+  config: RawConfig,
+  { problems, committed }: SourceRun,
+): Promise<void> {
+  const tables: string[] = [];
+  for (const [, command] of problems!.flatMap(({ remedy }) => [...remedy.matchAll(/`(.*?)`/g)])) {
+    if (command.startsWith("takhin")) tables.push(command.split(" ").at(-1)!);
+    else await db.sql(command);
+  }
+  committed.requests = [{ id: "1", tables }];
+  assertEquals(problemsOf(await catchUp(db, config, committed)), []);
+  for (const table of tables) await assertCopied(db, committed, table);
+}
+
+async function migrations(db: CdcDatabase): Promise<void> {
+  const config = { "table.include.list": "public.m\\d+", "publish.via.partition.root": "true" };
+  const script = (part: 0 | 1) =>
+    MIGRATIONS.map((each, i) => each[part].replaceAll("@", `m${i}`)).join(";");
+  await db.sql(script(0));
+  const committed = await db.initialize(config);
+  await db.sql(script(1));
+  const run = await catchUp(db, config, committed);
+  assertEquals(
+    problemsOf(run),
+    MIGRATIONS.flatMap(([, , code], i) => code ? `public.m${i} ${code}` : []).sort(),
+  );
+  await remedy(db, config, run);
+  for (const i of MIGRATIONS.keys()) await assertCopied(db, committed, `public.m${i}`);
+}
+
+async function publicationChanges(db: CdcDatabase): Promise<void> {
+  await db.sql(
+    ["a", "b", "c", "d"].map((name) => PLAIN.replaceAll("@", name)).join("") +
+      PARTITIONED.replaceAll("@", "p") +
+      "CREATE TABLE keyless (v int); CREATE PUBLICATION dbz_publication FOR TABLE a, b, c, d, p, keyless",
+  );
+  const committed = await db.initialize({ "table.include.list": "public.[abd]" });
+  await db.sql(
+    `DROP TABLE a; ${EMPTY.replace("@", "a")} ALTER PUBLICATION dbz_publication DROP TABLE b`,
+  );
+  await db.sql("DELETE FROM b; ALTER PUBLICATION dbz_publication ADD TABLE b");
+  const config = { "table.include.list": "public.[a-d]" };
+  const run = await catchUp(db, config, committed);
+  assertEquals(problemsOf(run), [
+    "public.a table_not_published",
+    "public.b publication_changed",
+    "public.c snapshot_missing",
+    "public.keyless writes_blocked",
+  ]);
+  await remedy(db, config, run);
+  const parent = { "table.include.list": "public.p", "column.mask.with.3.chars": "public.p.typo" };
+  assertEquals(problemsOf(await catchUp(db, parent, committed)), [
+    "null column_not_found",
+    "public.p table_not_published",
+  ]);
+}
+
+async function periodicCheck(db: CdcDatabase): Promise<void> {
+  const config = {
+    ...FREQUENT_CHECKS,
+    "publication.autocreate.mode": "filtered",
+    "heartbeat.interval.ms": "20",
+  };
+  await using run = db.run(config);
+  await run.until(() => run.problems !== null);
+  await db.sql(PLAIN.replaceAll("@", "u"));
+  await run.until(() => run.problems!.length > 0);
+  assertEquals(problemsOf(run), ["public.u snapshot_missing"]);
+  await using migration = await db.server.connect();
+  await db.sql("ALTER TABLE t ALTER v SET DEFAULT 'x'");
+  await migration.query("BEGIN; LOCK TABLE t");
+  await db.sql(PLAIN.replaceAll("@", "w"));
+  await run.until(() => run.problems!.length === 2);
+}
+
+async function interruptedRequest(db: CdcDatabase): Promise<void> {
+  await db.sql(`INSERT INTO t SELECT generate_series(1, 600); ${EMPTY.replace("@", "u")}`);
+  const committed = await db.initialize();
+  committed.requests = [{ id: "1", tables: ["public.t"] }];
+  let runs = 0;
+  while (committed.requests.length > 0) {
+    await using run = db.run({}, committed);
+    runs++;
+    for (let batch = 0; batch < runs && committed.requests.length > 0; batch++) {
+      run.commit((await run.next())!);
+    }
+    await db.sql(`UPDATE t SET id = -id WHERE id = ${runs}; INSERT INTO u VALUES (${runs})`);
+  }
+  assert(runs > 2);
+  assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+  await assertCopied(db, committed, "public.t");
+  const others = committed.records.filter(({ topic }) => topic === "shop.public.u");
+  assertEquals(others.map(summary), Array.from({ length: runs }, (_, i) => `c ${i + 1}`));
+}
+
+async function failedRequest(db: CdcDatabase): Promise<void> {
+  await db.sql(
+    "CREATE ROLE reader LOGIN REPLICATION PASSWORD 'p'; CREATE PUBLICATION dbz_publication FOR TABLE t",
+  );
+  const config = {
+    "database.user": "reader",
+    "database.password": "p",
+    "snapshot.mode": "no_data",
+  };
+  const committed = await db.initialize(config);
+  await db.sql("INSERT INTO t VALUES (1); ALTER TABLE t ADD c int DEFAULT 1");
+  committed.requests = [{ id: "0", tables: ["public.t"] }];
+  const run = await catchUp(db, config, committed);
+  assertStringIncludes(committed.results[0].error!, "permission denied");
+  assertEquals(committed.records.map(summary), ["c 1"]);
+  await remedy(db, config, run);
+  await assertCopied(db, committed, "public.t");
+  assertThrows(() => checkSnapshot(db.config(), ["t"]), DataError, "schema.table");
+}
+
+async function sharedTopic(db: CdcDatabase): Promise<void> {
+  await db.sql(["s_1", "s_2", "u"].map((name) => PLAIN.replaceAll("@", name)).join(""));
+  const config = {
+    "transforms": "r",
+    "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter",
+    "transforms.r.regex": "(.*)_\\d",
+    "transforms.r.replacement": "$1",
+  };
+  const committed = await db.initialize(config);
+  committed.requests = [{ id: "1", tables: ["public.s_1", "public.none"] }];
+  await catchUp(db, config, committed);
+  assertEquals(committed.records.slice(6).map((record) => field(record, "op")).join(""), "ttrrrr");
+  assertStringIncludes(committed.results[0].error!, "public.none does not exist");
+}
+
+async function offsetReset(db: CdcDatabase): Promise<void> {
+  await db.sql("INSERT INTO t VALUES (1), (2), (3)");
+  const committed = await db.initialize();
+  // An earlier version stored only the position.
+  committed.state.clear();
+  assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+  assertEquals(committed.records.length, 3);
+  committed.state.clear();
+  for (
+    const sql of [
+      "DELETE FROM t WHERE id = 1",
+      "SELECT pg_drop_replication_slot('debezium'); DELETE FROM t WHERE id = 2",
+    ]
+  ) {
+    await db.untilSlotsAreIdle();
+    await db.sql(sql);
+    committed.offset = null;
+    assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+    await assertCopied(db, committed, "public.t");
+  }
+}
+
+postgresTest("PostgreSQL source: tables", async (t) => {
+  await using db = await CdcDatabase.start();
+  const steps = {
+    "each migration leaves the topic complete, or is reported with a remedy that works": migrations,
+    "added, unpublished and republished tables are reported": publicationChanges,
+    "a running task publishes and reports new tables, even while another is locked": periodicCheck,
+    "a requested snapshot that is interrupted after each batch loses and repeats no change":
+      interruptedRequest,
+    "a request without the SELECT privilege fails, and the stream continues": failedRequest,
+    "tables that share a topic are replaced together": sharedTopic,
+    "an offset reset removes deleted rows, with or without the slot": offsetReset,
+  };
+  for (const [name, step] of Object.entries(steps)) await db.step(t, name, () => step(db));
+});

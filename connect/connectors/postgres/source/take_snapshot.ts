@@ -1,0 +1,103 @@
+/** Places a snapshot in the stream: it follows all changes before its LSN, and precedes all later ones. */
+import { FatalError, RetriableError } from "../../../data/errors.ts";
+import type { SourceBatch } from "../../../plugins/plugin.ts";
+import { type PostgresConnection, PostgresError } from "../connection.ts";
+import { createSlot, createTemporarySlot, findIdleSlot, type Slot } from "./database/slot.ts";
+import { type Position, positionAt } from "./offset.ts";
+import type { Session } from "./session.ts";
+import { beginTransaction, Snapshot, type SnapshotPoint } from "./snapshot.ts";
+import { streamChanges } from "./stream/stream.ts";
+import { CHANGES_LOST } from "./tables/migrations.ts";
+import type { SnapshotScope } from "./tables/snapshot_scope.ts";
+import { readCatalog } from "./tables/table_ledger.ts";
+
+const NO_FREE_SLOT = "53400";
+
+async function begin(
+  session: Session,
+  connection: PostgresConnection,
+  hasSlot: boolean,
+): Promise<SnapshotPoint> {
+  await using replication = await session.database.connectReader("replication");
+  const exported = hasSlot
+    ? await createTemporarySlot(replication)
+    : await createSlot(replication, session.config);
+  return await beginTransaction(connection, exported);
+}
+
+/** A request that cannot be served fails, and the stream continues. Any other error is rethrown. */
+function failRequests(
+  session: Session,
+  scope: SnapshotScope,
+  position: Position | null,
+  error: unknown,
+): SourceBatch {
+  const lacksSlot = error instanceof RetriableError && error.cause instanceof PostgresError &&
+    error.cause.code === NO_FREE_SLOT;
+  if (scope.isFull || position === null || !(lacksSlot || error instanceof FatalError)) throw error;
+  const message = error.message +
+    (lacksSlot ? ". A snapshot needs a temporary slot; raise max_replication_slots" : "");
+  session.context.logger.warn("failed to take the requested snapshot", { error: message });
+  return { ...session.takeBatch(position), completedSnapshots: scope.results(message) };
+}
+
+/** After an offset reset, the slot still has the deletes of rows that earlier records contain. */
+async function* streamDeletes(
+  session: Session,
+  scope: SnapshotScope,
+  slot: Slot,
+  untilLsn: bigint,
+): AsyncGenerator<SourceBatch> {
+  const start = { ...positionAt(slot.confirmedLsn), isSnapshotPending: true };
+  try {
+    // Without an offset, a restart repeats this instead of streaming the other changes too.
+    for await (
+      const batch of streamChanges(session, start, { untilLsn, scope, isDeletesOnly: true })
+    ) {
+      yield { records: batch.records, offsets: batch.offsets.slice(0, -1) };
+    }
+  } catch (error) {
+    // The purpose of the reset may be to pass a change that cannot be decoded.
+    if (!(error instanceof FatalError)) throw error;
+    session.context.logger.warn("failed to read the deletes in the slot", { error: error.message });
+    session.ledger.addGapToAll(CHANGES_LOST);
+  }
+}
+
+/** Returns the position from which to stream. */
+export async function* takeSnapshot(
+  session: Session,
+  scope: SnapshotScope,
+  slot: Slot | null,
+  start: Position | null,
+): AsyncGenerator<SourceBatch, Position> {
+  const { database, config, catalog, context, ledger } = session;
+  await using connection = await database.connectReader("snapshot");
+  let point: SnapshotPoint;
+  try {
+    point = await begin(session, connection, slot !== null || start !== null);
+  } catch (error) {
+    yield failRequests(session, scope, start, error);
+    return start!;
+  }
+  const reading = await readCatalog(session, connection);
+  await ledger.update(reading);
+  let position = positionAt(point.lsn);
+  // The tables are not locked yet: the stream's catalog queries would wait behind a migration that waits for the locks.
+  if (start !== null) {
+    position = yield* streamChanges(session, start, {
+      untilLsn: point.lsn,
+      scope,
+      isDeletesOnly: false,
+    });
+  } else if (slot !== null) yield* streamDeletes(session, scope, slot, point.lsn);
+  let snapshot: Snapshot | null = null;
+  try {
+    snapshot = await Snapshot.prepare(session, connection, point, scope);
+  } catch (error) {
+    yield failRequests(session, scope, position, error);
+  }
+  if (snapshot !== null) position = yield* snapshot.read(position, reading.shapes);
+  await findIdleSlot(catalog, config, context.clock);
+  return position;
+}
