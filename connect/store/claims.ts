@@ -39,7 +39,7 @@ export async function requireClaim(
   const rivals = rivalsOf(all, connector);
   if (rivals.length === 0) return;
   const stored = await readOffsets();
-  const hasOffsets = (name: string): boolean => stored.offsets(name).length > 0;
+  const hasOffsets = (name: string): boolean => stored.positions(name).length > 0;
   if (hasOffsets(connector.name) || !rivals.some(hasOffsets)) return;
   const { description, key } = claimOf(connector)!;
   const setting = `${key}=takhin_${connector.id.slice(0, 8)}`;

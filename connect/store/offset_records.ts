@@ -10,6 +10,7 @@ import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Json, JsonObject, SourceOffset } from "../data/record.ts";
 import type { StoredProblem } from "../data/task_problem.ts";
+import { TASK_STATE_KEY } from "../data/task_state.ts";
 import type { SnapshotResult } from "../plugins/plugin.ts";
 import {
   decodeVersioned,
@@ -131,11 +132,16 @@ export class OffsetPartition {
     return decodeVersioned(text, ({ results, skipped }) => [results, skipped].every(Array.isArray));
   }
 
-  /** Returns the records that delete the connector's offsets and outputs. */
+  /** Returns the records that delete the connector's offsets and outputs, or else its task state. */
   tombstones(connector: string): TextRecord[] {
-    return [...this.values.keys()].filter((key) => connectorOfOffsetKey(key) === connector).map((
-      key,
-    ) => ({ key, value: null }));
+    const all = [...this.values.keys()].filter((key) => connectorOfOffsetKey(key) === connector);
+    const keys = all.filter((key) => !key.includes(`"${TASK_STATE_KEY}":`));
+    return (keys.length > 0 ? keys : all).map((key) => ({ key, value: null }));
+  }
+
+  /** Like `offsets`, but without the task state. */
+  positions(connector: string): SourceOffset[] {
+    return this.offsets(connector).filter(({ partition }) => !(TASK_STATE_KEY in partition));
   }
 
   /** Throws `UnreadableRecordError`, because a source that ignored an offset would repeat or lose data. */

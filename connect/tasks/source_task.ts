@@ -11,6 +11,7 @@ import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
 import { redactor } from "../config/redactor.ts";
 import { requireSecurityOptions } from "../config/security_options.ts";
+import { ALL_PARTITIONS } from "../data/all_partitions.ts";
 import { DataError, FixableDataError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
 import { shellWord } from "../data/restore.ts";
@@ -65,6 +66,7 @@ class SourceRunner {
   private readonly overrides: Parsed<typeof PRODUCER_OVERRIDES>;
   private readonly verified = Promise.withResolvers<void>();
   private batches: AsyncIterator<SourceBatch> | null = null;
+  private topics: SourceTopics | null = null;
   private lastValidTopic: string | null = null;
 
   constructor(
@@ -199,7 +201,7 @@ class SourceRunner {
     const intervalMs = settings["transaction.boundary"] === "interval"
       ? settings["transaction.boundary.interval.ms"] ?? BOUNDARY_INTERVAL_MS
       : COMMIT_INTERVAL_MS;
-    const topics = new SourceTopics(cluster, config);
+    const topics = this.topics = new SourceTopics(cluster, config);
     return new SourceWriter({ control, errors, producer, topics, offsets, intervalMs });
   }
 
@@ -242,8 +244,9 @@ class SourceRunner {
       const origin = this.connector.checkSnapshot ? sourceOrigin(batch.records[i]) : null;
       if (slot === null) counters.recordsFiltered++;
       else if (!(slot instanceof BadRecord)) {
-        records.push(slot);
-        origins.push(origin);
+        if (slot.partition !== ALL_PARTITIONS) records.push(slot);
+        else records.push(...await this.topics!.copyToAllPartitions(slot));
+        while (origins.length < records.length) origins.push(origin);
       } else {
         const failure = errors.report(slot, batch.records[i], origin);
         if (failure !== null) throw failure;

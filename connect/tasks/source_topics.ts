@@ -1,6 +1,7 @@
 /** Makes sure that a source task's topics exist before it writes to them. */
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
 import { type ClusterClient, isRetriableError, requireNoError } from "../../client/cluster.ts";
+import type { ProducerRecord } from "../../client/producer/transactional_producer.ts";
 import { codeOf, ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import { RetriableError } from "../data/errors.ts";
@@ -28,6 +29,17 @@ export class SourceTopics {
     else await createTopicIfMissing(this.cluster, topic, settings);
     if (this.known.size >= KNOWN_TOPICS_MAX) this.known.clear();
     this.known.add(topic);
+  }
+
+  async copyToAllPartitions(record: ProducerRecord): Promise<ProducerRecord[]> {
+    const { cluster } = this;
+    this.known.delete(record.topic);
+    await this.ensure(record.topic);
+    return await cluster.withRetries(async () => {
+      const { topics: [{ errorCode, partitions }] } = await cluster.metadata([record.topic]);
+      requireNoError(errorCode);
+      return partitions.map((_, partition) => ({ ...record, partition }));
+    });
   }
 
   /** Creates the topics again if they were deleted. */

@@ -50,7 +50,7 @@ export function checkRestoredSource(
 ): void {
   const topics = new Map(point.topics.map((topic) => [topic.name, topic]));
   const offsetsTopic = topics.get(CONNECT_OFFSETS_TOPIC);
-  if (offsetsTopic?.id !== offsetsTopicId || stored.offsets(connector).length === 0) return;
+  if (offsetsTopic?.id !== offsetsTopicId || stored.positions(connector).length === 0) return;
   // A later record is from a task that has passed this check, or from an operator.
   if (stored.lastPositionOf(connector) >= offsetsTopic.endOffsets[0]) return;
   const outputs = stored.outputs();

@@ -27,7 +27,7 @@ export async function connectorOffsets(
 ): Promise<SourceOffset[]> {
   requirePermission(context, "Describe", name);
   const { type } = await findConnector(context, name);
-  if (type === "source") return (await context.state.sourceOffsets()).offsets(name);
+  if (type === "source") return (await context.state.sourceOffsets()).positions(name);
   using cluster = context.host.clientOf(context.caller);
   return await readSinkOffsets(cluster, name);
 }
