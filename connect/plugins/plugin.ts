@@ -7,6 +7,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ConfigDef, ConfigProblem, RawConfig } from "../config/config_def.ts";
 import type { FileAccess } from "../config/file_access.ts";
+import type { NodeRole } from "../connectors/s3/node_role.ts";
 import type {
   ConnectRecord,
   JsonObject,
@@ -32,6 +33,8 @@ export interface PluginContext extends FileAccess {
   readonly logger: LogOutput;
   /** The cluster's own registry, with the ACLs of the connector's principal. */
   readonly registry: SchemaRegistry;
+  /** Set if S3 sinks may use the node's AWS role. TypeScript plugins never get it. */
+  readonly nodeRole?: NodeRole;
 }
 
 export interface TaskContext extends PluginContext {

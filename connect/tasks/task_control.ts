@@ -54,6 +54,7 @@ export class TaskControl implements RunningTask {
       if (!this.hasEnded) listener.onProblems?.(problems);
     });
     this.context = {
+      nodeRole: context.nodeRole,
       ...{
         clock,
         logger,

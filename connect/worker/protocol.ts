@@ -3,10 +3,12 @@ import type { Address } from "../../client/address.ts";
 import type { RegistryResponse } from "../../client/schema_registry/registry_client.ts";
 import type { ErrorCodec } from "../../lib/async/calls.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import type { Signature } from "../../lib/object_store/s3/authenticator.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import type { FileAccess } from "../config/file_access.ts";
+import type { RolePolicy, RoleRequest } from "../connectors/s3/node_role.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { SourceOffset } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";
@@ -25,6 +27,7 @@ export interface WorkerSettings extends FileAccess {
   readonly pluginDirectories: readonly string[];
   /** The environment variables that plugins may read. */
   readonly variables: ReadonlyMap<string, string>;
+  readonly rolePolicy?: RolePolicy;
 }
 
 export interface TaskSpec {
@@ -90,6 +93,8 @@ export interface NodeCalls {
   /** Whether a topic has fields that are masked for the worker's connector. */
   isMasked(topic: string): boolean;
   resolveConfig(config: RawConfig): Promise<RawConfig>;
+  signS3Request(request: RoleRequest): Promise<Signature>;
+  invalidateAwsCredentials(accessKeyId: string): void;
 
   taskState(run: number, state: "RUNNING" | "PAUSED"): void;
   taskTopic(run: number, topic: string): void;

@@ -6,6 +6,7 @@ import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
 import { forwardingLog } from "../../lib/logging/forwarding_log.ts";
 import { VERSION } from "../../lib/version.ts";
+import type { NodeRole } from "../connectors/s3/node_role.ts";
 import { FatalError, registryError } from "../data/errors.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { hasBlockedThread } from "../plugins/typescript/blocked_threads.ts";
@@ -20,7 +21,7 @@ import {
 import { TaskRuns } from "./task_runs.ts";
 
 function environmentOf(
-  { fileDirectories, protectedPaths, pluginDirectories }: WorkerSettings,
+  { fileDirectories, protectedPaths, pluginDirectories, rolePolicy }: WorkerSettings,
   channel: Channel<NodeCalls>,
   clock: Clock,
 ): JobEnvironment {
@@ -29,8 +30,13 @@ function environmentOf(
     registryError,
   );
   const logger = forwardingLog((...line) => channel.notify("log", ...line));
+  const nodeRole: NodeRole | undefined = rolePolicy && {
+    policy: rolePolicy,
+    sign: (request) => channel.call("signS3Request", request),
+    invalidate: (accessKeyId) => channel.notify("invalidateAwsCredentials", accessKeyId),
+  };
   return {
-    context: { clock, logger, fileDirectories, protectedPaths, registry },
+    context: { clock, logger, fileDirectories, protectedPaths, registry, nodeRole },
     pluginDirectories,
     resolve: (config) => channel.call("resolveConfig", config),
   };

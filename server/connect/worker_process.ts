@@ -1,6 +1,7 @@
 /** The node's side of one worker process: it starts it, serves its calls, and kills it if it hangs or grows too large. */
 import type { RawConfig } from "../../connect/config/config_def.ts";
 import { requireNoEmptyVariables } from "../../connect/config/security_options.ts";
+import type { NodeRole } from "../../connect/connectors/s3/node_role.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { StoredProblem } from "../../connect/data/task_problem.ts";
@@ -24,6 +25,7 @@ import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { residentBytesOf } from "../../lib/os/process_usage.ts";
 import { VERSION } from "../../lib/version.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
+import { isWithheldFromPlugins, nodeRoleOf } from "./aws_role.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { connectorFileAccess } from "./protected_paths.ts";
 import { Resolution, Secrets } from "./secrets.ts";
@@ -92,6 +94,7 @@ export class WorkerProcess {
   private readonly runs = new Map<number, RunHandler>();
   private readonly resolutions = new SerialQueue();
   private readonly watchdog: Watchdog;
+  private role: NodeRole | null = null;
   private lastRun = 0;
 
   /** Throws if the process cannot be created. `logFields` are added to its log lines. */
@@ -136,11 +139,14 @@ export class WorkerProcess {
   async start(): Promise<void> {
     const { config } = this.node.services;
     const pluginDirectories = config.list("takhin.connect.plugin.dirs");
-    const names = [...PROXY_VARIABLES, ...await pluginVariables(pluginDirectories)];
+    const names = [...PROXY_VARIABLES, ...await pluginVariables(pluginDirectories)]
+      .filter((name) => !isWithheldFromPlugins(config, name));
+    this.role = await nodeRoleOf(this.node);
     await this.orExit(this.channel.call("start", {
       version: VERSION,
       ...await connectorFileAccess(config),
       pluginDirectories,
+      rolePolicy: this.role?.policy,
       variables: new Map(
         Object.entries(Deno.env.toObject()).filter(([name]) => names.includes(name)),
       ),
@@ -205,6 +211,11 @@ export class WorkerProcess {
       requestRegistry: (path, body) => requests.requestRegistry(path, body),
       isMasked: (topic) => requests.isMasked(topic),
       resolveConfig: (config) => this.secrets.resolve(config, resolution),
+      signS3Request: (request) => {
+        if (this.role === null) throw new FatalError("The node's AWS role is not allowed.");
+        return this.role.sign(request);
+      },
+      invalidateAwsCredentials: (accessKeyId) => this.role?.invalidate(accessKeyId),
       taskState: (run, state) => runs.get(run)?.onState(state),
       taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),
       taskProblems: (run, problems) => runs.get(run)?.onProblems(problems),
