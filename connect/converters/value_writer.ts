@@ -9,8 +9,8 @@ import type { Output } from "./output.ts";
 export type ValueWriter<T = Value> = (output: Output, value: T) => void;
 
 export interface NullHandling {
-  /** `replace.null.with.default`. */
-  readonly usesDefaults: boolean;
+  /** `replace.null.with.default`. With "if-required", only a null that the schema forbids is replaced. */
+  readonly usesDefaults: boolean | "if-required";
   readonly writeNull: (output: Output) => void;
 }
 
@@ -22,7 +22,8 @@ export function checkedWriter(
   write: ValueWriter<never>,
 ): ValueWriter {
   const isValid = typeTest(schema);
-  const fallback = usesDefaults ? schema.defaultValue ?? null : null;
+  const isReplaced = usesDefaults === "if-required" ? !schema.optional : usesDefaults;
+  const fallback = isReplaced ? schema.defaultValue ?? null : null;
   const { optional } = schema;
   return (output, given) => {
     const value = given ?? fallback;

@@ -194,7 +194,8 @@ class WriterCompiler {
   }
 
   private fallbackOf(schema: Schema): Value {
-    return this.options["ignore.default.for.nullables"] ? null : schema.defaultValue ?? null;
+    const keepsNull = schema.optional && this.options["ignore.default.for.nullables"];
+    return keepsNull ? null : schema.defaultValue ?? null;
   }
 
   private unionWriter(

@@ -7,7 +7,12 @@ import { decimalToString, doubleToString, floatToString } from "../../data/java_
 import type { MapSchema, Schema, StructSchema } from "../../data/schema.ts";
 import type { Struct, Value } from "../../data/value.ts";
 import { Output } from "../output.ts";
-import { checkedWriter, decimalBytes, type ValueWriter } from "../value_writer.ts";
+import {
+  checkedWriter,
+  decimalBytes,
+  type NullHandling,
+  type ValueWriter,
+} from "../value_writer.ts";
 import { writeBytes, writeString } from "./json_text.ts";
 import { structWriter } from "./struct_writer.ts";
 
@@ -16,7 +21,7 @@ export interface JsonEncoderOptions {
   readonly hasEnvelope: boolean;
   readonly decimalFormat: "BASE64" | "NUMERIC";
   /** `replace.null.with.default`. */
-  readonly usesDefaults: boolean;
+  readonly usesDefaults: NullHandling["usesDefaults"];
 }
 
 type AnyMap = ReadonlyMap<Value, Value>;
