@@ -1,0 +1,57 @@
+/** `CDC_RUNS` and `CDC_SEED` select the histories. With `CDC_WORKERS=processes`, kills are real. */
+import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { ConnectNode } from "../../../support/connect/connect_node.ts";
+import { PostgresServer, postgresTest } from "../../../support/connect/postgres.ts";
+import { SMALL_INTERNAL_TOPICS } from "../../../support/connect/task_fixture.ts";
+import { ROLE_SQL } from "./guide.ts";
+import { runHistory } from "./history.ts";
+import { InlineWorkers } from "./inline_workers.ts";
+
+const RUNS = Number(Deno.env.get("CDC_RUNS") ?? 4);
+const FIRST_SEED = Number(Deno.env.get("CDC_SEED") ?? 1);
+const USES_PROCESSES = Deno.env.get("CDC_WORKERS") === "processes";
+
+const CONCURRENT_HISTORIES = USES_PROCESSES ? 3 : 12;
+/** The topics of earlier histories slow down the metadata requests of later ones. */
+const HISTORIES_PER_NODE = 75;
+
+const NODE_CONFIGS = {
+  ...SMALL_INTERNAL_TOPICS,
+  // An inline worker reports the memory of the whole test process.
+  "takhin.connect.worker.memory.bytes": String(2 ** 34),
+};
+
+/** Returns the seeds that failed. */
+async function runOnNewServers(seeds: number[]): Promise<number[]> {
+  using workers = USES_PROCESSES ? null : new InlineWorkers();
+  await using postgres = await PostgresServer.start({ settings: { max_connections: "200" } });
+  await using node = await ConnectNode.start(NODE_CONFIGS);
+  await using admin = await postgres.connect();
+  await admin.query(ROLE_SQL);
+  const remaining = seeds.values();
+  const failed: number[] = [];
+  await Promise.all(Array.from({ length: CONCURRENT_HISTORIES }, async () => {
+    for (const seed of remaining) {
+      try {
+        const codes = await runHistory({ node, postgres, workers }, seed);
+        console.log(`history ${seed} passed; remedies: ${codes.join(" ") || "none"}`);
+      } catch (error) {
+        console.error(`history ${seed} failed:`, error);
+        failed.push(seed);
+      }
+    }
+  }));
+  return failed;
+}
+
+postgresTest(
+  "CDC pipeline: after random writes, migrations, pauses and kills, the reported remedies make the tables equal",
+  async () => {
+    const seeds = Array.from({ length: RUNS }, (_, i) => FIRST_SEED + i);
+    const failed: number[] = [];
+    while (seeds.length > 0) {
+      failed.push(...await runOnNewServers(seeds.splice(0, HISTORIES_PER_NODE)));
+    }
+    assertEquals(failed, []);
+  },
+);
