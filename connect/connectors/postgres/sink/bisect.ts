@@ -21,7 +21,7 @@ export interface BisectOptions {
   readonly writer: StepWriter;
   readonly insertMode: InsertMode;
   /** Returns the error that stops the task, or null if a violation is only a bad record. */
-  problemOf(change: RowChange, error: PostgresError): Promise<Error | null>;
+  diagnose(change: RowChange, error: PostgresError): Promise<Error | null>;
   /** Rejects to abort the batch. */
   onBadRecord(record: SinkRecord, error: DataError): Promise<void>;
 }
@@ -75,7 +75,7 @@ async function bisect(
   } else if (postponed !== null && (isForeignKeyViolation(error) || isUniqueViolation(error))) {
     postponed.set(partitionOf(first), [first]);
   } else {
-    const problem = await options.problemOf(first, error);
+    const problem = await options.diagnose(first, error);
     if (problem !== null) throw problem;
     await options.onBadRecord(first.record, toDataError(error, first.table.sql));
   }

@@ -2,10 +2,15 @@
 import { DataError, FatalError } from "../../../data/errors.ts";
 import { PostgresError } from "../connection.ts";
 import type { Change, FieldValue } from "./changes.ts";
-import { problemError, sqlRemedy } from "./problems.ts";
+import { problemError, snapshotAdvice, sqlRemedy } from "./problems.ts";
 import type { NarrowColumnError } from "./rows.ts";
 import { originStatement } from "./schema/column_origin.ts";
-import { createStatement, originStatements, retypeStatement } from "./schema/definitions.ts";
+import {
+  createStatement,
+  fieldType,
+  originStatements,
+  retypeStatement,
+} from "./schema/definitions.ts";
 import type { Evolution } from "./schema/evolution.ts";
 import { checkKey } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
@@ -69,7 +74,11 @@ export class Destinations {
   }
 
   /** Widens a column that would round or reject a value, or throws an error that names the statement. */
-  async widen(change: Change, table: Table, { column, type }: NarrowColumnError): Promise<Table> {
+  async widen(
+    change: Change,
+    table: Table,
+    { column, type, field }: NarrowColumnError,
+  ): Promise<Table> {
     const { settings, context } = this.session;
     const statement = retypeStatement(table, column, type);
     const cause =
@@ -89,7 +98,16 @@ export class Destinations {
     if (!change.isCaptured || isSkippable) {
       throw new DataError(`${cause}; to accept such values, run ${statement}`);
     }
-    const remedy = sqlRemedy(statement);
+    const wanted = fieldType(change, field);
+    const isUnrelated = hasSchema && type.name === "text" && !column.isKey &&
+      !column.type.name.endsWith("char") && typeSql(wanted) !== typeSql(type);
+    const alter = `ALTER COLUMN ${column.sql}`;
+    const replacement = `ALTER TABLE ${table.sql} ${alter} DROP DEFAULT, ${alter} DROP NOT NULL, ` +
+      `${alter} TYPE ${typeSql(wanted)} USING NULL`;
+    const remedy = isUnrelated
+      ? `${sqlRemedy(replacement)}. Then run ${snapshotAdvice(change.record)}. Alternatively, ` +
+        "apply the source's migration to the target"
+      : sqlRemedy(statement);
     throw problemError(change.record, { code: "column_too_narrow", cause, remedy });
   }
 

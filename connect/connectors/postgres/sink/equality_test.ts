@@ -203,6 +203,7 @@ const SNAPSHOTS: Cases = {
     const cases: [RawConfig, string[]][] = [
       [{ "collection.name.format": "t", topics: "t,u" }, ["stale_rows"]],
       [{ "delete.enabled": "false" }, []],
+      [{ "snapshot.replace.rows": "false" }, []],
     ];
     for (const [config, codes] of cases) {
       await db.reset("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)");
@@ -211,6 +212,14 @@ const SNAPSHOTS: Cases = {
       ]);
       assertEquals([codesOf(context), await db.rows()], [codes, ["(1)", "(9)"]]);
     }
+  },
+  async "a missing TOAST value can be reported, so that the sink reaches the snapshot"(db) {
+    await db.reset();
+    const config = { ...EVOLVE, "unavailable.value.handling": "report" };
+    const context = await db.write(config, [[change("u", 1, { v: [STRING, TOAST] })]]);
+    assertEquals(codesOf(context), ["value_unavailable"]);
+    await db.write(config, [inSnapshot(1, change("r", 1, { v: [STRING, "a"] }))], { context });
+    assertEquals([codesOf(context), await db.rows()], [[], ["(1,a)"]]);
   },
   async "a role that cannot create the state table gets a remedy"(db) {
     await db.reset(`CREATE TABLE t (id int PRIMARY KEY); CREATE ROLE w LOGIN PASSWORD 'p';
@@ -236,7 +245,8 @@ const RETYPES: [Field, Field, string][] = [
   [[plain("float32"), 1.5], [plain("float64"), 1.23456789012], "1.23456789012"],
   [[INT, 1], [plain("int64"), 2n ** 31n], "2147483648"],
   [[INT, 1], decimal(5, "1.5"), "1.5"],
-  [[INT, 1], [STRING, "a"], "a"],
+  [[plain("boolean"), true], [STRING, "a"], "a"],
+  [[INT, 1], [plain("bytes"), Uint8Array.of(255)], '"\\\\xff"'],
 ];
 
 const MIGRATIONS: Cases = {
@@ -297,6 +307,11 @@ const MIGRATIONS: Cases = {
         rest.renamed ? ["column_incomplete"] : [],
       );
     }
+  },
+  async "a missing partition is a problem"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)");
+    await remedied(db, "partition_missing", UPSERT, [change("c", 1)]);
+    assertEquals(await db.rows(), ["(1)"]);
   },
   async "a table that no longer suits the events is a problem, not a bad record"(db) {
     const v: Field = [STRING, "a"];

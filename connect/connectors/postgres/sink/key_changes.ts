@@ -10,7 +10,7 @@ import type { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { type Cell, idOf, partitionOf, type RowChange, rowId } from "./rows.ts";
-import { unavailableError } from "./sql_errors.ts";
+import { UnavailableValueError } from "./sql_errors.ts";
 
 export interface KeyChangeOptions {
   readonly settings: SinkSettings;
@@ -91,7 +91,7 @@ export async function resolveKeyChanges(
         const reason = await whyNotMoved(change, previous, options);
         if (reason !== null) {
           replacements.set(change, []);
-          const error = unavailableError(change, `its primary key changed, but ${reason}`);
+          const error = new UnavailableValueError(change, `its primary key changed, but ${reason}`);
           await options.onBadRecord(change.record, error);
         }
       }

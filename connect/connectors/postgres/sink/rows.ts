@@ -4,8 +4,9 @@ import type { SinkRecord } from "../../../data/record.ts";
 import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { problemError } from "./problems.ts";
-import { typeForLiteral } from "./schema/widening.ts";
+import { commonType, TEXT, typeForLiteral } from "./schema/widening.ts";
 import { type Column, findColumn, type Table } from "./table.ts";
+import { typeOfField } from "./values/column_types.ts";
 import { headerKeyField } from "./values/header_key.ts";
 import { UnknownUnitError } from "./values/implied_unit.ts";
 import { type ColumnType, toLiteral } from "./values/literals.ts";
@@ -48,7 +49,7 @@ export function partitionOf({ record: { origin } }: RowChange): string {
 
 /** The column would round or reject a value that `type` stores exactly. */
 export class NarrowColumnError extends Error {
-  constructor(readonly column: Column, readonly type: ColumnType) {
+  constructor(readonly column: Column, readonly type: ColumnType, readonly field: FieldValue) {
     super(`the column ${column.sql} is too narrow`);
   }
 }
@@ -59,6 +60,9 @@ function literalOf(
   column: Column,
   { timeUnit }: SinkSettings,
 ): string | null {
+  // A created column is text while it has values of two unrelated types.
+  const isMixed = column.origin?.type === "text" && column.type.name === "text";
+  if (isMixed && field.value instanceof Uint8Array) return `\\x${field.value.toHex()}`;
   try {
     return toLiteral(timeUnit === null ? field : { ...field, timeUnit }, column.type);
   } catch (error) {
@@ -76,6 +80,31 @@ function literalOf(
     if (!(error instanceof DataError)) throw error;
     throw new DataError(`invalid value in the field ${field.name}: ${error.message}`);
   }
+}
+
+/** Throws `NarrowColumnError`, preferably with a type that suits all values of the field's schema. */
+function exactLiteral(
+  change: Change,
+  field: FieldValue,
+  column: Column,
+  settings: SinkSettings,
+): string | null {
+  let literal: string | null;
+  try {
+    literal = literalOf(change, field, column, settings);
+  } catch (error) {
+    const isRetyped = error instanceof DataError && change.isCaptured && field.schema !== null &&
+      // The error for a string names the source's setting that has encoded it.
+      field.schema.type !== "string" &&
+      commonType(column.type, typeOfField(field, column.isKey)).name === "text";
+    throw isRetyped ? new NarrowColumnError(column, TEXT, field) : error;
+  }
+  const wider = literal === null ? null : typeForLiteral(literal, column.type);
+  if (wider === null) return literal;
+  const common = commonType(column.type, typeOfField(field, column.isKey));
+  const suits = field.schema !== null && common.name !== "text" &&
+    typeForLiteral(literal!, common) === null;
+  throw new NarrowColumnError(column, suits ? common : wider, field);
 }
 
 /** Returns null if the header is missing, or if its converter did not preserve the key's fields. */
@@ -112,9 +141,7 @@ export function toRowChange(
     if (cells[column.index] !== undefined) {
       throw new DataError(`two fields map to the column ${column.sql}`);
     }
-    const literal = cells[column.index] = literalOf(change, field, column, settings);
-    const wider = literal === null ? null : typeForLiteral(literal, column.type);
-    if (wider !== null) throw new NarrowColumnError(column, wider);
+    cells[column.index] = exactLiteral(change, field, column, settings);
   };
   const keyColumns = change.key.map((field) => {
     const column = findColumn(table, field.name, settings)!;

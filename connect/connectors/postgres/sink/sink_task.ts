@@ -23,10 +23,10 @@ import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
-import { sqlRemedy } from "./problems.ts";
+import { problemOf, snapshotAdvice, sqlRemedy } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 import type { SinkSession } from "./session.ts";
-import { isTransient } from "./sql_errors.ts";
+import { isTransient, UnavailableValueError } from "./sql_errors.ts";
 import { Differences } from "./state/differences.ts";
 import { Snapshots } from "./state/snapshots.ts";
 import { StateTable } from "./state/state_table.ts";
@@ -165,6 +165,13 @@ export class PostgresSinkTask implements SinkTask {
     }
   }
 
+  private reportSkipped({ row: { table, record }, message }: UnavailableValueError): Promise<void> {
+    const cause = `The sink skipped a change, because it ${message}`;
+    const remedy = `Run ${snapshotAdvice(record)}`;
+    const problem = problemOf(record, { code: "value_unavailable", cause, remedy });
+    return this.session.differences.add(table, problem);
+  }
+
   private async hasOnePartition(topic: string): Promise<boolean> {
     const counts = this.partitionCounts;
     if (!counts.has(topic)) counts.set(topic, await this.context.partitionCount(topic));
@@ -190,12 +197,14 @@ export class PostgresSinkTask implements SinkTask {
   private async write(records: readonly SinkRecord[]): Promise<boolean> {
     const { database, writer, context, settings, session, settings: { insertMode } } = this;
     const { hasOnePartition } = session;
+    const canReport = settings.reportsUnavailable && await session.state.create();
     const errors = new Map<SinkRecord, DataError>();
     const onBadRecord: BisectOptions["onBadRecord"] = async (record, error) => {
-      if (context.toleratesErrors) errors.set(record, error);
+      if (canReport && error instanceof UnavailableValueError) await this.reportSkipped(error);
+      else if (context.toleratesErrors) errors.set(record, error);
       else await context.reject(record, error);
     };
-    const problemOf = (row: RowChange, error: PostgresError) =>
+    const diagnose = (row: RowChange, error: PostgresError) =>
       violationProblem(row, error, session);
     this.partitionCounts.clear();
     const { rows, stop } = await this.reader.read(records, onBadRecord);
@@ -203,7 +212,7 @@ export class PostgresSinkTask implements SinkTask {
     const changes = await resolveKeyChanges(rows, { settings, hasOnePartition, onBadRecord });
     if (changes.length > 0) {
       if (!await this.snapshots.begin()) return false;
-      await writeBisecting(changes, { database, writer, insertMode, problemOf, onBadRecord });
+      await writeBisecting(changes, { database, writer, insertMode, diagnose, onBadRecord });
       if (errors.size > 0) await database.query(DEAD_LETTER_IDLE_LIMIT);
     }
     // A committed batch is not delivered again, so its dead letters must be written first.

@@ -1,6 +1,7 @@
 /** Decides by SQLSTATE whether a failed statement is the fault of a record, and describes bad records. */
-import { DataError, RetriableError } from "../../../data/errors.ts";
+import { DataError, FixableDataError, RetriableError } from "../../../data/errors.ts";
 import { PostgresError } from "../connection.ts";
+import { snapshotAdvice } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 
 /**
@@ -40,10 +41,14 @@ export function toDataError(error: PostgresError, table: string): DataError {
   return new DataError(`failed to write to ${table}: ${message}`);
 }
 
-export function unavailableError({ table, unavailable }: RowChange, reason: string): DataError {
-  const columns = unavailable.map(({ sql }) => sql).join(", ");
-  return new DataError(
-    `failed to write to ${table.sql}: the record lacks the unchanged TOAST value of ${columns}, ` +
-      `and ${reason}; set REPLICA IDENTITY FULL on the source table, and take a new snapshot`,
-  );
+/** Only a snapshot can supply the value, and the sink must pass the record to reach it. */
+export class UnavailableValueError extends FixableDataError {
+  constructor(readonly row: RowChange, reason: string) {
+    const columns = row.unavailable.map(({ sql }) => sql).join(", ");
+    super(
+      `failed to write to ${row.table.sql}: the record lacks the unchanged TOAST value of ` +
+        `${columns}, and ${reason}; REPLICA IDENTITY FULL on the source table prevents this`,
+      `Set \`unavailable.value.handling=report\`, and run ${snapshotAdvice(row.record)}.`,
+    );
+  }
 }

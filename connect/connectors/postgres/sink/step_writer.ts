@@ -4,7 +4,7 @@ import type { SinkSettings } from "./config/settings.ts";
 import type { Step } from "./plan.ts";
 import type { RowChange } from "./rows.ts";
 import { keyProblem } from "./schema/primary_key.ts";
-import { unavailableError } from "./sql_errors.ts";
+import { UnavailableValueError } from "./sql_errors.ts";
 import {
   deleteStatement,
   existsStatement,
@@ -52,7 +52,7 @@ export class StepWriter {
         );
       await (isPartial ? this.updateOrInsert(rows) : this.insert(rows));
     } else if (insertMode === "insert") {
-      throw unavailableError(first, "insert.mode is insert");
+      throw new UnavailableValueError(first, "insert.mode is insert");
     } else {
       await this.updateExisting(rows);
     }
@@ -77,7 +77,7 @@ export class StepWriter {
       new Set((await this.run(statement)).map(({ position }) => position)).size === rows.length;
     // A trigger can skip the update of a row that exists.
     if (await returnsAll(updateStatement(rows)) || await returnsAll(existsStatement(rows))) return;
-    throw unavailableError(rows[0], "the table does not have its row");
+    throw new UnavailableValueError(rows[0], "the table does not have its row");
   }
 
   private async move(remove: RowChange, to: RowChange): Promise<void> {
@@ -87,7 +87,9 @@ export class StepWriter {
     const isAmbiguous = to.unavailable.length > 0 &&
       (await this.run(moveConflictStatement(remove, to))).length > 0;
     if (isAmbiguous) {
-      if (to.table.isReferenced) throw unavailableError(to, "the table has both of its keys");
+      if (to.table.isReferenced) {
+        throw new UnavailableValueError(to, "the table has both of its keys");
+      }
       // The create then either has all values, or fails.
       await this.run(deleteStatement([to]));
     }

@@ -48,6 +48,7 @@ export interface Table {
   readonly sql: string;
   readonly name: string;
   readonly schemaSql: string;
+  readonly isPartitioned: boolean;
   /** The name of the constraint. */
   readonly primaryKey: string | null;
   readonly hasOtherUniqueIndex: boolean;
@@ -62,7 +63,7 @@ export interface Table {
 }
 
 const TABLE_QUERY = `
-  SELECT c.oid, c.relname, c.relnamespace::regnamespace AS schema,
+  SELECT c.oid, c.relname, c.relkind, c.relnamespace::regnamespace AS schema,
     (SELECT conname FROM pg_catalog.pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS key,
     EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
       AS other_key,
@@ -154,6 +155,7 @@ export async function readTable(database: PostgresConnection, sql: string): Prom
     sql,
     name: table.relname,
     schemaSql: table.schema,
+    isPartitioned: table.relkind === "p",
     primaryKey: table.key,
     hasOtherUniqueIndex: table.other_key === "t",
     cascades: table.ordered === "t" ? await readCascades(database, table.oid) : [],

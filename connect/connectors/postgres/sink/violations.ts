@@ -10,6 +10,7 @@ import type { SinkSession } from "./session.ts";
 import { isForeignKeyViolation, isUniqueViolation } from "./sql_errors.ts";
 
 const NOT_NULL_VIOLATION = "23502";
+const CHECK_VIOLATION = "23514";
 
 /** Returns null if only the record is at fault. */
 export async function violationProblem(
@@ -26,6 +27,15 @@ export async function violationProblem(
       cause:
         `The column ${column.sql} of ${table.sql} is NOT NULL, but the source's row has no value`,
       remedy: sqlRemedy(`ALTER TABLE ${table.sql} ALTER COLUMN ${column.sql} DROP NOT NULL`),
+    });
+  }
+  if (error.code === CHECK_VIOLATION && error.constraint === null && table.isPartitioned) {
+    const partition = `${table.schemaSql}.${quoteIdentifier(`default_${table.name}`)}`;
+    return problemError(record, {
+      code: "partition_missing",
+      cause: `The table ${table.sql} has no partition for a row`,
+      remedy: `${sqlRemedy(`CREATE TABLE ${partition} PARTITION OF ${table.sql} DEFAULT`)}. ` +
+        "Alternatively, create the partition that the source has",
     });
   }
   if (!isUniqueViolation(error) || error.constraint === null) return null;

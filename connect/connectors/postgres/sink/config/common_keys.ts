@@ -65,6 +65,15 @@ export const COMMON_KEYS = {
       "Unit of an ambiguous time or timestamp in a change event without a schema (default: stop).",
     default: null,
   }),
+  "snapshot.replace.rows": key.boolean({
+    doc: "Empty a table when its source repeats a snapshot, if deletes or truncates are enabled.",
+    default: "true",
+  }),
+  "unavailable.value.handling": key.oneOf(["reject", "report"], {
+    doc: "With report, skip a record whose TOAST value the table lacks, and report a problem " +
+      "until the next snapshot. With reject, it is a bad record.",
+    default: "reject",
+  }),
   "unavailable.value.placeholder": key.string({
     doc: "The source's placeholder for an unchanged TOAST value. Such a column is not changed.",
     default: "__debezium_unavailable_value",
@@ -98,6 +107,8 @@ export function commonSettings(
   | "replicationRole"
   | "topics"
   | "timeUnit"
+  | "reportsUnavailable"
+  | "snapshotReplacesRows"
 > {
   const declared = (["sslmode", "sslrootcert"] as const).flatMap((name) => {
     const value = values[`connection.${name}`];
@@ -126,6 +137,8 @@ export function commonSettings(
     placeholder,
     replicationRole: values["session.replication.role"],
     topics: config.topics?.trim() ? config.topics.split(",").map((topic) => topic.trim()) : null,
+    reportsUnavailable: values["unavailable.value.handling"] === "report",
+    snapshotReplacesRows: values["snapshot.replace.rows"],
     timeUnit: values["schemaless.time.unit"],
   };
 }

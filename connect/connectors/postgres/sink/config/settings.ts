@@ -46,6 +46,9 @@ export interface SinkSettings {
   readonly replacesNullWithDefault: boolean;
   /** The column for a value that is a plain string, or null if such a record is bad. */
   readonly stringColumn: string | null;
+  /** Whether a record whose TOAST value is unknown is skipped and reported, instead of being bad. */
+  readonly reportsUnavailable: boolean;
+  readonly snapshotReplacesRows: boolean;
   readonly placeholder: string;
   readonly statementRowsMax: number;
   readonly keyNames: KeyNames;

@@ -18,9 +18,12 @@ const WIDER_TYPES: ReadonlyMap<string, readonly string[]> = new Map([
   ["jsonb", ["json"]],
 ]);
 
-const TEXT: ColumnType = { name: "text", isArray: false, modifier: -1 };
+export const TEXT: ColumnType = { name: "text", isArray: false, modifier: -1 };
 const NUMBER = /^\s*[+-]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,6}))?\s*$/i;
 const NOT_FINITE = /^[+-]?(?:nan|inf(?:inity)?)$/i;
+const TEMPORAL_WORD = /infinity|epoch|now|today|tomorrow|yesterday|allballs/i;
+const BOOLEAN = /^\s*(?:t|tr|true?|f|fal?|false?|y|yes?|no?|on|off?|[01])\s*$/i;
+const UUID = /^\{?[\da-f-]{32,39}\}?$/i;
 const ARRAY_ITEM = /"([^"\\]*(?:\\.[^"\\]*)*)"/gs;
 /** Up to this length, an integer is within the range of every integer type. */
 const SMALL_INTEGER = /^-?\d{1,4}$/;
@@ -84,6 +87,7 @@ function forFloat(text: string, { name }: ColumnType): string | null {
 
 /** PostgreSQL ignores the parts of a literal that the type lacks. */
 function forTemporal(text: string, { name, modifier }: ColumnType): string | null {
+  if (!/\d/.test(text) && !TEMPORAL_WORD.test(text)) return "text";
   const hasOffset = /:\d\d(?:\.\d+)? ?[+-][0:]*[1-9]/.test(text);
   if (name === "date") {
     if (hasOffset) return "timestamptz";
@@ -100,6 +104,10 @@ function forTemporal(text: string, { name, modifier }: ColumnType): string | nul
 
 function forScalar(text: string, type: ColumnType): string | null {
   switch (type.name) {
+    case "bool":
+      return BOOLEAN.test(text) ? null : "text";
+    case "uuid":
+      return UUID.test(text) ? null : "text";
     case "int2":
       return forInteger(text, 16);
     case "int4":

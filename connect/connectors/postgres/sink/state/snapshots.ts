@@ -46,7 +46,8 @@ function isNew({ snapshotId, record: { origin } }: Change, snapshot: Snapshot | 
     snapshot.offsets[origin.partition] === undefined;
 }
 
-const lastPart = (topic: string): string => topic.slice(topic.lastIndexOf(".") + 1);
+const lastParts = (topic: string, count: number): string =>
+  topic.split(".").slice(-count).join(".");
 
 export class Snapshots {
   /** The topics that have been assigned to this task. */
@@ -90,7 +91,8 @@ export class Snapshots {
   }
 
   private get removesRows(): boolean {
-    const { deletes, truncates, insertMode } = this.session.settings;
+    const { deletes, truncates, insertMode, snapshotReplacesRows } = this.session.settings;
+    if (!snapshotReplacesRows) return false;
     return (deletes === "apply" || truncates === "apply") && insertMode !== "update";
   }
 
@@ -155,9 +157,11 @@ export class Snapshots {
   private async deleteRows(record: SinkRecord, table: Table): Promise<void> {
     const cascade = table.cascades.find(({ onDelete, isSelf }) => onDelete && !isSelf);
     if (cascade !== undefined) throw foreignKeyProblem(record, table, cascade.name);
+    // A table that inherits from this one has a separate topic.
+    const rows = table.isPartitioned ? table.sql : `ONLY ${table.sql}`;
     try {
       // TRUNCATE would need another privilege, and rejects a table that a foreign key refers to.
-      await this.session.database.query(`SET CONSTRAINTS ALL IMMEDIATE; DELETE FROM ${table.sql}`);
+      await this.session.database.query(`SET CONSTRAINTS ALL IMMEDIATE; DELETE FROM ${rows}`);
     } catch (error) {
       if (!isDataError(error) || !isForeignKeyViolation(error)) throw error;
       throw foreignKeyProblem(record, table, error.constraint);
@@ -169,14 +173,19 @@ export class Snapshots {
     const { tableFormat, topics } = this.session.settings;
     const { topic } = record.origin;
     if (this.feeders.get(tableName) === null) return false;
-    const table = (sourceField(record, "table") ?? lastPart(topic)).replace(/[^\w.-]/g, "_");
+    const table = (sourceField(record, "table") ?? lastParts(topic, 1)).replace(/[^\w.-]/g, "_");
     const hasTable = tableFormat.includes("${source.table}");
+    const hasSchema = tableFormat.includes("${source.schema}");
     const hasTopic = tableFormat.includes("${topic}");
-    if (hasTable && tableFormat.includes("${source.schema}")) return true;
     if (!hasTable && !topic.endsWith(table)) return false;
     if (topics?.length === 1 || (hasTopic && record.topic === topic)) return true;
+    if (hasTable && /\$\{source\.(?:db|name)\}/.test(tableFormat) && hasSchema) return true;
+    const routedParts = hasTopic && topic.endsWith(record.topic)
+      ? record.topic.split(".").length
+      : 1;
+    const parts = hasSchema ? 2 : routedParts;
     const hasNamesake = [...this.topics, ...topics ?? []]
-      .some((other) => other !== topic && lastPart(other) === lastPart(topic));
+      .some((other) => other !== topic && lastParts(other, parts) === lastParts(topic, parts));
     return !hasNamesake && (hasTable || (hasTopic && record.topic.endsWith(table)));
   }
 }
