@@ -31,3 +31,16 @@ Deno.test("connect health: failures and retained WAL are reported, with or witho
   assertEquals(/orders|no route/.test(JSON.stringify(hidden)), false);
   assertEquals([...connectProblems(hidden)].length, 2);
 });
+
+Deno.test("connect health: a problem of another node's task is reported, with or without names", () => {
+  const problems = [{ code: "gap", table: "public.t", cause: "A gap.", remedy: "Copy public.t." }];
+  const facts = connectHealthInput([], [{ ...HEALTHY, state: "PAUSED", problems }])!;
+  assertEquals([...connectProblems(facts)], [{
+    code: "connectTaskProblem",
+    problem: "Connector orders, table public.t: A gap.",
+    remedy: "Copy public.t.",
+  }]);
+  const hidden = connectWithoutNames(facts);
+  assertEquals(/orders|public/.test(JSON.stringify(hidden)), false);
+  assertEquals([...connectProblems(hidden)].length, 1);
+});

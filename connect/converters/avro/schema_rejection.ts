@@ -52,7 +52,7 @@ export function incompatibleSchema(
     ? `send {"compatibility":"NONE"} to PUT /config/${encodeURIComponent(subject)} of the registry`
     : `run \`takhin schema compatibility ${shellWord(subject)} NONE\``;
   return new SchemaRejectedError(
-    `the new schema violates the compatibility setting of subject ${subject}: ` +
+    `the new schema is incompatible under the compatibility setting of subject ${subject}: ` +
       (changes.join("; ") || "see the registry's response in the task's trace"),
     `Check that the topic's consumers can read the new schema, and ${step}.`,
     { cause },
