@@ -28,13 +28,11 @@ const quoted = ({ schema, name }: ListedTable | CatalogTable) => quoteIdentifier
 /** A warning for validation, and the same as a running task's problem. */
 export interface Finding extends FormatWarning {
   readonly problem: TaskProblem;
-  /** Whether a running task's remedy must end with a snapshot of the table. */
-  readonly needsSnapshot: boolean;
 }
 
 export const NOT_PUBLISHED = "table_not_published";
 /** The changes are captured, but not in the topic that has the table's snapshot. */
-const IN_OTHER_TOPIC = "changes_in_other_topic";
+export const IN_OTHER_TOPIC = "changes_in_other_topic";
 
 function finding(
   key: string,
@@ -47,7 +45,6 @@ function finding(
     key,
     message: `${cause} ${remedy.replace(/ `(.*)`\.$/s, ": $1")}`,
     problem: { code, table: table && qualifiedName(table), cause, remedy },
-    needsSnapshot: code === NOT_PUBLISHED,
   };
 }
 

@@ -77,6 +77,9 @@ export interface PublicationVersion {
   /** The transaction that last changed its options or its owner. */
   readonly version: string;
   readonly owner: string;
+  readonly isViaRoot: boolean;
+  /** Whether it has inserts, updates and deletes, as text. */
+  readonly operations: string;
   readonly hasTruncates: boolean;
   /** The OIDs of the catalog rows through which it can publish a future table. */
   readonly memberships: readonly string[];
@@ -89,6 +92,7 @@ export async function findPublicationVersion(
   const schemas = "UNION SELECT oid FROM pg_publication_namespace WHERE pnpubid = p.oid";
   const sql = `
     SELECT xmin::text AS version, pubowner::text AS owner, pubtruncate AS "hasTruncates",
+      pubviaroot AS "isViaRoot", concat(pubinsert, pubupdate, pubdelete) AS operations,
       ARRAY(SELECT p.oid UNION SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid
         ${server.version >= PARTS_SINCE_VERSION ? schemas : ""} ORDER BY 1)::text[] AS memberships
     FROM pg_publication p WHERE pubname = $1`;

@@ -6,6 +6,7 @@ import { type TableFormat, type Tuple, UNCHANGED } from "../events/table_format.
 import { TransactionMetadata } from "../events/transaction_metadata.ts";
 import type { PartialTransaction, Position } from "../offset.ts";
 import type { Session } from "../session.ts";
+import { retainsRemovedRows } from "../tables/destinations.ts";
 import { TRUNCATED } from "../tables/migrations.ts";
 import type { SnapshotScope } from "../tables/snapshot_scope.ts";
 import type { Begin, LogicalMessage, Message, Relation, RowChange } from "./pgoutput.ts";
@@ -236,9 +237,7 @@ export class ChangeProcessor {
         const table = this.table(oid);
         if (table === null) continue;
         const { config, ledger, writer } = this.session;
-        const skipped = config["skipped.operations"];
-        // A connector that also skips deletes is meant to retain removed rows.
-        if (skipped.has("t") && !skipped.has("d")) {
+        if (config["skipped.operations"].has("t") && !retainsRemovedRows(config)) {
           ledger.addGap(table.format.qualifiedName, TRUNCATED);
         }
         writer.truncate({ table: table.format, origin, lsn });

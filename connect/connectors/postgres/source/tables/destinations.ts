@@ -3,6 +3,8 @@ import type { RawConfig } from "../../../../config/config_def.ts";
 import type { ConnectRecord } from "../../../../data/record.ts";
 import type { PluginContext } from "../../../../plugins/plugin.ts";
 import { regexRouter } from "../../../../transforms/kafka/routing.ts";
+import type { SourceConfig, TableName } from "../config/source_config.ts";
+import { tableTopic } from "../events/topics.ts";
 
 /** The transforms that never give the records of two topics the same topic, unless `route.by.field` is set. */
 const SEPARATING =
@@ -18,13 +20,23 @@ const NO_RECORD = {
   origin: null,
 };
 
-/** Maps a table's topic to its name after the transforms. If that is unknown, all topics get the same result. */
+function aliasesOf(config: RawConfig): string[] {
+  return (config.transforms ?? "").split(",").map((alias) => alias.trim()).filter(Boolean);
+}
+
+/** Whether consumers are meant to retain the rows that the tables no longer have. */
+export function retainsRemovedRows({ raw, "skipped.operations": skipped }: SourceConfig): boolean {
+  return skipped.has("d") ||
+    aliasesOf(raw).some((alias) => raw[`transforms.${alias}.type`]?.includes("EventRouter"));
+}
+
+/** Maps a table to its topic after the transforms. If that is unknown, all tables get the same result. */
 export function compileDestination(
-  config: RawConfig,
+  source: SourceConfig,
   context: PluginContext,
-): (topic: string) => string {
-  const aliases = (config.transforms ?? "").split(",").map((alias) => alias.trim()).filter(Boolean);
-  const routes = aliases.map((alias): (topic: string) => string => {
+): (table: TableName) => string {
+  const config = source.raw;
+  const routes = aliasesOf(config).map((alias): (topic: string) => string => {
     const setting = (key: string): string | undefined => config[`transforms.${alias}.${key}`];
     const type = setting("type")?.trim() ?? "";
     if (SEPARATING.test(type) && !setting("route.by.field")) return (topic) => topic;
@@ -38,5 +50,5 @@ export function compileDestination(
     );
     return (topic) => (router.apply({ ...NO_RECORD, topic }) as ConnectRecord).topic;
   });
-  return (topic) => routes.reduce((name, route) => route(name), topic);
+  return (table) => routes.reduce((name, route) => route(name), tableTopic(source, table));
 }

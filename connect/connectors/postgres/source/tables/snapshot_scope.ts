@@ -9,9 +9,9 @@ import {
   qualifiedName,
   type TableName,
 } from "../config/source_config.ts";
-import { tableTopic } from "../events/topics.ts";
 import type { Session } from "../session.ts";
-import { compileDestination } from "./destinations.ts";
+import { compileDestination, retainsRemovedRows } from "./destinations.ts";
+import { INCOMPLETE } from "./migrations.ts";
 
 /** Throws `DataError` unless the filters match each table. */
 export function checkSnapshot(raw: RawConfig, tables: readonly string[]): void {
@@ -37,13 +37,13 @@ export class SnapshotScope {
   private readonly requests: readonly SnapshotRequest[];
   private readonly requested: ReadonlySet<string>;
   private readonly failures = new Map<string, string>();
-  private readonly route: (topic: string) => string;
+  private readonly route: (table: TableName) => string;
 
   /** With `isFull`, it is the snapshot of `snapshot.mode`, and also serves the requests. */
   constructor(private readonly session: Session, readonly isFull: boolean) {
     this.requests = session.context.snapshotRequests ?? [];
     this.requested = new Set(this.requests.flatMap(({ tables }) => tables));
-    this.route = compileDestination(session.config.raw, session.context);
+    this.route = compileDestination(session.config, session.context);
   }
 
   get isEmpty(): boolean {
@@ -55,6 +55,9 @@ export class SnapshotScope {
     const { config, ledger } = this.session;
     const name = qualifiedName(table);
     if (config.selectOverrides.has(name)) return false;
+    if (this.requested.size > 0 && ledger.entries.get(name)?.gap?.code === INCOMPLETE.code) {
+      return true;
+    }
     return (isFullPending && isInSnapshot(config, table)) ||
       (this.requested.has(name) && ledger.hasGap(name));
   }
@@ -66,7 +69,7 @@ export class SnapshotScope {
     }
     const [read, replaced] = [new Set<string>(), new Set<string>()];
     for (
-      const group of Map.groupBy(captured, (table) => this.route(tableTopic(config, table)))
+      const group of Map.groupBy(captured, this.route)
         .values()
     ) {
       const names = group.map(qualifiedName);
@@ -75,7 +78,7 @@ export class SnapshotScope {
       );
       const requested = names.filter((name) => this.requested.has(name));
       // A consumer is meant to have rows that these snapshots lack.
-      const isPartial = config["skipped.operations"].has("d") ||
+      const isPartial = retainsRemovedRows(config) ||
         names.some((name) => config.selectOverrides.has(name));
       const replaces = !isPartial &&
         (requested.length > 0 ||

@@ -9,6 +9,7 @@ import { type ListedTable, listTables } from "../database/catalog.ts";
 import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
 import type { Session } from "../session.ts";
 import type { Relation } from "../stream/pgoutput.ts";
+import { compileDestination, retainsRemovedRows } from "./destinations.ts";
 import { LedgerStore } from "./ledger_store.ts";
 import {
   type Gap,
@@ -138,21 +139,10 @@ export class TableLedger {
   }
 
   async update({ tables, shapes, publication }: CatalogReading): Promise<void> {
-    const names = new Set(shapes.map(qualifiedName));
-    for (const name of this.entries.keys()) {
-      if (names.has(name)) continue;
-      this.entries.delete(name);
-      this.formerTables.add(name);
-    }
     this.namesByOid.clear();
     for (const shape of shapes) await this.updateTable(shape);
-    const old = this.publication;
-    if (
-      old !== null && publication !== null && old.version !== publication.version &&
-      old.owner === publication.owner
-    ) {
-      this.addGapToAll(REPUBLISHED);
-    }
+    this.removeTablesExcept(shapes);
+    if (publication !== null) this.checkPublication(publication, tables);
     this.publication = publication;
     this.knownOids = new Set(tables.map(({ oid }) => oid));
     this.hasBaseline = this.mayHaveChanged = true;
@@ -164,6 +154,10 @@ export class TableLedger {
     const name = qualifiedName(relation);
     const lastName = this.namesByOid.get(relation.oid) ?? name;
     if (lastName !== name) this.addGap(lastName, REPLACED);
+    // Serializing the whole ledger for each table would take quadratic time.
+    const describe = (): string =>
+      JSON.stringify([this.entries.get(name), this.formerTables.size, this.knownOids.size]);
+    const before = describe();
     if (isCaptured(config, relation)) {
       // The shape must not be older than the message.
       const [shape] = await readShapes(catalog, this.session, [relation]);
@@ -172,9 +166,42 @@ export class TableLedger {
         await this.checkStreamedColumns(relation, this.entries.get(name)!);
       } else if (this.entries.has(name)) this.addGap(name, REPLACED);
       else this.formerTables.add(name);
-    } else if (this.knownOids.has(relation.oid)) return;
+    }
     this.knownOids.add(relation.oid);
-    this.mayHaveChanged = true;
+    this.mayHaveChanged ||= describe() !== before;
+  }
+
+  private removeTablesExcept(shapes: readonly TableShape[]): void {
+    const { config, context } = this.session;
+    const names = new Set(shapes.map(qualifiedName));
+    const removed = [...this.entries].filter(([name]) => !names.has(name));
+    if (removed.length === 0) return;
+    const topicOf = compileDestination(config, context);
+    const byTopic = new Map(shapes.map((shape) => [topicOf(shape), qualifiedName(shape)]));
+    for (const [name, { shape }] of removed) {
+      this.entries.delete(name);
+      this.formerTables.add(name);
+      const sharing = byTopic.get(topicOf(shape));
+      if (sharing === undefined || retainsRemovedRows(config)) continue;
+      const cause =
+        `Its topic may also have the rows of ${name}, which was dropped or is no longer captured.`;
+      this.addGap(sharing, { code: "table_removed", cause });
+    }
+  }
+
+  /** If it was altered and nothing differs, an operation may have been omitted in between. */
+  private checkPublication(current: PublicationVersion, tables: readonly ListedTable[]): void {
+    const old = this.publication;
+    if (old === null || old.version === current.version) return;
+    const isExplained = old.owner !== current.owner || old.isViaRoot !== current.isViaRoot ||
+      old.hasTruncates !== current.hasTruncates;
+    if (!isExplained || old.operations !== current.operations) this.addGapToAll(REPUBLISHED);
+    if (old.isViaRoot === current.isViaRoot) return;
+    for (const table of tables) {
+      if (table.isPartitioned || table.parents.length > 0) {
+        this.addGap(qualifiedName(table), REPUBLISHED);
+      }
+    }
   }
 
   private async checkStreamedColumns(relation: Relation, entry: LedgerEntry): Promise<void> {

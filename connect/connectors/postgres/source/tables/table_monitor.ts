@@ -8,10 +8,11 @@ import {
 } from "../../../../data/task_problem.ts";
 import { PostgresError, quoteIdentifier } from "../../connection.ts";
 import { deferrableKeyProblem } from "../column_checks.ts";
-import { isCaptured, qualifiedName } from "../config/source_config.ts";
+import { isCaptured, isInSnapshot, qualifiedName } from "../config/source_config.ts";
 import {
   columnRuleWarnings,
   filterWarnings,
+  IN_OTHER_TOPIC,
   NOT_PUBLISHED,
   publicationWarnings,
 } from "../coverage.ts";
@@ -22,7 +23,9 @@ import { readCatalog } from "./table_ledger.ts";
 
 const INTERVAL_MS = 5_000;
 const INTERVAL_MS_MAX = 45_000;
-/** The stream waits during a check, so the interval is at least this multiple of a check's duration. */
+/** A shorter `status.update.interval.ms` also makes the checks more frequent. */
+const STATUS_UPDATES_PER_INTERVAL_MAX = 5;
+/** The stream waits during a check, so the interval grows to this multiple of a check's duration. */
 const INTERVAL_PER_DURATION = 20;
 const LOCK_TIMEOUT_MS = 200;
 /** A table is locked, or was dropped or published during a query. XX000 is "could not open relation". */
@@ -51,9 +54,10 @@ export class TableMonitor implements Disposable {
     await session.ledger.update(await readCatalog(session, catalog));
     await this.unlessLocked(() => this.checkCoverage());
     this.report();
-    const intervalMs = Math.max(
-      Math.min(INTERVAL_MS, config["status.update.interval.ms"]),
-      Math.min(INTERVAL_MS_MAX, (clock.monotonic() - startMs) * INTERVAL_PER_DURATION),
+    const intervalMs = Math.min(
+      config["status.update.interval.ms"] * STATUS_UPDATES_PER_INTERVAL_MAX,
+      INTERVAL_MS_MAX,
+      Math.max(INTERVAL_MS, (clock.monotonic() - startMs) * INTERVAL_PER_DURATION),
     );
     this.isDue = false;
     this.timer = clock.schedule(intervalMs, () => {
@@ -118,13 +122,19 @@ export class TableMonitor implements Disposable {
       ...filterWarnings(config, tables),
       ...columnRuleWarnings(config, captured),
     ];
+    const withSnapshot = (problem: TaskProblem): TaskProblem => {
+      const command = snapshotCommand(context.connectorName, [problem.table!]);
+      return { ...problem, remedy: `${problem.remedy.replace(/\.$/, "")}. Then run ${command}.` };
+    };
+    const inSnapshot = new Set(
+      captured.filter((table) => isInSnapshot(config, table)).map(qualifiedName),
+    );
     this.coverage = [
-      ...findings.map(({ problem, needsSnapshot }) => {
-        if (!needsSnapshot) return problem;
-        const command = snapshotCommand(context.connectorName, [problem.table!]);
-        return { ...problem, remedy: `${problem.remedy} Then run ${command}.` };
-      }),
-      ...captured.flatMap((table) => deferrableKeyProblem(config, table) ?? []),
+      ...findings.map(({ problem }) =>
+        problem.code === NOT_PUBLISHED ? withSnapshot(problem) : problem
+      )
+        .filter(({ code, table }) => code !== IN_OTHER_TOPIC || inSnapshot.has(table!)),
+      ...captured.flatMap((table) => deferrableKeyProblem(config, table) ?? []).map(withSnapshot),
     ];
     this.unreadable = new Map(
       captured.filter(({ isReadable }) => !isReadable).map((

@@ -180,6 +180,8 @@ async function publicationChanges(db: CdcDatabase): Promise<void> {
     "null column_not_found",
     "public.p table_not_published",
   ]);
+  const corrected = { "table.include.list": "public.p" };
+  await remedy(db, corrected, await catchUp(db, corrected, committed));
 }
 
 async function periodicCheck(db: CdcDatabase): Promise<void> {
@@ -253,6 +255,8 @@ async function sharedTopic(db: CdcDatabase): Promise<void> {
   await catchUp(db, config, committed);
   assertEquals(committed.records.slice(6).map((record) => field(record, "op")).join(""), "ttrrrr");
   assertStringIncludes(committed.results[0].error!, "public.none does not exist");
+  await db.sql("DROP TABLE s_2, u");
+  assertEquals(problemsOf(await catchUp(db, config, committed)), ["public.s_1 table_removed"]);
 }
 
 async function offsetReset(db: CdcDatabase): Promise<void> {
