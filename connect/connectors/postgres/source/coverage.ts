@@ -102,11 +102,16 @@ class Coverage {
       return gap(NOT_PUBLISHED, table, cause, `Run \`${sql}\`.`);
     }
     if (source !== table) {
+      if (isCaptured(this.config, source)) return null;
       const cause = `Changes of the partition ${name} are published as changes of ${
         qualifiedName(source)
       }.`;
-      const code = isCaptured(this.config, source) ? IN_OTHER_TOPIC : "parent_not_captured";
-      return gap(code, table, cause, "Capture that table instead of its partitions.");
+      return gap(
+        "parent_not_captured",
+        table,
+        cause,
+        "Capture that table instead of its partitions.",
+      );
     }
     const child = table.isPartitioned ? undefined : this.findUncaptured(table);
     if (child === undefined) return null;

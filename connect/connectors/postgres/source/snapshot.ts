@@ -33,7 +33,7 @@ import type { Position } from "./offset.ts";
 import { snapshotRowLimit } from "./row_limit.ts";
 import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
 import { INCOMPLETE } from "./tables/migrations.ts";
-import type { SnapshotScope } from "./tables/snapshot_scope.ts";
+import type { SelectedTables, SnapshotScope } from "./tables/snapshot_scope.ts";
 import type { TableShape } from "./tables/table_shape.ts";
 
 /** The table, one of its columns or its schema was dropped or renamed. */
@@ -137,12 +137,11 @@ function hasCapturedChildren(table: ListedTable, tree: TableTree, config: Source
 async function planTables(
   session: Session,
   connection: PostgresConnection,
-  scope: SnapshotScope,
+  { read, replaced }: SelectedTables,
 ): Promise<SnapshotTable[]> {
   const { config, server } = session;
   const all = await listTables(connection);
   const tree = new TableTree(all);
-  const { read, replaced } = scope.select(all.filter((table) => isCaptured(config, table)));
   const listed = all.filter((table) => read.has(qualifiedName(table)));
   const parents = listed.filter((table) => hasCapturedChildren(table, tree, config));
   const parentOids = new Set(parents.map(({ oid }) => oid));
@@ -196,6 +195,7 @@ export class Snapshot {
     private readonly connection: PostgresConnection,
     private readonly tables: readonly SnapshotTable[],
     private readonly scope: SnapshotScope,
+    private readonly shapes: readonly TableShape[],
     private readonly xid: bigint,
     private readonly lsn: bigint,
   ) {}
@@ -206,9 +206,10 @@ export class Snapshot {
     connection: PostgresConnection,
     { xid, lsn }: SnapshotPoint,
     scope: SnapshotScope,
+    shapes: readonly TableShape[],
   ): Promise<Snapshot> {
     const { config } = session;
-    const tables = await planTables(session, connection, scope);
+    const tables = await planTables(session, connection, scope.select(shapes));
     await connection.query(RESTORE_SEARCH_PATH);
     for (const table of tables) {
       await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
@@ -219,14 +220,11 @@ export class Snapshot {
         `the table ${rewritten.relname} was rewritten as the snapshot started`,
       );
     }
-    return new Snapshot(session, connection, tables, scope, xid, lsn);
+    return new Snapshot(session, connection, tables, scope, shapes, xid, lsn);
   }
 
   /** The last batch has the last row, and the offset that marks the snapshot as complete. */
-  async *read(
-    start: Position,
-    shapes: readonly TableShape[],
-  ): AsyncGenerator<SourceBatch, Position> {
+  async *read(start: Position): AsyncGenerator<SourceBatch, Position> {
     const { session } = this;
     const { lastCommitLsn } = start;
     const time = currentTime(session.context.clock);
@@ -259,7 +257,7 @@ export class Snapshot {
     const complete = { ...pending, isSnapshotPending: false };
     await this.connection.close();
     const names = new Set(this.tables.map(({ format }) => format.qualifiedName));
-    for (const shape of shapes) {
+    for (const shape of this.shapes) {
       if (names.has(qualifiedName(shape))) session.ledger.completeSnapshot(shape);
     }
     yield { ...session.takeBatch(complete), completedSnapshots: this.scope.results() };

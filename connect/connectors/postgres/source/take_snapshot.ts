@@ -93,11 +93,11 @@ export async function* takeSnapshot(
   } else if (slot !== null) yield* streamDeletes(session, scope, slot, point.lsn);
   let snapshot: Snapshot | null = null;
   try {
-    snapshot = await Snapshot.prepare(session, connection, point, scope);
+    snapshot = await Snapshot.prepare(session, connection, point, scope, reading.shapes);
   } catch (error) {
     yield failRequests(session, scope, position, error);
   }
-  if (snapshot !== null) position = yield* snapshot.read(position, reading.shapes);
+  if (snapshot !== null) position = yield* snapshot.read(position);
   await findIdleSlot(catalog, config, context.clock);
   return position;
 }

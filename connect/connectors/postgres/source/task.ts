@@ -81,8 +81,9 @@ async function* snapshotOnly(
     const current = session.server.isStandby ? "pg_last_wal_replay_lsn" : "pg_current_wal_lsn";
     const lsn = parseLsn((await connection.query(`SELECT ${current}() AS lsn`)).rows[0].lsn!);
     const point = await beginTransaction(connection, { name: null, lsn });
-    const snapshot = await Snapshot.prepare(session, connection, point, scope);
-    yield* snapshot.read(positionAt(lsn), []);
+    const { shapes } = await readCatalog(session, connection);
+    const snapshot = await Snapshot.prepare(session, connection, point, scope, shapes);
+    yield* snapshot.read(positionAt(lsn));
   }
   session.context.report({ phase: "snapshot complete" });
 }

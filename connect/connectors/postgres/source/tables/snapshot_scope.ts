@@ -65,7 +65,10 @@ export class SnapshotScope {
   select(captured: readonly TableName[]): SelectedTables {
     const { config, ledger } = this.session;
     for (const name of this.requested.difference(new Set(captured.map(qualifiedName)))) {
-      this.failures.set(name, `the table ${name} does not exist, or is not captured`);
+      this.failures.set(
+        name,
+        `the table ${name} does not exist, or is not captured under that name`,
+      );
     }
     const [read, replaced] = [new Set<string>(), new Set<string>()];
     for (

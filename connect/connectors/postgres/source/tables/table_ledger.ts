@@ -7,6 +7,7 @@ import type { PostgresConnection } from "../../connection.ts";
 import { isCaptured, qualifiedName, takesSnapshots } from "../config/source_config.ts";
 import { type ListedTable, listTables } from "../database/catalog.ts";
 import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
+import { TableTree } from "../database/table_tree.ts";
 import type { Session } from "../session.ts";
 import type { Relation } from "../stream/pgoutput.ts";
 import { compileDestination, retainsRemovedRows } from "./destinations.ts";
@@ -44,7 +45,7 @@ interface StoredLedger {
 /** The catalog at one moment. */
 export interface CatalogReading {
   readonly tables: readonly ListedTable[];
-  /** Only of the captured tables. */
+  /** Of the captured tables, except partitions that are published as a captured parent. */
   readonly shapes: readonly TableShape[];
   readonly publication: PublicationVersion | null;
 }
@@ -60,10 +61,21 @@ export async function readCatalog(
     session,
     tables.filter((table) => isCaptured(config, table)),
   );
+  const publication = await findPublicationVersion(connection, session);
+  const tree = new TableTree(tables);
+  const isViaRoot = publication?.isViaRoot && config["snapshot.mode"] !== "initial_only";
+  const published = new Set(
+    shapes.filter((each) => each.memberships.length > 0).map(({ oid }) => oid),
+  );
+  const covered = new Set(
+    tables.filter((table) =>
+      isViaRoot && tree.partitionAncestors(table).some(({ oid }) => published.has(oid))
+    ).map(({ oid }) => oid),
+  );
   return {
     tables,
-    shapes: shapes.filter((shape) => isCaptured(config, shape)),
-    publication: await findPublicationVersion(connection, session),
+    shapes: shapes.filter((shape) => isCaptured(config, shape) && !covered.has(shape.oid)),
+    publication,
   };
 }
 

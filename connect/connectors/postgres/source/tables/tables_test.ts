@@ -176,12 +176,13 @@ async function publicationChanges(db: CdcDatabase): Promise<void> {
   ]);
   await remedy(db, config, run);
   const parent = { "table.include.list": "public.p", "column.mask.with.3.chars": "public.p.typo" };
-  assertEquals(problemsOf(await catchUp(db, parent, committed)), [
+  const unpublished = await catchUp(db, parent, committed);
+  assertEquals(problemsOf(unpublished), [
     "null column_not_found",
     "public.p table_not_published",
   ]);
-  const corrected = { "table.include.list": "public.p" };
-  await remedy(db, corrected, await catchUp(db, corrected, committed));
+  const corrected = { "table.include.list": "public.p.*" };
+  await remedy(db, corrected, unpublished);
 }
 
 async function periodicCheck(db: CdcDatabase): Promise<void> {
