@@ -44,7 +44,11 @@ function sleepUntilAborted(clock: Clock, ms: number, signal: AbortSignal): Promi
 /** Encodes the original record, because plain values do not distinguish 1.0 from 1, as Java's JSON does. */
 function jsonEncoding(config: HttpConfig): SinkDependencies["encodeJson"] {
   const decimalFormat = config["decimal.format"];
-  const encoder = new JsonEncoder({ hasEnvelope: false, decimalFormat, usesDefaults: true });
+  const encoder = new JsonEncoder({
+    hasEnvelope: false,
+    decimalFormat,
+    usesDefaults: "if-required",
+  });
   return (record) => {
     const { valueSchema, value } = originalRecord(record);
     try {

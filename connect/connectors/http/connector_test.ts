@@ -281,3 +281,13 @@ Deno.test("HTTP sink: validation names the invalid or unsupported key", async ()
     "oauth2.client.secret",
   ]);
 });
+
+Deno.test("HTTP sink: a null is replaced with its default only in a required field", async () => {
+  await using server = serve();
+  const fields = [true, false].map((optional) => (
+    { name: optional ? "a" : "b", schema: { type: "string", optional, defaultValue: "x" } as const }
+  ));
+  const schema: Schema = { type: "struct", optional: false, fields };
+  await server.put([new Struct(schema, [null, null])], {}, schema);
+  assertEquals(server.bodies(), ['{"a":null,"b":"x"}']);
+});

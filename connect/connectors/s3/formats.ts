@@ -43,9 +43,9 @@ function delimitedFormat(
   };
 }
 
-function jsonFormat(config: S3Config): Format {
+function jsonFormat(config: S3Config, usesDefaults: true | "if-required"): Format {
   const decimalFormat = config["json.decimal.format"];
-  const encoder = new JsonEncoder({ hasEnvelope: false, decimalFormat, usesDefaults: true });
+  const encoder = new JsonEncoder({ hasEnvelope: false, decimalFormat, usesDefaults });
   const encode = ({ valueSchema, value }: SinkRecord) => encoder.encode(valueSchema, value);
   return delimitedFormat(config, ".json", "\n", encode);
 }
@@ -81,9 +81,19 @@ function avroFormat(config: S3Config): Format {
 
 /** Throws `ConfigError`. */
 export function createFormat(config: S3Config, raw: RawConfig): Format {
-  if (config["format.class"] === "json") return jsonFormat(config);
+  if (config["format.class"] === "json") return jsonFormat(config, "if-required");
   if (config["format.class"] === "avro") return avroFormat(config);
   // The parsed value is trimmed, which would remove a separator such as a tab.
   const separator = raw["format.bytearray.separator"] ?? "\n";
   return delimitedFormat(config, config["format.bytearray.extension"], separator, bytesOf);
+}
+
+/**
+ * Earlier versions replaced nulls with defaults. An upload that one of them started must be repeated
+ * with the same bytes, which may be the only proof that an existing object holds its records.
+ */
+export function createLegacyFormat(config: S3Config, raw: RawConfig): Format {
+  if (config["format.class"] === "json") return jsonFormat(config, true);
+  const key = "ignore.default.for.nullables";
+  return createFormat({ ...config, [key]: Object.hasOwn(raw, key) && config[key] }, raw);
 }

@@ -15,7 +15,7 @@ export interface Entry extends EncodedRecord {
 
 export class OpenRange {
   readonly objects: ObjectBuffer[] = [];
-  private readonly byDirectory = new Map<string, ObjectBuffer[]>();
+  private readonly byDirectory = new Map<string, Map<string | null, ObjectBuffer>>();
   last: Entry;
   recordCount = 0;
   byteCount = 0;
@@ -33,7 +33,7 @@ export class OpenRange {
   }
 
   objectFor({ directory, schemaText }: Entry): ObjectBuffer | undefined {
-    return this.byDirectory.get(directory)?.find((object) => object.schemaText === schemaText);
+    return this.byDirectory.get(directory)?.get(schemaText);
   }
 
   append(entry: Entry, separator: Uint8Array): void {
@@ -42,8 +42,9 @@ export class OpenRange {
       const { directory, schemaText, offset } = entry;
       object = new ObjectBuffer(directory, schemaText, offset);
       this.objects.push(object);
-      this.byDirectory.set(directory, [...this.byDirectory.get(directory) ?? [], object]);
-      this.byteCount += OBJECT_OVERHEAD_BYTES;
+      const bySchema = this.byDirectory.get(directory) ?? new Map<string | null, ObjectBuffer>();
+      this.byDirectory.set(directory, bySchema.set(schemaText, object));
+      this.byteCount += OBJECT_OVERHEAD_BYTES + (schemaText?.length ?? 0);
     }
     object.append(entry.bytes, separator);
     object.identify(entry.offset, entry.timestamp);

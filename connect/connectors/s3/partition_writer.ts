@@ -25,6 +25,8 @@ const CONCURRENT_UPLOADS_MAX = 4;
 export interface WriterContext {
   readonly config: S3Config;
   readonly format: Format;
+  /** Encodes the records of a plan without `keepsNulls`. */
+  readonly legacyFormat: Format;
   readonly partitioner: Partitioner;
   readonly keys: ObjectKeys;
   readonly rotation: Rotation;
@@ -91,12 +93,13 @@ export class PartitionWriter {
 
   /** Returns false, and adds nothing, if `upload` must be called first. Throws `DataError`. */
   add(record: SinkRecord, nowMs: number): boolean {
-    const { config, format, partitioner, keys, rotation } = this.parts;
+    const { config, format, legacyFormat, partitioner, keys, rotation } = this.parts;
     const { range, plan } = this;
     const wallclockMs = plan?.wallclockMs ?? range?.wallclockMs ?? nowMs;
-    const directory = partitioner.directoryOf(record, wallclockMs);
+    const usesDefaults = plan !== null && !plan.keepsNulls;
+    const directory = partitioner.directoryOf(record, wallclockMs, usesDefaults);
     const entry: Entry = {
-      ...format.encode(record),
+      ...(usesDefaults ? legacyFormat : format).encode(record),
       offset: record.origin.offset,
       timestamp: record.timestamp,
       directory: keys.directoryOf(record, directory),
@@ -124,7 +127,8 @@ export class PartitionWriter {
       if (plan === null) {
         const { recordCount: records, wallclockMs, objects } = range;
         const restoreId = context.restore?.id;
-        const metadata = formatPlan({ end, records, wallclockMs, id, restoreId }, objects);
+        const planned = { end, records, wallclockMs, id, restoreId, keepsNulls: true };
+        const metadata = formatPlan(planned, objects);
         // The commit fails if the partition has a new owner, which might end the range elsewhere.
         await context.commit({ ...this.positionAt(range.first.offset), metadata });
       }

@@ -19,19 +19,23 @@ export interface Partitioner {
   readonly usesTime: boolean;
   /** Throws `DataError`. */
   timeOf(record: SinkRecord, wallclockMs: number): number;
-  /** Returns the directory below that of the topic. Throws `DataError`. */
-  directoryOf(record: SinkRecord, wallclockMs: number): string;
+  /**
+   * Returns the directory below that of the topic. With `usesDefaults`, a partition field that is null
+   * has its schema's default. Throws `DataError`.
+   */
+  directoryOf(record: SinkRecord, wallclockMs: number, usesDefaults?: boolean): string;
 }
 
 /** Follows a path of names separated by dots. Throws `DataError` if a struct lacks the field. */
-function fieldOf(root: Value, path: string): Value {
+function fieldOf(root: Value, path: string, usesDefaults: boolean): Value {
   return path.split(".").reduce<Value>((value, name) => {
     if (value === null) return null;
     if (value instanceof Map) return value.get(name) ?? null;
     const index = value instanceof Struct ? fieldIndex(value.schema, name) : -1;
     if (index < 0) throw new DataError(`the record's value has no field ${path}`);
     const { values, schema } = value as Struct;
-    return values[index] ?? schema.fields[index].schema.defaultValue ?? null;
+    const { optional, defaultValue = null } = schema.fields[index].schema;
+    return values[index] ?? (usesDefaults || !optional ? defaultValue : null);
   }, root);
 }
 
@@ -51,7 +55,9 @@ function timeExtractor(config: S3Config): Partitioner["timeOf"] {
   if (extractor === "Wallclock") return (_record, wallclockMs) => wallclockMs;
   const subject = extractor === "Record" ? "the record's timestamp" : `the field ${field}`;
   return (record) => {
-    const timeMs = toTime(extractor === "Record" ? record.timestamp : fieldOf(record.value, field));
+    const timeMs = toTime(
+      extractor === "Record" ? record.timestamp : fieldOf(record.value, field, true),
+    );
     if (Math.abs(timeMs) < TIME_MS_MAX) return timeMs;
     throw new DataError(`${subject} is neither Unix time in milliseconds nor ISO 8601 text`);
   };
@@ -63,9 +69,9 @@ function fieldDirectories(config: S3Config): Partitioner["directoryOf"] {
     const message = "FieldPartitioner requires partition.field.name.";
     throw new ConfigError("partition.field.name", message);
   }
-  return (record) =>
+  return (record, _wallclockMs, usesDefaults = false) =>
     names.map((name) => {
-      const value = fieldOf(record.value, name);
+      const value = fieldOf(record.value, name, usesDefaults);
       const isFraction = typeof value === "number" && !Number.isInteger(value);
       if (value === null || (typeof value !== "object" && !isFraction)) return `${name}=${value}`;
       throw new DataError(`the partition field ${name} is not a string, integer or boolean`);

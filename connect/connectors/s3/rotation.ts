@@ -37,11 +37,11 @@ export class Rotation {
   endsBefore(range: OpenRange, entry: Entry): boolean {
     const { config } = this;
     const { first, last } = range;
-    if (entry.schemaText !== last.schemaText) return true;
     const hasInterval = entry.timeMs !== null && first.timeMs !== null;
     if (hasInterval && entry.timeMs - first.timeMs >= config["rotate.interval.ms"]) return true;
-    if (entry.directory === last.directory) return false;
-    if (this.usesTime && hasInterval && config["rotate.file.on.partition.change"]) return true;
+    const followsDirectory = this.usesTime && hasInterval &&
+      config["rotate.file.on.partition.change"];
+    if (followsDirectory && entry.directory !== last.directory) return true;
     const objectsMax = config["partitioner.max.open.files"];
     return objectsMax > 0 && range.objects.length >= objectsMax && !range.objectFor(entry);
   }

@@ -128,6 +128,14 @@ const FORMAT_KEYS = {
     ...AVRO_MAPPING_CONFIG["enhanced.avro.schema.support"],
     default: "true",
   },
+  "ignore.default.for.nullables": {
+    ...AVRO_MAPPING_CONFIG["ignore.default.for.nullables"],
+    default: "true",
+  },
+  "schema.compatibility": key.oneOf(["NONE", "BACKWARD", "FORWARD", "FULL"], {
+    doc: "Has no effect: each record keeps its schema, and a schema change causes no upload.",
+    default: "NONE",
+  }),
   "behavior.on.null.values": key.oneOf(["fail", "ignore"], {
     doc: "Whether a tombstone is a bad record or is skipped.",
     default: "fail",
@@ -229,7 +237,6 @@ const UNSUPPORTED_KEYS = {
   "s3.object.tagging": key.unsupported("Objects are not tagged.", "false"),
   "s3.proxy.url": key.unsupported("Connections cannot use a proxy."),
   "s3.schema.partition.affix.type": key.unsupported("Use a routing transform.", "NONE"),
-  "schema.compatibility": key.unsupported("Each record keeps its own schema.", "NONE"),
   "store.kafka.keys": key.unsupported("Only values are stored.", "false"),
   "store.kafka.headers": key.unsupported("Only values are stored.", "false"),
 };

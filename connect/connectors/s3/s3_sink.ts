@@ -4,7 +4,7 @@ import { type ConfigProblem, parseConfig, type RawConfig } from "../../config/co
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SinkConnector } from "../../plugins/plugin.ts";
 import { Bucket, type BucketContext } from "./bucket.ts";
-import { createFormat } from "./formats.ts";
+import { createFormat, createLegacyFormat } from "./formats.ts";
 import { ObjectKeys } from "./object_keys.ts";
 import type { WriterContext } from "./partition_writer.ts";
 import { createPartitioner } from "./partitioner.ts";
@@ -14,6 +14,13 @@ import { S3SinkTask } from "./s3_task.ts";
 
 const VALIDATION_TIMEOUT_MS = 5_000;
 
+const NOT_PROJECTED: ConfigProblem = {
+  key: "schema.compatibility",
+  severity: "warning",
+  message: "schema.compatibility has no effect, so you can remove it. Each record keeps its own " +
+    "schema, and an Avro upload has one object per schema.",
+};
+
 /** Sends no request. Throws `ConfigError`. */
 export function createParts(
   raw: RawConfig,
@@ -21,10 +28,12 @@ export function createParts(
 ): WriterContext & { readonly bucket: Bucket } {
   const config = parseConfig(S3_KEYS, raw);
   const format = createFormat(config, raw);
+  const legacyFormat = createLegacyFormat(config, raw);
   const partitioner = createPartitioner(config);
   const keys = new ObjectKeys(config, format.extension);
   const rotation = new Rotation(config, partitioner.usesTime, context.clock);
-  return { config, format, partitioner, keys, rotation, bucket: new Bucket(config, context) };
+  const bucket = new Bucket(config, context);
+  return { config, format, legacyFormat, partitioner, keys, rotation, bucket };
 }
 
 /** A connector can be created before its bucket is ready, so problems are warnings. */
@@ -49,7 +58,10 @@ export const s3Sink: SinkConnector = {
 
   async validate(config, context) {
     try {
-      return await checkBucket(createParts(config, context).bucket, context.clock);
+      const parts = createParts(config, context);
+      const problems = await checkBucket(parts.bucket, context.clock);
+      if (parts.config["schema.compatibility"] !== "NONE") problems.push(NOT_PROJECTED);
+      return problems;
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       return [{ key: error.key, severity: "error", message: error.message }];

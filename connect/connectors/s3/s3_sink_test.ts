@@ -96,7 +96,7 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     assertEquals(text(gunzip(objects.get("t/partition=0/t+0+0000000000.bin.gz")!, 100)), "a\tb\t");
   },
 
-  async "Avro objects are readable with each codec, and a new schema starts a new object"(server) {
+  async "Avro objects are readable with each codec, and each has one schema"(server) {
     const decode = jsonDecoder({});
     const struct = (field: string, value: string) => {
       const schema = { type: "struct", fields: [{ field, type: "string" }] };
@@ -108,7 +108,7 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
       const format = { "format.class": `${FORMATS}.avro.AvroFormat`, "avro.codec": codec };
       const objects = await write(
         server,
-        { "topics.dir": codec, "flush.size": "9", ...format },
+        { "topics.dir": codec, "flush.size": "4", ...format },
         values,
       );
       const records = await readAvro(objects.get("t/partition=0/t+0+0000000000.avro")!);
@@ -179,6 +179,8 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     const context = new TestSinkContext();
     const validate = (extra: RawConfig) => s3Sink.validate!(configOf(server, extra), context);
     assertEquals(await validate({}), []);
+    const [{ key, severity }] = await validate({ "schema.compatibility": "BACKWARD" });
+    assertEquals([key, severity], ["schema.compatibility", "warning"]);
     const invalid = {
       "aws.access.key.id": "",
       "topics.dir": "../other",

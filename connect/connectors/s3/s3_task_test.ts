@@ -10,6 +10,8 @@ import {
 import type { RawConfig } from "../../config/config_def.ts";
 import { DataError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
+import { STRING, type StructSchema } from "../../data/schema.ts";
+import { Struct } from "../../data/value.ts";
 import type { SinkPosition } from "../../plugins/plugin.ts";
 import type { ObjectBucket } from "./object_upload.ts";
 import { pathFormatter } from "./path_format.ts";
@@ -22,6 +24,7 @@ const BY_FIELD = {
   "partition.field.name": "f",
 };
 const HOURLY = { "partitioner.class": `${PARTITIONERS}.HourlyPartitioner` };
+const AVRO = { "format.class": "io.confluent.connect.s3.format.avro.AvroFormat" };
 const MINUTE_MS = 60_000;
 
 class Crash extends Error {}
@@ -36,7 +39,7 @@ class World {
   readonly context = new TestSinkContext(true, this.clock);
   step = () => {};
   isReadable = true;
-  private readonly metadata = new Map<string, Map<string, string>>();
+  readonly metadata = new Map<string, Map<string, string>>();
   private readonly bucket: ObjectBucket = {
     inspect: (key) =>
       Promise.resolve(this.isReadable ? this.metadata.get(key) ?? "absent" : "denied"),
@@ -244,5 +247,92 @@ Deno.test("S3 sink: restores to any offset and any earlier commit lose no record
     }
     const lines = [...world.objects.values()].join("").trim().split("\n");
     assertEquals(new Set(lines).size, count, `seed ${seed}`);
+  }
+});
+
+/** The field `f` is null and has a default. The field `id` can be found in an uncompressed object. */
+function structRecord(offset: number, version: number): SinkRecord {
+  const fields = [
+    { name: "id", schema: STRING },
+    { name: "f", schema: { ...STRING, optional: true, defaultValue: "default" } },
+  ];
+  const schema: StructSchema = { type: "struct", optional: false, name: `v${version}`, fields };
+  return sinkRecord(offset, {
+    value: { schema, value: new Struct(schema, [`<id${offset}>`, null]) },
+  });
+}
+
+function storedIds({ objects }: World): number[] {
+  const matches = [...objects.values()].join("").matchAll(/<id(\d+)>/g);
+  return Array.from(matches, ([, id]) => Number(id)).sort((a, b) => a - b);
+}
+
+Deno.test("S3 sink: alternating schemas get one object each, within the limit of open objects", async () => {
+  const records = Array.from({ length: 60 }, (_, offset) => structRecord(offset, offset % 2));
+  const expected = ["partition=0/t+0+0.avro", "partition=0/t+0+1.avro"];
+  assertEquals(await keysOf(AVRO, records), expected);
+  assertEquals(await keysOf({ ...AVRO, "schema.compatibility": "BACKWARD" }, records), expected);
+  const limited = { ...AVRO, "partitioner.max.open.files": "2" };
+  assertEquals(await keysOf(limited, [...records, structRecord(60, 2)]), expected);
+});
+
+Deno.test("S3 sink: records with mixed schemas are stored once, whenever the task crashes", async () => {
+  for (let seed = 0; seed < 15; seed++) {
+    const random = new SeededRandom(seed);
+    const world = new World();
+    const log = Array.from({ length: 40 }, (_, id) => structRecord(id, random.below(3)));
+    world.step = () => {
+      if (random.below(10) === 0) throw new Crash();
+    };
+    for (let isDone = false; !isDone;) {
+      const config = {
+        ...AVRO,
+        ...[{}, BY_FIELD, HOURLY][seed % 3],
+        "flush.size": `${2 + random.below(9)}`,
+      };
+      isDone = await run(world, config, log, random).then(() => true, (error) => {
+        if (!(error instanceof Crash)) throw error;
+        return false;
+      });
+    }
+    assertEquals(storedIds(world), log.map((_, id) => id), `seed ${seed}`);
+  }
+});
+
+Deno.test("S3 sink: a null partition field gets its default only in the plan of an earlier version", async () => {
+  const world = new World();
+  const s3Upload = { end: 1, records: 1, wallclockMs: 0, id: "earlier", firstOffsets: {} };
+  const planned = { ...world.committed[0], metadata: JSON.stringify({ s3Upload }) };
+  const records = [0, 1, 2, 3].map((offset) => structRecord(offset, offset % 2));
+  for (const count of [1, 4]) {
+    world.committed[0] = planned;
+    await world.start({ ...AVRO, ...BY_FIELD, "flush.size": "3" }).put(records.slice(0, count));
+  }
+  assertEquals([...world.objects.keys()].sort(), [
+    "topics/t/f=default/t+0+0.avro",
+    "topics/t/f=null/t+0+1.avro",
+    "topics/t/f=null/t+0+2.avro",
+  ]);
+  assertEquals(storedIds(world), [0, 1, 2, 3]);
+});
+
+Deno.test("S3 sink: a plan without an ID finds the object in which nulls became defaults", async () => {
+  for (const format of [{}, AVRO]) {
+    const world = new World();
+    const { valueSchema: schema } = structRecord(0, 0);
+    const value = new Struct(schema as StructSchema, ["<id0>", "default"]);
+    await world.start({ ...format, "flush.size": "1" }).put([
+      sinkRecord(0, { value: { schema, value } }),
+    ]);
+    const [key] = world.objects.keys();
+    world.metadata.set(key, new Map([["kafka-topic-id", "topic-id"]]));
+    const s3Upload = { end: 1, records: 1, wallclockMs: 0, firstOffsets: {} };
+    world.committed[0] = {
+      ...world.committed[0],
+      offset: 0,
+      metadata: JSON.stringify({ s3Upload }),
+    };
+    await world.start(format).put([structRecord(0, 0)]);
+    assertEquals([storedIds(world), world.committed[0].offset], [[0], 1]);
   }
 });

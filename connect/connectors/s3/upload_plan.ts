@@ -21,6 +21,8 @@ const PLAN = z.object({
   /** Marks the objects of this upload. The plans of earlier versions have none. */
   id: z.string().optional(),
   restoreId: z.string().optional(),
+  /** Earlier versions replaced a null with its default, in objects and in directory names. */
+  keepsNulls: z.boolean().optional(),
 });
 
 const METADATA = z.object({ s3Upload: PLAN });
