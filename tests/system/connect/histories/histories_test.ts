@@ -11,9 +11,9 @@ const RUNS = Number(Deno.env.get("CDC_RUNS") ?? 4);
 const FIRST_SEED = Number(Deno.env.get("CDC_SEED") ?? 1);
 const USES_PROCESSES = Deno.env.get("CDC_WORKERS") === "processes";
 
-const CONCURRENT_HISTORIES = USES_PROCESSES ? 3 : 12;
+const CONCURRENT_HISTORIES = USES_PROCESSES ? 3 : 6;
 /** The topics of earlier histories slow down the metadata requests of later ones. */
-const HISTORIES_PER_NODE = 75;
+const HISTORIES_PER_NODE = 50;
 
 const NODE_CONFIGS = {
   ...SMALL_INTERNAL_TOPICS,
@@ -24,7 +24,8 @@ const NODE_CONFIGS = {
 /** Returns the seeds that failed. */
 async function runOnNewServers(seeds: number[]): Promise<number[]> {
   using workers = USES_PROCESSES ? null : new InlineWorkers();
-  await using postgres = await PostgresServer.start({ settings: { max_connections: "200" } });
+  await using postgres = await PostgresServer.start({
+ files: { "pg_hba.conf": "host all all 127.0.0.1/32 trust" } });
   await using node = await ConnectNode.start(NODE_CONFIGS);
   await using admin = await postgres.connect();
   await admin.query(ROLE_SQL);

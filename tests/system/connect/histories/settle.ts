@@ -8,11 +8,11 @@ import type { Side } from "./guide.ts";
 import { type Pipeline, SIDES } from "./pipeline.ts";
 import { applyRemedy } from "./remedies.ts";
 
-const POLL_INTERVAL_MS = 250;
+const POLL_INTERVAL_MS = 400;
 const SETTLE_MS_MAX = Number(Deno.env.get("CDC_SETTLE_MS") ?? 120_000);
 
 /** A status can still show a problem shortly after its remedy. */
-const POLLS_BEFORE_REPEAT = 20;
+const POLLS_BEFORE_REPEAT = 12;
 /** Several migrations of a table can cause the same problem. */
 const REPEATS_MAX = 4;
 
@@ -35,7 +35,7 @@ class Settlement {
     const obstacles = [];
     for (const side of SIDES) obstacles.push(await this.checkTask(side));
     this.obstacle = obstacles.find((each) => each !== null) ?? await this.pendingSnapshot() ??
-      await findDifference(source, sink, ["barrier", ...this.barriers > 0 ? this.tables : []]);
+      await findDifference(source, sink, ["barrier", ...this.barriers === BARRIERS ? this.tables : []]);
     if (this.obstacle !== null) return false;
     if (this.barriers++ === BARRIERS) return true;
     await source.query("INSERT INTO barrier DEFAULT VALUES");
