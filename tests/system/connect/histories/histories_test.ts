@@ -25,7 +25,8 @@ const NODE_CONFIGS = {
 async function runOnNewServers(seeds: number[]): Promise<number[]> {
   using workers = USES_PROCESSES ? null : new InlineWorkers();
   await using postgres = await PostgresServer.start({
- files: { "pg_hba.conf": "host all all 127.0.0.1/32 trust" } });
+    files: { "pg_hba.conf": "host all all 127.0.0.1/32 trust" },
+  });
   await using node = await ConnectNode.start(NODE_CONFIGS);
   await using admin = await postgres.connect();
   await admin.query(ROLE_SQL);

@@ -35,7 +35,10 @@ class Settlement {
     const obstacles = [];
     for (const side of SIDES) obstacles.push(await this.checkTask(side));
     this.obstacle = obstacles.find((each) => each !== null) ?? await this.pendingSnapshot() ??
-      await findDifference(source, sink, ["barrier", ...this.barriers === BARRIERS ? this.tables : []]);
+      await findDifference(source, sink, [
+        "barrier",
+        ...this.barriers === BARRIERS ? this.tables : [],
+      ]);
     if (this.obstacle !== null) return false;
     if (this.barriers++ === BARRIERS) return true;
     await source.query("INSERT INTO barrier DEFAULT VALUES");
@@ -93,9 +96,17 @@ class Settlement {
 export async function settle(pipeline: Pipeline, tables: readonly string[]): Promise<void> {
   const settlement = new Settlement(pipeline, tables);
   const options = { intervalMs: POLL_INTERVAL_MS, timeoutMs: SETTLE_MS_MAX };
-  await waitUntil(() => settlement.poll(), "equal tables", options).catch((error) => {
-    if (error instanceof WaitTimeoutError) error.message += `; ${settlement.obstacle}`;
-    throw error;
-  });
+  // Each remedy restarts the timeout.
+  for (let isSettled = false; !isSettled;) {
+    const { length } = pipeline.remedied;
+    const hasAdvanced = async (): Promise<boolean> => {
+      isSettled = await settlement.poll();
+      return isSettled || pipeline.remedied.length > length;
+    };
+    await waitUntil(hasAdvanced, "equal tables", options).catch((error) => {
+      if (error instanceof WaitTimeoutError) error.message += `; ${settlement.obstacle}`;
+      throw error;
+    });
+  }
   pipeline.transcript.push("the tables are equal");
 }
