@@ -308,6 +308,12 @@ const MIGRATIONS: Cases = {
       );
     }
   },
+  async "a missing enum label is a problem"(db) {
+    await db.reset("CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v e)");
+    const v: Field = [{ ...STRING, parameters: new Map([["allowed", "a,b"]]) }, "b"];
+    await remedied(db, "enum_label_missing", UPSERT, [change("c", 1, { v })]);
+    assertEquals(await db.rows(), ["(1,b)"]);
+  },
   async "a missing partition is a problem"(db) {
     await db.reset("CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)");
     await remedied(db, "partition_missing", UPSERT, [change("c", 1)]);

@@ -1,6 +1,6 @@
 /** Decides by SQLSTATE whether a failed statement is the fault of a record, and describes bad records. */
 import { DataError, FixableDataError, RetriableError } from "../../../data/errors.ts";
-import { PostgresError } from "../connection.ts";
+import { PostgresError, quoteIdentifier } from "../connection.ts";
 import { snapshotAdvice } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 
@@ -38,7 +38,13 @@ export function toDataError(error: PostgresError, table: string): DataError {
   const message = error.code.startsWith("22") || isInvalidText(error)
     ? error.message.replace(/".*"/s, "[value]")
     : error.message;
-  return new DataError(`failed to write to ${table}: ${message}`);
+  const text = `failed to write to ${table}: ${message}`;
+  const isTableConstraint = message.startsWith("new row for relation");
+  if (error.code !== "23514" || error.constraint === null || !isTableConstraint) {
+    return new DataError(text);
+  }
+  const drop = `ALTER TABLE ${table} DROP CONSTRAINT ${quoteIdentifier(error.constraint)}`;
+  return new FixableDataError(text, `To accept such rows, run \`${drop}\` in the target database.`);
 }
 
 /** Only a snapshot can supply the value, and the sink must pass the record to reach it. */

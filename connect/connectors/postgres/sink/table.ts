@@ -30,6 +30,8 @@ export interface Column {
   readonly hasDefault: boolean;
   /** Whether a constraint can reject a new row that omits it. */
   readonly needsValue: boolean;
+  /** Null unless the type is an enum. */
+  readonly labels: readonly string[] | null;
   readonly origin: ColumnOrigin | null;
 }
 
@@ -96,6 +98,7 @@ const COLUMN_QUERY = `
   )
   SELECT DISTINCT ON (attnum) attname, attgenerated, attidentity, attlen, modifier, is_array,
     attnotnull, atthasdef OR attidentity <> '' AS has_default, col_description($1, attnum) AS comment,
+    (SELECT json_agg(enumlabel) FROM pg_catalog.pg_enum WHERE enumtypid = type) AS labels,
     depth > is_array::int AS is_domain,
     ARRAY(SELECT contype FROM pg_catalog.pg_constraint WHERE conrelid = $1 AND attnum = ANY (conkey))
       AS constraints,
@@ -126,6 +129,7 @@ function toColumn(row: TextRow, index: number): Column {
     hasDefault: row.has_default === "t",
     needsValue: row.attgenerated === "" && (row.constraints.includes("c") ||
       (row.has_default === "f" && (row.attnotnull === "t" || row.is_domain === "t"))),
+    labels: JSON.parse(row.labels ?? "null"),
     origin: parseOrigin(row.comment),
   };
 }

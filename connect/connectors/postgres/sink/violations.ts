@@ -1,16 +1,37 @@
 /** Recognizes the constraint violations that later changes of a captured table would repeat. */
+import type { SinkRecord } from "../../../data/record.ts";
 import type { TaskProblemError } from "../../../data/task_problem.ts";
-import { type PostgresError, quoteIdentifier } from "../connection.ts";
-import { isCaptured } from "./changes.ts";
+import { type PostgresError, quoteIdentifier, quoteLiteral } from "../connection.ts";
+import { isCaptured, toChange } from "./changes.ts";
+import type { SinkSettings } from "./config/settings.ts";
 import { foreignKeyProblem } from "./order.ts";
 import { problemError, sqlRemedy } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 import { keyProblem } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
 import { isForeignKeyViolation, isUniqueViolation } from "./sql_errors.ts";
+import { findColumn, type Table } from "./table.ts";
 
 const NOT_NULL_VIOLATION = "23502";
 const CHECK_VIOLATION = "23514";
+const INVALID_TEXT = "22P02";
+
+/** The labels come from the schema, because a problem must not reveal the row's value. */
+function missingLabelStatements(
+  record: SinkRecord,
+  table: Table,
+  settings: SinkSettings,
+): string[] {
+  const { key, fields } = toChange(record, settings)!;
+  return key.concat(fields).flatMap(({ name, schema }) => {
+    const { labels, cast } = findColumn(table, name, settings)!;
+    const allowed = (schema?.type === "array" ? schema.items : schema)?.parameters?.get("allowed");
+    if (labels === null || allowed === undefined) return [];
+    const type = cast.replace(/^::|\[\]$/g, "");
+    return allowed.split(",").filter((label) => !labels.includes(label))
+      .map((label) => `ALTER TYPE ${type} ADD VALUE IF NOT EXISTS ${quoteLiteral(label)}`);
+  });
+}
 
 /** Returns null if only the record is at fault. */
 export async function violationProblem(
@@ -20,6 +41,14 @@ export async function violationProblem(
 ): Promise<TaskProblemError | null> {
   if (!isCaptured(record)) return null;
   if (isForeignKeyViolation(error)) return foreignKeyProblem(record, table, error.constraint);
+  const additions = error.code === INVALID_TEXT
+    ? missingLabelStatements(record, table, settings)
+    : [];
+  if (additions.length > 0) {
+    const cause = `An enum type of ${table.sql} lacks labels that the source has`;
+    const remedy = sqlRemedy(additions.join("; "));
+    return problemError(record, { code: "enum_label_missing", cause, remedy });
+  }
   const column = table.columnsByName.get(error.column ?? "");
   if (error.code === NOT_NULL_VIOLATION && column !== undefined && !column.isKey) {
     return problemError(record, {

@@ -51,7 +51,10 @@ export class Differences {
     const dismissal = isStored
       ? `run \`${state.deleteStatement(target, name)}\``
       : "restart the task";
-    const remedy = `${problem.remedy}. Otherwise, if the table is correct, ${dismissal}.`;
+    // The next event would report a column again, so that problem cannot be dismissed.
+    const remedy = column !== undefined
+      ? problem.remedy
+      : `${problem.remedy}. Otherwise, if the table is correct, ${dismissal}.`;
     const value = JSON.stringify({ problem: { ...problem, remedy }, taskId, column: column?.name });
     if (isStored) await state.set({ target, name, value });
     else this.unstored.push({ target, name, value });
