@@ -32,3 +32,24 @@ postgresTest(
     assertEquals(events, ["r 0", ...inserts, "d 0", null]);
   },
 );
+
+postgresTest(
+  "PostgreSQL source: a pause closes all connections, and survives a restart of the server",
+  async () => {
+    await using db = await CdcDatabase.start();
+    await using connect = await ConnectNode.start();
+    await db.sql("CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (0)");
+    await connect.api.put("orders", db.config({ "connector.class": "PostgresConnector" }));
+    await connect.waitForValues("shop.public.orders", 1);
+    await connect.api.call("PUT", "/connectors/orders/pause");
+    await connect.api.waitForTask("orders", "PAUSED");
+    await db.until("SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name ~ '^Takhin'");
+    await db.sql("INSERT INTO orders VALUES (1)");
+    await db.server.stop();
+    await db.restart();
+    await connect.api.call("PUT", "/connectors/orders/resume");
+
+    const values = await connect.waitForValues("shop.public.orders", 2);
+    assertEquals(values.map((value) => JSON.parse(value!).payload.after.id), [0, 1]);
+  },
+);
