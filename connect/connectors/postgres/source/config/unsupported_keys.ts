@@ -2,7 +2,8 @@
 import { type ConfigDef, key } from "../../../../config/config_def.ts";
 
 const NO_JAVA = "Java classes cannot be loaded. Remove the key.";
-const NO_SIGNALS = "Signals and incremental snapshots need the Java runtime.";
+const NO_SIGNALS =
+  "Signals and incremental snapshots need the Java runtime. Use takhin connector snapshot.";
 const USE_SSL_MODE = "Use database.sslmode and database.sslrootcert.";
 const ALWAYS_CONFIRMS = "The connector always confirms committed offsets to the slot.";
 

@@ -3,12 +3,18 @@
  * snapshot clears a gap. Tables are identified by name, as their topics are.
  */
 import type { SourceOffset } from "../../../../data/record.ts";
+import type { SourceTaskContext } from "../../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../../connection.ts";
-import { isCaptured, qualifiedName, takesSnapshots } from "../config/source_config.ts";
+import {
+  isCaptured,
+  qualifiedName,
+  type SourceConfig,
+  takesSnapshots,
+} from "../config/source_config.ts";
 import { type ListedTable, listTables } from "../database/catalog.ts";
+import type { ServerInfo } from "../database/database.ts";
 import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
 import { TableTree } from "../database/table_tree.ts";
-import type { Session } from "../session.ts";
 import type { Relation } from "../stream/pgoutput.ts";
 import { compileDestination, retainsRemovedRows } from "./destinations.ts";
 import { LedgerStore } from "./ledger_store.ts";
@@ -27,6 +33,13 @@ import { includedColumns, isEmpty, readShapes, type TableShape } from "./table_s
 
 /** Beyond this, the oldest name is evicted, and a table that reuses it counts as new. */
 const FORMER_TABLES_MAX = 1_000;
+
+interface LedgerSession {
+  readonly config: SourceConfig;
+  readonly context: SourceTaskContext;
+  readonly catalog: PostgresConnection;
+  readonly server: ServerInfo;
+}
 
 interface LedgerEntry {
   shape: TableShape;
@@ -51,7 +64,7 @@ export interface CatalogReading {
 }
 
 export async function readCatalog(
-  session: Session,
+  session: LedgerSession,
   connection: PostgresConnection,
 ): Promise<CatalogReading> {
   const { config } = session;
@@ -95,7 +108,7 @@ export class TableLedger {
   private hasBaseline: boolean;
   private mayHaveChanged = false;
 
-  constructor(private readonly session: Session) {
+  constructor(private readonly session: LedgerSession) {
     this.store = new LedgerStore(session.config["topic.prefix"], session.context);
     const stored: StoredLedger | null = JSON.parse(this.store.read() ?? "null");
     this.hasBaseline = stored !== null;
