@@ -63,7 +63,9 @@ class History {
     const listed = guide.publishSql
       .replace("FOR TABLES IN SCHEMA public", `FOR TABLE barrier, ${this.tableNames}`);
     await pipeline.execute("source", schema.pick([guide.publishSql, listed]));
-    await pipeline.call("source", "PUT", "config", guide.source);
+    // On busy cores, the source would otherwise check its tables only every 45 seconds.
+    const checks = { "status.update.interval.ms": "1000" };
+    await pipeline.call("source", "PUT", "config", { ...guide.source, ...checks });
     // The sink would otherwise take five seconds to find a new topic.
     const refresh = { "consumer.override.metadata.max.age.ms": "1000" };
     await pipeline.call("sink", "PUT", "config", { ...guide.sink, ...refresh });
@@ -122,7 +124,7 @@ export async function runHistory(servers: Servers, seed: number): Promise<string
     await new History(pipeline, new Schema(seed)).run(seed % 2 === 1 ? "avro" : "json");
     return pipeline.remedied;
   } catch (cause) {
-    const steps = pipeline.transcript.join("\n");
+    const steps = [...pipeline.transcript, `last trace: ${pipeline.lastTrace}`].join("\n");
     throw new Error(`CDC_SEED=${seed} CDC_RUNS=1: ${cause}\n${steps}`, { cause });
   }
 }

@@ -21,6 +21,8 @@ export class Pipeline implements AsyncDisposable {
   /** The code of each problem whose remedy was applied. */
   readonly remedied: string[] = [];
 
+  lastTrace?: string;
+
   private constructor(
     readonly servers: Servers,
     readonly databaseNames: Readonly<Record<Side, string>>,

@@ -64,6 +64,7 @@ class Settlement {
     );
     const isIdle = state === "RUNNING" && await this.pendingSnapshot() === null;
     if (state === "FAILED" || isIdle) {
+      if (state === "FAILED") this.pipeline.lastTrace = trace;
       let hasApplied = false;
       for (const problem of problems) hasApplied = await this.remedy(side, problem) || hasApplied;
       if (hasApplied && state === "FAILED") {
