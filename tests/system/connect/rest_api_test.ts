@@ -56,7 +56,8 @@ class Fixture {
       if (OPEN_ROUTES.includes(`${method} ${path}`)) continue;
       const url = path.replace("/connectors/{name}", SOURCE).replace("{task}", "0")
         .replace("{plugin}", "FileStreamSource");
-      const body = path.endsWith("offsets") ? {} : { name: "team/source" };
+      const bodies: Record<string, object> = { offsets: {}, snapshots: { tables: ["public.t"] } };
+      const body = bodies[path.split("/").at(-1)!] ?? { name: "team/source" };
       const create = path === "/connectors" ? { ...body, config: {} } : body;
       const { status } = await api.send(
         method.toUpperCase(),
@@ -120,6 +121,7 @@ async function rolesGuardEveryRoute(fixture: Fixture): Promise<void> {
     "get /tasks/{task}/status 404",
     "get /topics 200",
     "get /offsets 200",
+    "get /snapshots 200",
   ];
   assertEquals(await fixture.allowedRoutes(writer), statusRoutes);
   assertEquals(await fixture.allowedRoutes(fixture.bob), statusRoutes);
@@ -128,6 +130,8 @@ async function rolesGuardEveryRoute(fixture: Fixture): Promise<void> {
 
 async function onlyOwnerStartsWork({ alice, bob, broker }: Fixture): Promise<void> {
   await broker.allow({ user: "bob", type: "GROUP", name: "*", operation: "ALTER_CONFIGS" });
+  const snapshot = await bob.send("POST", `${SOURCE}/snapshots`, { tables: ["public.t"] });
+  assertStringIncludes(JSON.stringify(snapshot.body), "runs as User:alice");
   for (const request of ["PUT /resume", "POST /restart", "DELETE /offsets"]) {
     const [method, path] = request.split(" ");
     const { status, body } = await bob.send<{ message: string }>(method, SOURCE + path);
