@@ -10,6 +10,7 @@ import {
   STRING,
   type StructSchema,
 } from "../../data/schema.ts";
+import { hasSnapshotStart } from "../../data/snapshot_start.ts";
 import type { Struct, Value } from "../../data/value.ts";
 import { transformation } from "../definition.ts";
 import {
@@ -112,8 +113,8 @@ class RowExtractor {
     const event = requireStruct(record.value, PURPOSE);
     const after = fieldValue(event, requireField(event.schema, "after"), true);
     const image = after ?? fieldValue(event, requireField(event.schema, "before"), true);
-    // A truncate event has no row.
-    if (image === null || (after === null && this.handling.deletes === "drop")) return null;
+    if (image === null) return this.#truncate(record);
+    if (after === null && this.handling.deletes === "drop") return null;
     const row = requireStruct(image, PURPOSE);
     const plan = this.#planOf(event.schema);
     const topic = this.#topic(row) ?? record.topic;
@@ -149,6 +150,14 @@ class RowExtractor {
     const last = this.#lastDelete;
     const shared = last !== null && last.record === record.deleteEvent ? last.added : [];
     return { ...record, headers: [...record.headers, ...shared, ...this.#tombstoneHeaders] };
+  }
+
+  /** A truncate event has no row. A snapshot without rows becomes a tombstone, so that sinks still see it. */
+  #truncate(record: ConnectRecord): ConnectRecord | null {
+    if (record.key === null || !hasSnapshotStart(record)) return null;
+    const { deletes, keepsTombstones } = this.handling;
+    const hasTombstones = keepsTombstones || deletes === "null" || deletes === "tombstone";
+    return hasTombstones ? { ...record, valueSchema: null, value: null } : null;
   }
 
   #topic(row: Struct): string | null {

@@ -29,6 +29,7 @@ postgresTest(
         "topic.creation.default.partitions": "1",
         "topic.creation.default.replication.factor": "1",
         "topic.creation.default.cleanup.policy": "compact",
+        "skipped.operations": "none",
         "status.update.interval.ms": "20",
       }),
     );

@@ -18,6 +18,7 @@ import {
 } from "../../../../tests/support/connect/postgres_sink.ts";
 import {
   type RecordParts,
+  schemaless,
   sinkRecord,
   TestSinkContext,
 } from "../../../../tests/support/connect/sink_context.ts";
@@ -32,6 +33,7 @@ import {
   type Schema,
   STRING,
 } from "../../../data/schema.ts";
+import { SNAPSHOT_START } from "../../../data/snapshot_start.ts";
 import { type TaskProblem, TaskProblemError } from "../../../data/task_problem.ts";
 import type { Value } from "../../../data/value.ts";
 import { convertToString } from "../../../data/value_text.ts";
@@ -212,6 +214,41 @@ const SNAPSHOTS: Cases = {
       ]);
       assertEquals([codesOf(context), await db.rows()], [codes, ["(1)", "(9)"]]);
     }
+  },
+  async "a snapshot empties a table that may have other writers only if that is enabled"(db) {
+    const routed = {
+      value: schemaless({ op: "t", after: null, source: { name: "eu", table: "t" } }),
+    };
+    const cases: [RawConfig, RecordParts][] = [
+      [{ ...UPSERT, topics: "eu.t", "collection.name.format": "t" }, { ...routed, topic: "eu.t" }],
+      [UPSERT, routed],
+    ];
+    for (const [config, marker] of cases) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)");
+      const context = await db.write(config, [inSnapshot(1, marker)]);
+      assertEquals([codesOf(context), await db.rows()], [["stale_rows"], ["(9)"]]);
+      const enabled = { ...config, ...await applyRemedy(db, context.problems[0]) };
+      await db.write(enabled, [inSnapshot(2, marker)], { context });
+      assertEquals([codesOf(context), await db.rows()], [[], []]);
+    }
+  },
+  async "a sink that missed the start of a snapshot deletes no rows"(db) {
+    for (const record of [event("r", 2, {}), row(2, {})]) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+      const config = { ...UPSERT, "snapshot.replace.rows": "true" };
+      const context = await db.write(config, [inSnapshot(1, record)]);
+      assertEquals([codesOf(context), await db.rows()], [["stale_rows"], ["(1)", "(2)"]]);
+      const [first] = inSnapshot(2, record);
+      const headers = [...first.headers!, SNAPSHOT_START];
+      await db.write(config, [[{ ...first, headers }]], { context });
+      assertEquals([codesOf(context), await db.rows()], [[], ["(2)"]]);
+    }
+  },
+  async "rows that precede a snapshot in its batch are reported if they stay"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY)");
+    const config = { ...UPSERT, "collection.name.format": "t", topics: "t,u" };
+    const context = await db.write(config, [[change("c", 1), ...inSnapshot(1, change("t", 0))]]);
+    assertEquals(codesOf(context), ["stale_rows"]);
   },
   async "a missing TOAST value can be reported, so that the sink reaches the snapshot"(db) {
     await db.reset();

@@ -42,7 +42,8 @@ export async function checkOrder(row: RowChange, session: SinkSession): Promise<
       code: "truncate_unordered",
       cause: `A truncate of ${table.sql} could remove later rows and keep earlier ones, because ` +
         `the topic ${topic} has several partitions`,
-      remedy: `Set \`truncate.enabled=false\`, and run ${snapshotAdvice(record)}`,
+      remedy: "Set `snapshot.replace.rows=true` and `truncate.enabled=false`, " +
+        `and run ${snapshotAdvice(record)}`,
     });
   }
   if (replicationRole === "origin" || (row.kind === "write" && insertMode === "insert")) return;

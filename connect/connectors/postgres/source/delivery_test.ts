@@ -113,8 +113,8 @@ async function lostPosition(db: CdcDatabase): Promise<void> {
   await db.sql("SELECT pg_drop_replication_slot('debezium')");
   await rejects("the replication slot debezium does not exist");
   await using run = db.run({ "snapshot.mode": "when_needed" }, committed);
-  await run.untilCount(4);
-  assertEquals(committed.records.map(summary), ["c 2", "t", "r 1", "r 2"]);
+  await run.untilCount(3);
+  assertEquals(committed.records.map(summary), ["c 2", "r 1", "r 2"]);
 }
 
 async function writesDuringSnapshot(db: CdcDatabase): Promise<void> {

@@ -1,6 +1,7 @@
 /** Reads the existing rows of the captured tables in one transaction. */
 import { FatalError, RetriableError } from "../../../data/errors.ts";
 import type { Header } from "../../../data/record.ts";
+import { SNAPSHOT_START } from "../../../data/snapshot_start.ts";
 import type { Struct } from "../../../data/value.ts";
 import type { SourceBatch } from "../../../plugins/plugin.ts";
 import {
@@ -32,7 +33,7 @@ import {
 import type { Position } from "./offset.ts";
 import { snapshotRowLimit } from "./row_limit.ts";
 import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
-import { INCOMPLETE } from "./tables/migrations.ts";
+import { INCOMPLETE, STALE_ROWS } from "./tables/migrations.ts";
 import type { SelectedTables, SnapshotScope } from "./tables/snapshot_scope.ts";
 import type { TableShape } from "./tables/table_shape.ts";
 
@@ -235,7 +236,7 @@ export class Snapshot {
       partial: null,
       isSnapshotPending: this.scope.isFull,
     };
-    this.writeMarkers(origin);
+    await this.writeMarkers(origin);
     for (const { format, select } of this.tables) {
       const limit = snapshotRowLimit(session.config, format.qualifiedName);
       const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`, limit);
@@ -260,18 +261,26 @@ export class Snapshot {
     for (const shape of this.shapes) {
       if (names.has(qualifiedName(shape))) session.ledger.completeSnapshot(shape);
     }
+    for (const name of this.scope.stale) session.ledger.addGap(name, STALE_ROWS);
     yield { ...session.takeBatch(complete), completedSnapshots: this.scope.results() };
     return complete;
   }
 
   /** All markers precede all rows, because tables may share a topic. */
-  private writeMarkers(origin: EventOrigin): void {
+  private async writeMarkers(origin: EventOrigin): Promise<void> {
     const { ledger, writer } = this.session;
+    const replaced = this.tables.filter(({ isReplaced }) => isReplaced);
+    const topicsWithRows = new Set<string>();
+    for (const { format, select } of replaced) {
+      const { rowCount } = await this.connection.query(`SELECT FROM (${select}) AS r LIMIT 1`);
+      if (rowCount > 0) topicsWithRows.add(this.scope.route(format));
+    }
     let id: string | undefined;
-    for (const { format } of this.tables.filter(({ isReplaced }) => isReplaced)) {
+    for (const { format } of replaced) {
       id ??= snapshotId(ledger.nextSnapshotMs());
       const source = writer.source(format, origin, this.lsn, "true");
-      this.headers.set(format, writer.replaceTable(format, source, id));
+      const hasRows = topicsWithRows.has(this.scope.route(format));
+      this.headers.set(format, writer.replaceTable(format, source, id, hasRows));
       ledger.addGap(format.qualifiedName, INCOMPLETE);
     }
   }
@@ -304,13 +313,14 @@ export class Snapshot {
 
   private release(marker: SnapshotMarker, origin: EventOrigin): void {
     if (this.held === null) return;
-    const { table, tuple } = this.held;
+    const { table, tuple, isFirstInTable } = this.held;
+    const headers = this.headers.get(table);
     const { writer } = this.session;
     writer.snapshotRow(
       table,
       tuple,
       writer.source(table, origin, this.lsn, marker),
-      this.headers.get(table),
+      headers && isFirstInTable ? [...headers, SNAPSHOT_START] : headers,
     );
   }
 }

@@ -66,8 +66,9 @@ export const COMMON_KEYS = {
     default: null,
   }),
   "snapshot.replace.rows": key.boolean({
-    doc: "Empty a table when its source repeats a snapshot, if deletes or truncates are enabled.",
-    default: "true",
+    doc: "Empty a table when its source repeats a snapshot, if deletes or truncates are enabled " +
+      "(default: only with truncate.enabled, or if the table is named after its source's topic).",
+    default: null,
   }),
   "unavailable.value.handling": key.oneOf(["reject", "report"], {
     doc: "With report, skip a record whose TOAST value the table lacks, and report a problem " +

@@ -5,6 +5,7 @@
  */
 import { z } from "zod";
 import type { SinkRecord } from "../../../../data/record.ts";
+import { hasSnapshotStart } from "../../../../data/snapshot_start.ts";
 import { quoteIdentifier } from "../../connection.ts";
 import type { Change } from "../changes.ts";
 import { foreignKeyProblem } from "../order.ts";
@@ -49,6 +50,20 @@ function isNew({ snapshotId, record: { origin } }: Change, snapshot: Snapshot | 
 const lastParts = (topic: string, count: number): string =>
   topic.split(".").slice(-count).join(".");
 
+/** Why a snapshot must not replace a table's rows. */
+interface Obstacle {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+/** Whether the topic starts with its source's `topic.prefix`. Several sources can be routed to any other topic. */
+function hasSourcePrefix(record: SinkRecord): boolean {
+  const prefix = sourceField(record, "name") ??
+    record.headers.find(({ key }) => key === "__debezium.context.connectorLogicalName")?.value;
+  if (prefix === undefined) return sourceField(record, "table") !== null;
+  return record.origin.topic.startsWith(`${prefix}.`);
+}
+
 export class Snapshots {
   /** The topics that have been assigned to this task. */
   readonly topics = new Set<string>();
@@ -74,11 +89,14 @@ export class Snapshots {
     }
     for (const change of changes) {
       if (!isNew(change, current.get(change.tableName)!) || !await this.hasState(change)) continue;
-      await withLock(this.session.database, this.lock, () => this.reach(change));
+      const followsRows = changes.slice(0, changes.indexOf(change)).some((each) =>
+        each.kind === "write" && each.tableName === change.tableName
+      );
+      await withLock(this.session.database, this.lock, () => this.reach(change, followsRows));
       current.set(change.tableName, this.stored(change.tableName));
     }
     return changes.filter(({ kind, snapshotId, record, tableName }) =>
-      !(kind === "truncate" && snapshotId !== null) &&
+      (kind === "write" || snapshotId === null) &&
       !isSuperseded(record, current.get(tableName)!)
     );
   }
@@ -92,7 +110,7 @@ export class Snapshots {
 
   private get removesRows(): boolean {
     const { deletes, truncates, insertMode, snapshotReplacesRows } = this.session.settings;
-    if (!snapshotReplacesRows) return false;
+    if (snapshotReplacesRows === false) return false;
     return (deletes === "apply" || truncates === "apply") && insertMode !== "update";
   }
 
@@ -112,7 +130,7 @@ export class Snapshots {
     });
   }
 
-  private async reach(change: Change): Promise<void> {
+  private async reach(change: Change, followsRows: boolean): Promise<void> {
     const { state, settings, differences } = this.session;
     const { origin: { topic, partition, offset }, timestamp } = change.record;
     const target = tableSql(change.tableName, settings);
@@ -121,7 +139,7 @@ export class Snapshots {
     if (!isNew(change, snapshot)) return;
     if (snapshot === null || snapshot.id !== change.snapshotId) {
       await differences.clear(target);
-      const replacesRows = this.removesRows && await this.empty(change, target);
+      const replacesRows = this.removesRows && await this.empty(change, target, followsRows);
       snapshot = { id: change.snapshotId!, topic, timestamp, replacesRows, offsets: {} };
     }
     snapshot.offsets[partition] = offset;
@@ -129,29 +147,58 @@ export class Snapshots {
   }
 
   /** Returns false if the rows must stay, because the snapshot might not restore all of them. */
-  private async empty(change: Change, target: string): Promise<boolean> {
-    const { database, differences, hasOnePartition } = this.session;
-    const { record } = change;
-    const hasMarkers = sourceField(record, "table") !== null ||
-      await hasOnePartition(record.origin.topic);
-    const isSafe = hasMarkers && this.hasOneSource(change);
+  private async empty(change: Change, target: string, followsRows: boolean): Promise<boolean> {
+    const { database, differences } = this.session;
     const table = await readTable(database, target);
-    if (table === null || !await hasRows(database, table)) return isSafe;
-    if (isSafe) {
-      await this.deleteRows(record, table);
+    const isFilled = table !== null && await hasRows(database, table);
+    const obstacle = await this.findObstacle(change, target, isFilled);
+    if (obstacle === null) {
+      if (isFilled) await this.deleteRows(change.record, table);
       return true;
     }
-    const reason = hasMarkers
-      ? "other source tables may be written to it"
-      : "its records are unwrapped, and their topic has several partitions";
-    const problem = problemOf(record, {
+    if (!isFilled && !followsRows) return false;
+    const problem = problemOf(change.record, {
       code: "stale_rows",
-      cause: `The snapshot did not remove deleted rows from ${target}, because ${reason}`,
-      remedy: `While the source tables are idle, run \`DELETE FROM ${target}\` in the target ` +
-        `database, and then ${snapshotAdvice(record)}, with a --table for each of them`,
+      cause: `The snapshot did not remove deleted rows from ${target}, because ${obstacle.reason}`,
+      remedy: obstacle.remedy,
     });
-    await differences.add(table, problem);
+    await differences.add({ sql: target }, problem);
     return false;
+  }
+
+  private async findObstacle(
+    change: Change,
+    target: string,
+    isFilled: boolean,
+  ): Promise<Obstacle | null> {
+    const { record, record: { origin: { topic } } } = change;
+    const { hasOnePartition, settings } = this.session;
+    const snapshot = snapshotAdvice(record);
+    const remedy = "If only captured tables are written to it, and while they are idle, run " +
+      `\`DELETE FROM ${target}\` in the target database, and then ${snapshot}, with a --table for each of them`;
+    if (sourceField(record, "table") === null && !await hasOnePartition(topic)) {
+      return {
+        reason: "its records are unwrapped, and their topic has several partitions",
+        remedy,
+      };
+    }
+    if (!this.hasOneSource(change)) {
+      return { reason: "other source tables may be written to it", remedy };
+    }
+    const isNamedAfterTopic = settings.tableFormat.includes("${topic}") && record.topic === topic;
+    const isExclusive = hasSourcePrefix(record) && (isNamedAfterTopic || !isFilled);
+    if (!isExclusive && !settings.snapshotReplacesRows && settings.truncates !== "apply") {
+      return {
+        reason: "another connector or application may also write to it",
+        remedy: `If none does, set \`snapshot.replace.rows=true\`, and run ${snapshot}`,
+      };
+    }
+    if (change.kind === "truncate" || hasSnapshotStart(record)) return null;
+    return {
+      reason: "the sink did not receive the start of the snapshot",
+      remedy:
+        `Run ${snapshot}. Alternatively, if a transform drops its first record, empty the table before that`,
+    };
   }
 
   private async deleteRows(record: SinkRecord, table: Table): Promise<void> {

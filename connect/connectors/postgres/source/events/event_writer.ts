@@ -3,6 +3,7 @@ import type { Clock } from "../../../../../lib/async/clock.ts";
 import { ALL_PARTITIONS } from "../../../../data/all_partitions.ts";
 import type { ConnectRecord, Header } from "../../../../data/record.ts";
 import { STRING } from "../../../../data/schema.ts";
+import { SNAPSHOT_START } from "../../../../data/snapshot_start.ts";
 import { Struct } from "../../../../data/value.ts";
 import { SNAPSHOT_HEADER } from "../../snapshot_marker.ts";
 import type { Operation } from "../config/keys.ts";
@@ -133,13 +134,24 @@ export class EventWriter {
   }
 
   /** Returns the headers for the rows that follow. The event has a key because a compacted topic requires one. */
-  replaceTable(table: TableFormat, source: Struct, snapshotId: string): readonly Header[] {
+  replaceTable(
+    table: TableFormat,
+    source: Struct,
+    snapshotId: string,
+    hasRows: boolean,
+  ): readonly Header[] {
     const { ms, us, ns } = this.time();
     const headers = [...this.headers, { key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId }];
     const key = table.keySchema &&
       new Struct(table.keySchema, table.keyColumns.map(({ absent }) => absent));
     const value = new Struct(table.envelopeSchema, [null, null, source, null, "t", ms, us, ns]);
-    this.add(table.topic, key, value, headers, ALL_PARTITIONS);
+    this.add(
+      table.topic,
+      key,
+      value,
+      hasRows ? headers : [...headers, SNAPSHOT_START],
+      ALL_PARTITIONS,
+    );
     return headers;
   }
 

@@ -40,6 +40,11 @@ export const CHANGES_LOST: Gap = {
   code: "changes_lost",
   cause: "The stream skipped a part of the WAL, so the table's topic may lack changes.",
 };
+export const STALE_ROWS: Gap = {
+  code: "stale_rows",
+  cause:
+    "The last snapshot did not replace the table's earlier records, so its topic may retain removed rows.",
+};
 export const INCOMPLETE: Gap = {
   code: "snapshot_incomplete",
   cause: "A snapshot of the table was started and is not complete.",

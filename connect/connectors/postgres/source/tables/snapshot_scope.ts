@@ -11,7 +11,7 @@ import {
 } from "../config/source_config.ts";
 import type { Session } from "../session.ts";
 import { compileDestination, retainsRemovedRows } from "./destinations.ts";
-import { INCOMPLETE } from "./migrations.ts";
+import { INCOMPLETE, NOT_SNAPSHOTTED } from "./migrations.ts";
 
 /** Throws `DataError` unless the filters match each table. */
 export function checkSnapshot(raw: RawConfig, tables: readonly string[]): void {
@@ -34,10 +34,12 @@ export interface SelectedTables {
 }
 
 export class SnapshotScope {
+  /** The selected tables that have a gap which rows alone may not close. */
+  readonly stale = new Set<string>();
   private readonly requests: readonly SnapshotRequest[];
   private readonly requested: ReadonlySet<string>;
   private readonly failures = new Map<string, string>();
-  private readonly route: (table: TableName) => string;
+  readonly route: (table: TableName) => string;
 
   /** With `isFull`, it is the snapshot of `snapshot.mode`, and also serves the requests. */
   constructor(private readonly session: Session, readonly isFull: boolean) {
@@ -83,12 +85,16 @@ export class SnapshotScope {
       // A consumer is meant to have rows that these snapshots lack.
       const isPartial = retainsRemovedRows(config) ||
         names.some((name) => config.selectOverrides.has(name));
+      // Without a request, consumers expect truncate events only if those are enabled.
+      const mayTruncate = !config["skipped.operations"].has("t");
       const replaces = !isPartial &&
         (requested.length > 0 ||
-          (due.length === names.length && due.some((name) => ledger.hasGap(name))));
+          (mayTruncate && due.length === names.length && due.some((name) => ledger.hasGap(name))));
       for (const name of replaces ? names : [...due, ...requested]) {
         read.add(name);
+        const gap = ledger.entries.get(name)?.gap;
         if (replaces) replaced.add(name);
+        else if (!isPartial && gap && gap.code !== NOT_SNAPSHOTTED.code) this.stale.add(name);
       }
     }
     return { read, replaced };

@@ -11,9 +11,12 @@ import {
 } from "../../../../../tests/support/connect/cdc/cdc_database.ts";
 import type { Committed, SourceRun } from "../../../../../tests/support/connect/cdc/source_run.ts";
 import { postgresTest } from "../../../../../tests/support/connect/postgres.ts";
+import { TestSinkContext } from "../../../../../tests/support/connect/sink_context.ts";
 import type { RawConfig } from "../../../../config/config_def.ts";
 import { DataError } from "../../../../data/errors.ts";
+import { hasSnapshotStart } from "../../../../data/snapshot_start.ts";
 import type { Struct } from "../../../../data/value.ts";
+import { extractNewRecordState } from "../../../../transforms/debezium/new_record_state.ts";
 import { checkSnapshot } from "./snapshot_scope.ts";
 
 const EMPTY = "CREATE TABLE @ (id int PRIMARY KEY, v varchar(9));";
@@ -277,9 +280,39 @@ async function offsetReset(db: CdcDatabase): Promise<void> {
     await db.untilSlotsAreIdle();
     await db.sql(sql);
     committed.offset = null;
-    assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+    assertEquals(problemsOf(await catchUp(db, { "skipped.operations": "none" }, committed)), []);
     await assertCopied(db, committed, "public.t");
   }
+}
+
+async function unrequestedSnapshot(db: CdcDatabase): Promise<void> {
+  await db.sql("INSERT INTO t VALUES (1), (2)");
+  const config = { "snapshot.mode": "when_needed" };
+  const committed = await db.initialize(config);
+  await db.untilSlotsAreIdle();
+  await db.sql("SELECT pg_drop_replication_slot('debezium'); DELETE FROM t WHERE id = 2");
+  const run = await catchUp(db, config, committed);
+  assertEquals(committed.records.map(summary), ["r 1", "r 2", "r 1"]);
+  assertEquals(problemsOf(run), ["public.t stale_rows"]);
+  await remedy(db, config, run);
+}
+
+async function unwrappedSnapshot(db: CdcDatabase): Promise<void> {
+  await db.sql(PLAIN.replaceAll("@", "u"));
+  const committed = await db.initialize();
+  committed.requests = [{ id: "1", tables: ["public.t", "public.u"] }];
+  await catchUp(db, {}, committed);
+  const unwrap = extractNewRecordState.create({}, new TestSinkContext());
+  const records = await Promise.all(committed.records.slice(2).map((each) => unwrap.apply(each)));
+  assertEquals(
+    records.filter((each) => each !== null)
+      .map((each) => [each.topic, each.value === null, hasSnapshotStart(each)]),
+    [["shop.public.t", true, true], ["shop.public.u", false, true], [
+      "shop.public.u",
+      false,
+      false,
+    ]],
+  );
 }
 
 postgresTest("PostgreSQL source: tables", async (t) => {
@@ -293,6 +326,8 @@ postgresTest("PostgreSQL source: tables", async (t) => {
     "a request without the SELECT privilege fails, and the stream continues": failedRequest,
     "tables that share a topic are replaced together": sharedTopic,
     "an offset reset removes deleted rows, with or without the slot": offsetReset,
+    "an unrequested snapshot has no truncate event if truncates are skipped": unrequestedSnapshot,
+    "the start of a snapshot survives unwrapping, even if the table is empty": unwrappedSnapshot,
   };
   for (const [name, step] of Object.entries(steps)) await db.step(t, name, () => step(db));
 });

@@ -1,0 +1,14 @@
+/** Marks the start of a replacing snapshot in a way that survives unwrapping, which drops truncate events (ADR 50). */
+import type { ConnectRecord, Header } from "./record.ts";
+import { STRING } from "./schema.ts";
+
+/** It is on a table's first row, or on the truncate event if no row follows in its topic. */
+export const SNAPSHOT_START: Header = {
+  key: "__takhin.snapshot.start",
+  schema: STRING,
+  value: "true",
+};
+
+export function hasSnapshotStart({ headers }: ConnectRecord): boolean {
+  return headers.some(({ key }) => key === SNAPSHOT_START.key);
+}
