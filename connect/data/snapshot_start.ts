@@ -12,3 +12,14 @@ export const SNAPSHOT_START: Header = {
 export function hasSnapshotStart({ headers }: ConnectRecord): boolean {
   return headers.some(({ key }) => key === SNAPSHOT_START.key);
 }
+
+/** A transform adds it to the first row if it withholds deletes, so that the copy retains deleted rows. */
+export const RETAIN_ROWS: Header = {
+  key: "__takhin.snapshot.retain",
+  schema: STRING,
+  value: "true",
+};
+
+export function retainsRows({ headers }: ConnectRecord): boolean {
+  return headers.some(({ key }) => key === RETAIN_ROWS.key);
+}

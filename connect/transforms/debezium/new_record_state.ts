@@ -10,7 +10,7 @@ import {
   STRING,
   type StructSchema,
 } from "../../data/schema.ts";
-import { hasSnapshotStart } from "../../data/snapshot_start.ts";
+import { hasSnapshotStart, RETAIN_ROWS } from "../../data/snapshot_start.ts";
 import type { Struct, Value } from "../../data/value.ts";
 import { transformation } from "../definition.ts";
 import {
@@ -118,9 +118,10 @@ class RowExtractor {
     const row = requireStruct(image, PURPOSE);
     const plan = this.#planOf(event.schema);
     const topic = this.#topic(row) ?? record.topic;
-    const added = plan.headers.map(({ name, schema, read }) => (
+    const added: Header[] = plan.headers.map(({ name, schema, read }) => (
       { key: name, schema, value: read(event) }
     ));
+    if (!this.#hasTombstones && hasSnapshotStart(record)) added.push(RETAIN_ROWS);
     const headers = added.length === 0 ? record.headers : [...record.headers, ...added];
     if (after === null) this.#lastDelete = { record, added };
     const withValue = (valueSchema: Schema | null, value: Value): ConnectRecord => (
@@ -155,9 +156,12 @@ class RowExtractor {
   /** A truncate event has no row. A snapshot without rows becomes a tombstone, so that sinks still see it. */
   #truncate(record: ConnectRecord): ConnectRecord | null {
     if (record.key === null || !hasSnapshotStart(record)) return null;
+    return this.#hasTombstones ? { ...record, valueSchema: null, value: null } : null;
+  }
+
+  get #hasTombstones(): boolean {
     const { deletes, keepsTombstones } = this.handling;
-    const hasTombstones = keepsTombstones || deletes === "null" || deletes === "tombstone";
-    return hasTombstones ? { ...record, valueSchema: null, value: null } : null;
+    return keepsTombstones || deletes === "null" || deletes === "tombstone";
   }
 
   #topic(row: Struct): string | null {

@@ -37,6 +37,7 @@ import { SNAPSHOT_START } from "../../../data/snapshot_start.ts";
 import { type TaskProblem, TaskProblemError } from "../../../data/task_problem.ts";
 import type { Value } from "../../../data/value.ts";
 import { convertToString } from "../../../data/value_text.ts";
+import { extractNewRecordState } from "../../../transforms/debezium/new_record_state.ts";
 import { SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 
@@ -205,6 +206,7 @@ const SNAPSHOTS: Cases = {
     const cases: [RawConfig, string[]][] = [
       [{ "collection.name.format": "t", topics: "t,u" }, ["stale_rows"]],
       [{ "delete.enabled": "false" }, []],
+      [{ "delete.enabled": "false", "truncate.enabled": "true" }, []],
       [{ "snapshot.replace.rows": "false" }, []],
     ];
     for (const [config, codes] of cases) {
@@ -242,6 +244,24 @@ const SNAPSHOTS: Cases = {
       const headers = [...first.headers!, SNAPSHOT_START];
       await db.write(config, [[{ ...first, headers }]], { context });
       assertEquals([codesOf(context), await db.rows()], [[], ["(2)"]]);
+    }
+  },
+  async "a snapshot keeps the rows whose deletes a transform drops or rewrites"(db) {
+    for (const [mode, ids] of [["drop", "(1),(9)"], ["rewrite", "(1),(9)"], ["tombstone", "(1)"]]) {
+      await db.reset("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)");
+      const [first] = inSnapshot(1, change("r", 1));
+      const unwrap = extractNewRecordState.create(
+        { "delete.tombstone.handling.mode": mode },
+        tolerant(),
+      );
+      const { headers } = (await unwrap.apply(
+        sinkRecord(0, { ...first, headers: [...first.headers!, SNAPSHOT_START] }),
+      ))!;
+      const context = await db.write({ ...UPSERT, "truncate.enabled": "true" }, [[{
+        ...row(1, {}),
+        headers,
+      }]]);
+      assertEquals([codesOf(context), (await db.rows()).join()], [[], ids]);
     }
   },
   async "rows that precede a snapshot in its batch are reported if they stay"(db) {

@@ -67,7 +67,7 @@ export const COMMON_KEYS = {
   }),
   "snapshot.replace.rows": key.boolean({
     doc: "Empty a table when its source repeats a snapshot, if deletes or truncates are enabled " +
-      "(default: only with truncate.enabled, or if the table is named after its source's topic).",
+      "(default: with delete.enabled, if truncates are enabled too or the table has its topic's name).",
     default: null,
   }),
   "unavailable.value.handling": key.oneOf(["reject", "report"], {

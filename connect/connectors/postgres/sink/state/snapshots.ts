@@ -5,7 +5,7 @@
  */
 import { z } from "zod";
 import type { SinkRecord } from "../../../../data/record.ts";
-import { hasSnapshotStart } from "../../../../data/snapshot_start.ts";
+import { hasSnapshotStart, retainsRows } from "../../../../data/snapshot_start.ts";
 import { quoteIdentifier } from "../../connection.ts";
 import type { Change } from "../changes.ts";
 import { foreignKeyProblem } from "../order.ts";
@@ -110,8 +110,8 @@ export class Snapshots {
 
   private get removesRows(): boolean {
     const { deletes, truncates, insertMode, snapshotReplacesRows } = this.session.settings;
-    if (snapshotReplacesRows === false) return false;
-    return (deletes === "apply" || truncates === "apply") && insertMode !== "update";
+    if (snapshotReplacesRows === false || insertMode === "update") return false;
+    return deletes === "apply" || (truncates === "apply" && snapshotReplacesRows === true);
   }
 
   private stored(tableName: string): Snapshot | null {
@@ -139,7 +139,8 @@ export class Snapshots {
     if (!isNew(change, snapshot)) return;
     if (snapshot === null || snapshot.id !== change.snapshotId) {
       await differences.clear(target);
-      const replacesRows = this.removesRows && await this.empty(change, target, followsRows);
+      const replacesRows = this.removesRows && !retainsRows(change.record) &&
+        await this.empty(change, target, followsRows);
       snapshot = { id: change.snapshotId!, topic, timestamp, replacesRows, offsets: {} };
     }
     snapshot.offsets[partition] = offset;
