@@ -282,6 +282,14 @@ groups:
           summary: "A connector task on {{ $labels.instance }} has failed and will not restart automatically."
           action: "The node's /health has the cause. Fix it and restart the task. A PostgreSQL source retains WAL until then."
 
+      - alert: TakhinConnectTaskProblem
+        expr: takhin_connect_task_problems > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data of connector {{ $labels.connector }} may be incomplete."
+          action: "The task's status has the table, the cause and the remedy."
+
       - alert: TakhinConnectTaskRestarting
         expr: increase(takhin_connect_task_restarts_total[5m]) > 2
         for: 10m

@@ -225,6 +225,10 @@ TakhinConnectTaskFailed:
     'takhin_connect_tasks{instance="a",state="FAILED"}': "0 1 0x3"
     'takhin_connect_tasks{instance="a",state="RUNNING"}': "1x4"
 
+TakhinConnectTaskProblem:
+  fires: { 'takhin_connect_task_problems{instance="a",connector="c",task="0"}': "0 1x10" }
+  silent: { 'takhin_connect_task_problems{instance="a",connector="c",task="0"}': "0 1 0x10" }
+
 TakhinConnectTaskRestarting:
   fires: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0+2x20" }
   silent: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0 5x20" }
