@@ -1,15 +1,16 @@
 /** Converts a change to the literals of its table's columns. */
-import { DataError } from "../../../data/errors.ts";
+import { DataError, FixableDataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { problemError } from "./problems.ts";
+import { retypeStatement } from "./schema/definitions.ts";
 import { commonType, TEXT, typeForLiteral } from "./schema/widening.ts";
 import { type Column, findColumn, type Table } from "./table.ts";
 import { typeOfField } from "./values/column_types.ts";
 import { headerKeyField } from "./values/header_key.ts";
 import { UnknownUnitError } from "./values/implied_unit.ts";
-import { type ColumnType, toLiteral } from "./values/literals.ts";
+import { type ColumnType, dropsTimeUnit, toLiteral } from "./values/literals.ts";
 import type { Placeholder } from "./values/placeholder.ts";
 
 /** Undefined leaves the column unchanged, or at its default in a new row. */
@@ -85,10 +86,17 @@ function literalOf(
 /** Throws `NarrowColumnError`, preferably with a type that suits all values of the field's schema. */
 function exactLiteral(
   change: Change,
+  table: Table,
   field: FieldValue,
   column: Column,
   settings: SinkSettings,
 ): string | null {
+  // An operator may want such numbers, but a snapshot that repairs an evolving table must not write them.
+  if (
+    change.snapshotId !== null && settings.addsColumns && dropsTimeUnit(field.schema, column.type)
+  ) {
+    throw new NarrowColumnError(column, TEXT, field);
+  }
   let literal: string | null;
   try {
     literal = literalOf(change, field, column, settings);
@@ -97,7 +105,13 @@ function exactLiteral(
       // The error for a string names the source's setting that has encoded it.
       field.schema.type !== "string" &&
       commonType(column.type, typeOfField(field, column.isKey)).name === "text";
-    throw isRetyped ? new NarrowColumnError(column, TEXT, field) : error;
+    if (isRetyped) throw new NarrowColumnError(column, TEXT, field);
+    if (!(error instanceof DataError && change.isCaptured && field.schema?.type === "string")) {
+      throw error;
+    }
+    const fix = "If the source's column has changed its type, run " +
+      `\`${retypeStatement(table, column, TEXT, true)}\` in the target database.`;
+    throw new FixableDataError(error.message, fix);
   }
   const wider = literal === null ? null : typeForLiteral(literal, column.type);
   if (wider === null) return literal;
@@ -141,7 +155,7 @@ export function toRowChange(
     if (cells[column.index] !== undefined) {
       throw new DataError(`two fields map to the column ${column.sql}`);
     }
-    cells[column.index] = exactLiteral(change, field, column, settings);
+    cells[column.index] = exactLiteral(change, table, field, column, settings);
   };
   const keyColumns = change.key.map((field) => {
     const column = findColumn(table, field.name, settings)!;

@@ -8,12 +8,14 @@ import { foreignKeyProblem } from "./order.ts";
 import { problemError, sqlRemedy } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 import { keyProblem } from "./schema/primary_key.ts";
+import { typeMismatchProblem } from "./schema/type_mismatch.ts";
 import type { SinkSession } from "./session.ts";
 import { isForeignKeyViolation, isUniqueViolation } from "./sql_errors.ts";
 import { findColumn, type Table } from "./table.ts";
 
 const NOT_NULL_VIOLATION = "23502";
 const CHECK_VIOLATION = "23514";
+const DATA_EXCEPTION_CLASS = "22";
 const INVALID_TEXT = "22P02";
 
 /** The labels come from the schema, because a problem must not reveal the row's value. */
@@ -35,10 +37,12 @@ function missingLabelStatements(
 
 /** Returns null if only the record is at fault. */
 export async function violationProblem(
-  { record, table, keyColumns }: RowChange,
+  row: RowChange,
   error: PostgresError,
-  { hasOnePartition, settings }: SinkSession,
+  session: SinkSession,
 ): Promise<TaskProblemError | null> {
+  const { record, table, keyColumns } = row;
+  const { hasOnePartition, settings } = session;
   if (!isCaptured(record)) return null;
   if (isForeignKeyViolation(error)) return foreignKeyProblem(record, table, error.constraint);
   const additions = error.code === INVALID_TEXT
@@ -49,6 +53,7 @@ export async function violationProblem(
     const remedy = sqlRemedy(additions.join("; "));
     return problemError(record, { code: "enum_label_missing", cause, remedy });
   }
+  if (error.code.startsWith(DATA_EXCEPTION_CLASS)) return await typeMismatchProblem(row, session);
   const column = table.columnsByName.get(error.column ?? "");
   if (error.code === NOT_NULL_VIOLATION && column !== undefined && !column.isKey) {
     return problemError(record, {

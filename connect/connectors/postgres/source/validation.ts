@@ -200,7 +200,8 @@ function checkTable(
     if (!published.columns[index].isGenerated || isStreamed(name)) continue;
     const message =
       `The generated column ${qualifiedName(table)}.${name} is only in the snapshot, ` +
-      "unless it is stored and the publication has publish_generated_columns (PostgreSQL 18).";
+      "unless it is stored and the publication has publish_generated_columns (PostgreSQL 18). " +
+      "With generated.column.headers=true, the PostgreSQL sink reports how to generate it in a copy.";
     problems.push(warning("column.exclude.list", message));
   }
   return { format, problems };

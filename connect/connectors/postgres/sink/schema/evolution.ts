@@ -14,6 +14,7 @@ import {
   originStatements,
   retypeStatement,
 } from "./definitions.ts";
+import { checkGeneratedColumns } from "./generated.ts";
 import { keyProblem, renamedKeyProblem } from "./primary_key.ts";
 import { commonType } from "./widening.ts";
 
@@ -63,7 +64,9 @@ export class Evolution {
     const key = `${table.oid} ${record.origin.topic}`;
     if (change.snapshotId !== null || !this.written.has(key)) this.written.set(key, new Map());
     const written = this.written.get(key)!;
+    const generated = await checkGeneratedColumns(change, table, this.session);
     for (const column of table.columns) {
+      if (generated.includes(column.name)) continue;
       const since = written.get(column.name) ?? column.origin?.lsn;
       if (present.has(column)) {
         if (since === undefined || lsn > since) written.set(column.name, lsn);

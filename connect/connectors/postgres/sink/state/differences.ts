@@ -18,10 +18,12 @@ const DIFFERENCE = z.object({
   taskId: z.int(),
   /** The difference ends if this column is dropped or generated. */
   column: z.string().optional(),
+  /** If set, dropping the column does not end it. */
+  mustBeGenerated: z.boolean().optional(),
 });
 
-const STORED_COLUMN = `SELECT FROM pg_catalog.pg_attribute
-  WHERE attrelid = to_regclass($1) AND attname = $2 AND attgenerated = ''`;
+const COLUMN_KIND = `SELECT attgenerated AS kind FROM pg_catalog.pg_attribute
+  WHERE attrelid = to_regclass($1) AND attname = $2`;
 
 export class Differences {
   /** Replaces the state table for a role that cannot create it. */
@@ -42,7 +44,7 @@ export class Differences {
   async add(
     { sql: target }: Pick<Table, "sql">,
     problem: TaskProblem,
-    column?: Column,
+    column?: Pick<Column, "name" | "sql"> & { readonly mustBeGenerated?: boolean },
   ): Promise<void> {
     const { state, context: { taskId } } = this;
     const name = `${PREFIX}${problem.code} ${column?.sql ?? ""}`;
@@ -55,7 +57,12 @@ export class Differences {
     const remedy = column !== undefined
       ? problem.remedy
       : `${problem.remedy}. Otherwise, if the table is correct, ${dismissal}.`;
-    const value = JSON.stringify({ problem: { ...problem, remedy }, taskId, column: column?.name });
+    const value = JSON.stringify({
+      problem: { ...problem, remedy },
+      taskId,
+      column: column?.name,
+      mustBeGenerated: column?.mustBeGenerated,
+    });
     if (isStored) await state.set({ target, name, value });
     else this.unstored.push({ target, name, value });
   }
@@ -71,11 +78,13 @@ export class Differences {
     const { context, database } = this;
     const problems: TaskProblem[] = [];
     for (const { target, value } of this.entries()) {
-      const { problem, taskId, column } = DIFFERENCE.parse(JSON.parse(value));
+      const { problem, taskId, column, mustBeGenerated } = DIFFERENCE.parse(JSON.parse(value));
       if (taskId % context.taskCount !== context.taskId) continue;
-      const applies = column === undefined ||
-        (await database.query(STORED_COLUMN, [target, column])).rowCount > 0;
-      if (applies) problems.push(problem);
+      if (column !== undefined) {
+        const { rows: [found] } = await database.query(COLUMN_KIND, [target, column]);
+        if (found === undefined ? !mustBeGenerated : found.kind !== "") continue;
+      }
+      problems.push(problem);
     }
     const text = JSON.stringify(problems);
     if (text !== this.reported) context.reportProblems(problems);

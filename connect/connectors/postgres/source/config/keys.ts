@@ -154,6 +154,12 @@ export const SUPPORTED_KEYS = {
       "The tables of the publication, if it must be created. filtered also updates it at each start.",
     ),
   ),
+  "generated.column.headers": key.boolean(
+    replication(
+      "false",
+      "Whether a change has a header with the definition of each generated column that it omits (Takhin only).",
+    ),
+  ),
   "publish.via.partition.root": key.boolean(
     replication(
       "false",

@@ -18,6 +18,7 @@ export interface CatalogColumn {
   readonly name: string;
   readonly typeOid: number;
   readonly modifier: number;
+  readonly typeSql: string;
   readonly isOptional: boolean;
   readonly defaultExpression: string | null;
   readonly isGenerated: boolean;
@@ -100,6 +101,7 @@ const DESCRIBE_TABLES = `
   SELECT c.oid::int8, n.nspname AS schema, c.relname AS name,
     ARRAY(SELECT json_build_object(
         'name', a.attname, 'typeOid', a.atttypid::int8, 'modifier', a.atttypmod,
+        'typeSql', format_type(a.atttypid, a.atttypmod),
         'isOptional', NOT (a.attnotnull OR t.typnotnull), 'isGenerated', a.attgenerated <> '',
         'isVirtual', a.attgenerated = 'v', 'defaultExpression', pg_get_expr(d.adbin, d.adrelid))
       FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid

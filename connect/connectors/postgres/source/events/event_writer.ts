@@ -80,6 +80,7 @@ export class EventWriter {
   /** The clock is read once per batch. */
   private now: EventTime | null = null;
   private readonly headers: readonly Header[];
+  private readonly tableHeaders = new WeakMap<TableFormat, readonly Header[]>();
   private readonly binary: BinaryFormat;
   private readonly messageSchemas: ReturnType<typeof messageSchemas>;
 
@@ -167,7 +168,7 @@ export class EventWriter {
   }
 
   insert(change: Change, after: Tuple): void {
-    this.event(change, "c", null, after, this.headers);
+    this.event(change, "c", null, after, this.headersOf(change.table));
   }
 
   delete(change: Change, before: Tuple): void {
@@ -185,12 +186,12 @@ export class EventWriter {
       this.config["skip.messages.without.change"];
     if (before === null || !differ(table.keyColumns, before, after)) {
       if (mayBeUnchanged && !differ(table.valueColumns, before, after)) return;
-      return this.event(change, "u", before, after, this.headers);
+      return this.event(change, "u", before, after, this.headersOf(table));
     }
     const headers = (
       key: string,
       tuple: Tuple,
-    ) => [{ key, schema: table.keySchema, value: table.key(tuple) }, ...this.headers];
+    ) => [{ key, schema: table.keySchema, value: table.key(tuple) }, ...this.headersOf(table)];
     this.event(change, "d", before, null, headers("__debezium.newkey", after));
     this.event(change, "c", null, after, headers("__debezium.oldkey", before));
   }
@@ -253,6 +254,14 @@ export class EventWriter {
       const deleteEvent = this.records.at(-1)!;
       this.records.push({ ...deleteEvent, valueSchema: null, value: null, deleteEvent });
     }
+  }
+
+  private headersOf(table: TableFormat): readonly Header[] {
+    if (table.headers.length === 0) return this.headers;
+    if (!this.tableHeaders.has(table)) {
+      this.tableHeaders.set(table, [...this.headers, ...table.headers]);
+    }
+    return this.tableHeaders.get(table)!;
   }
 
   private time(): EventTime {

@@ -1,5 +1,6 @@
 /** Compiles a table's schemas once, and converts its rows to keys and values. */
 import { DataError, FatalError } from "../../../../data/errors.ts";
+import type { Header } from "../../../../data/record.ts";
 import type { StructSchema } from "../../../../data/schema.ts";
 import { Struct, type Value } from "../../../../data/value.ts";
 import { adjustSchemaName } from "../../../../transforms/debezium/avro_names.ts";
@@ -31,6 +32,8 @@ export type Tuple = (string | null | typeof UNCHANGED)[];
 export interface TableDefinition extends TableName {
   readonly columns: readonly ColumnDefinition[];
   readonly keyColumns: readonly string[];
+  /** Additional headers for each change. */
+  readonly headers?: readonly Header[];
 }
 
 export interface FormatSettings extends TypeSettings {
@@ -71,6 +74,7 @@ export class TableFormat implements TableName {
   /** Null if the table has no key. */
   readonly keySchema: StructSchema | null;
   readonly envelopeSchema: StructSchema;
+  readonly headers: readonly Header[];
   readonly warnings: FormatWarning[] = [];
   private readonly rowSchema: StructSchema;
 
@@ -79,6 +83,7 @@ export class TableFormat implements TableName {
     const { config } = settings;
     this.schema = table.schema;
     this.name = table.name;
+    this.headers = table.headers ?? [];
     this.qualifiedName = qualifiedName(table);
     this.topic = tableTopic(config, table);
     // Omitting a key column of an unknown type would give different rows the same key.

@@ -2,10 +2,13 @@
  * A table as the stream describes it. Its columns and types come from the Relation message, which
  * matches the changes. Today's catalog adds only what that lacks: nullability, defaults and key order.
  */
+import type { Header } from "../../../../data/record.ts";
+import { generatedColumnHeader } from "../../generated_columns.ts";
 import { type CatalogTable, describeTables, loadTypes } from "../database/catalog.ts";
 import type { ColumnDefinition } from "../events/column_format.ts";
 import type { TableFormat, Tuple } from "../events/table_format.ts";
 import type { Session } from "../session.ts";
+import { includedColumns } from "../tables/table_shape.ts";
 import type { Relation, RowChange } from "./pgoutput.ts";
 
 function keyColumnsOf(relation: Relation, catalog: CatalogTable | undefined): readonly string[] {
@@ -18,6 +21,20 @@ function keyColumnsOf(relation: Relation, catalog: CatalogTable | undefined): re
       new Set(identity).symmetricDifference(new Set(current)).size > 0);
   if (!isOutdated) return current;
   return relation.hasFullIdentity ? [] : identity;
+}
+
+function headersOf(
+  { config }: Session,
+  relation: Relation,
+  catalog: CatalogTable | undefined,
+): Header[] {
+  if (catalog === undefined || !config["generated.column.headers"]) return [];
+  const streamed = new Set(relation.columns.map(({ name }) => name));
+  return includedColumns(config, catalog)
+    .filter(({ name, isGenerated }) => isGenerated && !streamed.has(name))
+    .map(({ name, typeSql, defaultExpression }) =>
+      generatedColumnHeader(name, typeSql, defaultExpression!)
+    );
 }
 
 export class StreamedTable {
@@ -64,6 +81,7 @@ export class StreamedTable {
       ...relation,
       columns,
       keyColumns: keyColumnsOf(relation, catalog),
+      headers: headersOf(session, relation, catalog),
     });
     return new StreamedTable(relation, catalog, columns, format);
   }
