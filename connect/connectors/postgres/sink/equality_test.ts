@@ -38,6 +38,7 @@ import { type TaskProblem, TaskProblemError } from "../../../data/task_problem.t
 import type { Value } from "../../../data/value.ts";
 import { convertToString } from "../../../data/value_text.ts";
 import { extractNewRecordState } from "../../../transforms/debezium/new_record_state.ts";
+import { generatedColumnHeader } from "../generated_columns.ts";
 import { SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 
@@ -307,6 +308,31 @@ const RETYPES: [Field, Field, string][] = [
 ];
 
 const MIGRATIONS: Cases = {
+  async "a generated column is reported until the table generates it"(db) {
+    const headers = [generatedColumnHeader("g", "integer", "id * 10")];
+    for (const column of ["", ", g int"]) {
+      await db.reset(`CREATE TABLE t (id int PRIMARY KEY${column})`);
+      const context = tolerant();
+      await db.write(EVOLVE, [[{ ...change("c", 1), headers }]], { context });
+      assertEquals(codesOf(context), ["generated_column"]);
+      await applyRemedy(db, context.problems[0]);
+      await db.write(EVOLVE, [[{ ...change("c", 2), headers }]], { context });
+      assertEquals([await db.rows(), codesOf(context)], [["(1,10)", "(2,20)"], []]);
+    }
+  },
+  async "a column that PostgreSQL cannot parse a retyped value for has a remedy"(db) {
+    for (const type of ["interval", "jsonb", "int[]"]) {
+      await db.reset(`CREATE TABLE t (id int PRIMARY KEY, v ${type})`);
+      await remedied(db, "column_too_narrow", EVOLVE, [change("c", 1, { v: [STRING, "x1x"] })]);
+      assertEquals(await db.rows(), ["(1,x1x)"]);
+    }
+  },
+  async "a snapshot does not store a retyped timestamp as a number"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY, v bigint)");
+    const records = inSnapshot(1, change("t", 0), change("r", 1, { v: [MICROS, 1_000_000n] }));
+    await remedied(db, "column_too_narrow", EVOLVE, records);
+    assertEquals(await db.rows(), ['(1,"1970-01-01 00:00:01")']);
+  },
   async "a retyped column is widened, or the task names the statement"(db) {
     for (const [before, after, text] of RETYPES) {
       const records = [change("c", 1, { v: before }), change("c", 2, { v: after })];

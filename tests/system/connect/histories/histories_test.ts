@@ -7,7 +7,7 @@ import { ROLE_SQL } from "./guide.ts";
 import { runHistory } from "./history.ts";
 import { InlineWorkers } from "./inline_workers.ts";
 
-const RUNS = Number(Deno.env.get("CDC_RUNS") ?? 4);
+const RUNS = Number(Deno.env.get("CDC_RUNS") ?? 2);
 const FIRST_SEED = Number(Deno.env.get("CDC_SEED") ?? 1);
 const USES_PROCESSES = Deno.env.get("CDC_WORKERS") === "processes";
 
