@@ -14,7 +14,7 @@ import {
 import type { Evolution } from "./schema/evolution.ts";
 import { checkKey } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
-import { isDataError } from "./sql_errors.ts";
+import { isDataError, isTransient } from "./sql_errors.ts";
 import { readTable, type Table, tableSql } from "./table.ts";
 import { withLock } from "./transaction.ts";
 import { typeSql } from "./values/column_types.ts";
@@ -165,6 +165,8 @@ export class Destinations {
     try {
       await this.session.database.query(statement);
     } catch (error) {
+      // An operator may have dropped the column since the statement was planned.
+      if (isTransient(error)) throw error;
       if (!(error instanceof PostgresError) || (isDataError(error) && !isCaptured)) throw error;
       const { code, message } = error;
       // The message of a data error can quote a value.

@@ -5,12 +5,12 @@ import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { problemError } from "./problems.ts";
 import { retypeStatement } from "./schema/definitions.ts";
-import { commonType, TEXT, typeForLiteral } from "./schema/widening.ts";
+import { areUnrelated, commonType, TEXT, typeForLiteral } from "./schema/widening.ts";
 import { type Column, findColumn, type Table } from "./table.ts";
 import { typeOfField } from "./values/column_types.ts";
 import { headerKeyField } from "./values/header_key.ts";
 import { UnknownUnitError } from "./values/implied_unit.ts";
-import { type ColumnType, dropsTimeUnit, toLiteral } from "./values/literals.ts";
+import { type ColumnType, toLiteral } from "./values/literals.ts";
 import type { Placeholder } from "./values/placeholder.ts";
 
 /** Undefined leaves the column unchanged, or at its default in a new row. */
@@ -91,9 +91,10 @@ function exactLiteral(
   column: Column,
   settings: SinkSettings,
 ): string | null {
-  // An operator may want such numbers, but a snapshot that repairs an evolving table must not write them.
+  // An operator may want a timestamp as a number, but in the repair of an evolving table, it is a migration.
   if (
-    change.snapshotId !== null && settings.addsColumns && dropsTimeUnit(field.schema, column.type)
+    change.snapshotId !== null && settings.addsColumns && field.schema !== null &&
+    areUnrelated(field.schema, column.type)
   ) {
     throw new NarrowColumnError(column, TEXT, field);
   }

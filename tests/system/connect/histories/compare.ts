@@ -17,9 +17,15 @@ async function columnsOf(
 }
 
 /** Removes only the zeros that a wider type adds. A cast to the source's type would hide differences. */
-function textOf(name: string, type: string | undefined): string {
+function textOf(name: string, type: string | undefined, sourceType: string): string {
   // The sink adds a column with the first event that has it.
   if (type === undefined) return "NULL";
+  if (type === "text" && /^(?:timestamp|date|interval|numeric|double|integer\[)/.test(sourceType)) {
+    // A remedy can turn a column into text, which spells these values differently.
+    const wide = sourceType === "date" ? "timestamp" : sourceType;
+    return `CASE WHEN pg_input_is_valid(${name}, '${wide}') ` +
+      `THEN ${textOf(`${name}::${wide}`, wide, wide)} ELSE ${name} END`;
+  }
   if (type === "numeric") return `trim_scale(${name})::text`;
   if (type === "date" || type.startsWith("timestamp")) return `${name}::timestamptz::text`;
   const text = `${name}::text`;
@@ -29,11 +35,13 @@ function textOf(name: string, type: string | undefined): string {
 async function rowsOf(
   database: PostgresConnection,
   table: string,
-  names: string[],
+  columns: ReadonlyMap<string, string>,
 ): Promise<string[]> {
   const types = await columnsOf(database, table);
   if (types.size === 0) return [];
-  const values = names.map((name) => `${textOf(name, types.get(name))} AS ${name}`);
+  const values = [...columns].map(([name, type]) =>
+    `${textOf(name, types.get(name), type)} AS ${name}`
+  );
   const { rows } = await database.query(`SELECT ${values} FROM ${table}`);
   return rows.map((row) => JSON.stringify(row)).sort();
 }
@@ -45,9 +53,9 @@ export async function findDifference(
   tables: readonly string[],
 ): Promise<string | null> {
   for (const table of tables) {
-    const names = [...(await columnsOf(source, table)).keys()];
-    const expected = await rowsOf(source, table, names);
-    const actual = await rowsOf(target, table, names);
+    const columns = await columnsOf(source, table);
+    const expected = await rowsOf(source, table, columns);
+    const actual = await rowsOf(target, table, columns);
     for (let i = 0; i < Math.max(expected.length, actual.length); i++) {
       if (expected[i] === actual[i]) continue;
       return `${table} has ${expected.length} rows with ${expected[i]}, ` +

@@ -12,6 +12,7 @@ import { Schema } from "./schema.ts";
 import { BARRIER_SQL, settle } from "./settle.ts";
 
 const STEPS = 24;
+const INTERRUPTION_RATE = 0.15;
 const STEP_DELAY_MS_MAX = 120;
 /** Each kill doubles the task's restart backoff. */
 const KILLS_MAX = 2;
@@ -41,7 +42,7 @@ class History {
     const migrationRate = schema.pick([0, 0.1, 0.2, 0.2, 0.3, 0.3]);
     for (let step = 0; step < STEPS; step++) {
       if (schema.chance(migrationRate)) await this.migrate();
-      else if (schema.chance(0.15)) await this.interrupt(schema.pick(SIDES));
+      else if (schema.chance(INTERRUPTION_RATE)) await this.interrupt(schema.pick(SIDES));
       else if (schema.chance(0.03)) await this.settle();
       else if (schema.chance(0.15)) await this.attempt(schema.replaceParent());
       else await this.attempt(`${schema.write()}; ${schema.write()}`);

@@ -1,7 +1,8 @@
 /** Decides whether a column stores a value or another type exactly, and which type would. */
 import { compareDecimals } from "../../../../../lib/text/decimals.ts";
 import { floatToString } from "../../../../data/java_numbers.ts";
-import { numericLimits, numericModifier, typeSql } from "../values/column_types.ts";
+import type { Schema } from "../../../../data/schema.ts";
+import { numericLimits, numericModifier, typeOfField, typeSql } from "../values/column_types.ts";
 import type { ColumnType } from "../values/literals.ts";
 
 /** The types that store every value of a type, narrowest first. */
@@ -45,6 +46,28 @@ export function commonType(a: ColumnType, b: ColumnType): ColumnType {
   const chain = ({ name }: ColumnType) => [name, ...WIDER_TYPES.get(name) ?? []];
   const name = chain(a).find((name) => name !== "bit" && chain(b).includes(name)) ?? "text";
   return { name, isArray: a.isArray, modifier: -1 };
+}
+
+/** PostgreSQL parses some values of one family as another, such as a number as `bytea`. */
+const FAMILIES: ReadonlyMap<string, number> = new Map(
+  [
+    "int2 int4 int8 float4 float8 numeric",
+    "date time timetz timestamp timestamptz interval",
+    "bool",
+    "bytea",
+  ]
+    .flatMap((names, family) => names.split(" ").map((name) => [name, family] as const)),
+);
+const schemaFamilies = new WeakMap<Schema, number | undefined>();
+
+/** Whether a column of the type would give the schema's values another meaning. */
+export function areUnrelated(schema: Schema, type: ColumnType): boolean {
+  if (!schemaFamilies.has(schema)) {
+    const { name } = typeOfField({ schema, value: null, isFromEvent: true }, false);
+    schemaFamilies.set(schema, FAMILIES.get(name));
+  }
+  const family = schemaFamilies.get(schema);
+  return family !== undefined && family !== (FAMILIES.get(type.name) ?? family);
 }
 
 const unlessNumber = (text: string): string | null => NOT_FINITE.test(text) ? null : "text";

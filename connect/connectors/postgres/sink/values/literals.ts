@@ -55,11 +55,6 @@ function bitsText(bytes: Uint8Array, schema: Schema | null, type: ColumnType): s
   return length <= BIT_LENGTH_MAX ? digits.padStart(length, "0") : digits;
 }
 
-/** Whether the column would store a date or time as a plain number. */
-export function dropsTimeUnit(schema: Schema | null, type: ColumnType): boolean {
-  return TEMPORAL_TYPES.has(schema?.name ?? "") && NUMERIC_COLUMN.test(type.name);
-}
-
 function numberText(value: number | bigint, input: LiteralInput, type: ColumnType): string {
   const { schema, isFromEvent } = input;
   let temporal = schema?.name === undefined ? undefined : TEMPORAL_TYPES.get(schema.name);
