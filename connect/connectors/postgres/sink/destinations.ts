@@ -14,10 +14,16 @@ import {
 import type { Evolution } from "./schema/evolution.ts";
 import { checkKey } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
-import { isDataError, isTransient } from "./sql_errors.ts";
+import { isDataError, isForeignKeyViolation, isTransient } from "./sql_errors.ts";
 import { readTable, type Table, tableSql } from "./table.ts";
 import { withLock } from "./transaction.ts";
 import { typeSql } from "./values/column_types.ts";
+
+const DROP_FOREIGN_KEY = `
+  SELECT format('ALTER TABLE %s DROP CONSTRAINT %I',
+    (pg_identify_object('pg_class'::regclass, conrelid, 0)).identity, conname) AS statement
+  FROM pg_catalog.pg_constraint
+  WHERE conname = $2 AND contype = 'f' AND conparentid = 0 AND to_regclass($1) IN (conrelid, confrelid)`;
 
 function haveSameSchemas(a: readonly FieldValue[], b: readonly FieldValue[]): boolean {
   if (a.length !== b.length) return false;
@@ -155,10 +161,26 @@ export class Destinations {
       for (const statement of await plan(await this.read(change))) {
         await this.run(change, statement);
       }
-    });
+    }).catch((error) => this.explainForeignKey(change, sql, error));
     const table = await this.read(change);
     if (table === null) throw new FatalError(`the table ${sql} was dropped while it was in use`);
     return table;
+  }
+
+  /** A change of a column's type validates its foreign keys, although the other table may lag. */
+  private async explainForeignKey(change: Change, table: string, error: unknown): Promise<never> {
+    if (!(change.isCaptured && error instanceof PostgresError && isForeignKeyViolation(error))) {
+      throw error;
+    }
+    const { rows } = await this.session.database.query(DROP_FOREIGN_KEY, [table, error.constraint]);
+    if (rows.length === 0) throw error;
+    throw problemError(change.record, {
+      code: "ddl_failed",
+      cause:
+        `The sink cannot alter ${table} while rows violate the foreign key ${error.constraint}`,
+      remedy: `${sqlRemedy(rows.map(({ statement }) => statement).join("; "))}. ` +
+        "Add the foreign key again once the sink has caught up",
+    });
   }
 
   private async run({ record, isCaptured }: Change, statement: string): Promise<void> {
@@ -168,6 +190,7 @@ export class Destinations {
       // An operator may have dropped the column since the statement was planned.
       if (isTransient(error)) throw error;
       if (!(error instanceof PostgresError) || (isDataError(error) && !isCaptured)) throw error;
+      if (isForeignKeyViolation(error)) throw error;
       const { code, message } = error;
       // The message of a data error can quote a value.
       const reason = isDataError(error) ? `SQLSTATE ${code}` : message;

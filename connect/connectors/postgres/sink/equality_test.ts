@@ -308,6 +308,17 @@ const RETYPES: [Field, Field, string][] = [
 ];
 
 const MIGRATIONS: Cases = {
+  async "a key can be widened although a child row has arrived before its parent"(db) {
+    await db.reset(family("CASCADE"));
+    const config = { ...EVOLVE, "session.replication.role": "replica" };
+    await db.connection.query(
+      "SET session_replication_role = replica; INSERT INTO child VALUES (2, 9); RESET session_replication_role",
+    );
+    await remedied(db, "ddl_failed", config, [
+      change("c", { id: [plain("int64"), 3_000_000_000n] }),
+    ]);
+    assertEquals(await db.rows(), ["(1)", "(2)", "(3000000000)"]);
+  },
   async "a generated column is reported until the table generates it"(db) {
     const headers = [generatedColumnHeader("g", "integer", "id * 10")];
     for (const column of ["", ", g int"]) {
