@@ -11,12 +11,30 @@ export function generatedColumnHeader(name: string, type: string, expression: st
   return { key: KEY_PREFIX + name, schema: STRING, value };
 }
 
+const DEFINITION_CHARACTERS_MAX = 4_096;
+const PLACEHOLDER = "<its definition in the source>";
+
+/** Whether the SQL is only a type and one expression, which PostgreSQL requires to be immutable. */
+function isDefinition(sql: string): boolean {
+  if (sql.length > DEFINITION_CHARACTERS_MAX || /[\\`]/.test(sql)) return false;
+  const unquoted = sql.replace(/'[^']*'|"[^"]*"/g, "x");
+  if (/[;$'"]|--|\/\*/.test(unquoted)) return false;
+  const match = /^(?:[\w .[\]]|\([\w,-]+\))+? GENERATED ALWAYS AS \((.*)\) STORED$/s.exec(unquoted);
+  let depth = 0;
+  for (const character of match?.[1] ?? "") {
+    if (character === "(") depth++;
+    if (character === ")" && --depth < 0) return false;
+  }
+  return match !== null && depth === 0;
+}
+
 /** Returns the SQL that follows each column's name. Any producer can write it, so a sink must not run it. */
 export function generatedColumnsIn(headers: readonly Header[]): Map<string, string> {
   const definitions = new Map<string, string>();
   for (const { key, value } of headers) {
     if (!key.startsWith(KEY_PREFIX) || typeof value !== "string") continue;
-    definitions.set(key.slice(KEY_PREFIX.length), value.slice(VALUE_PREFIX.length));
+    const sql = value.slice(VALUE_PREFIX.length);
+    definitions.set(key.slice(KEY_PREFIX.length), isDefinition(sql) ? sql : PLACEHOLDER);
   }
   return definitions;
 }
