@@ -104,7 +104,7 @@ async function checkBundlers(
   await check(
     "Vitest with pnpm starts a broker and runs the example",
     pnpm,
-    `${BIN}/vitest run vitest.test`,
+    `${BIN}/vitest run vitest.spec`,
   );
   for (const [format, file, cwd] of [["cjs", "app.cjs", npm], ["esm", "app.mjs", pnpm]]) {
     await check(
