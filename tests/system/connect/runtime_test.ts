@@ -95,6 +95,7 @@ Deno.test("connect runtime: a file is copied through a topic, whatever is killed
     const metrics = await ScrapedMetrics.from(connect.httpUrl);
     const task = '{connector="source",task="0"}';
     assertEquals(metrics.value(`takhin_connect_task_restarts_total${task}`), 1);
+    assertEquals(metrics.value(`takhin_connect_task_problems${task}`), 0);
     assertEquals(metrics.value(`takhin_connect_task_records_written_total${task}`), 3);
     assertEquals(metrics.value('takhin_connect_tasks{state="RUNNING"}'), 2);
   });

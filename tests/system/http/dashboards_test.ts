@@ -78,6 +78,7 @@ Deno.test("every metric that the dashboards and alerts query is exported", async
   names.add("takhin_share_dead_letter_blocked_partitions");
   // These have series only on a node with connectors; runtime_test.ts checks their names.
   names.add("takhin_connect_tasks").add("takhin_connect_task_restarts_total");
+  names.add("takhin_connect_task_problems");
   // This one has a series only after the first scrub; damage_reports_test.ts checks its name.
   names.add("takhin_last_scrub_timestamp_seconds");
   const missing = (expected: readonly string[]) => expected.filter((name) => !names.has(name));
