@@ -124,6 +124,8 @@ export const CONNECTORS: Scenarios = {
     await connectApi(fixture).call("PATCH", "/connectors/copy/config", { note: "concurrent" });
     await choose(page, "value.converter", "org.apache.kafka.connect.storage.StringConverter");
     await button(page, "Save").click();
+    await expectText(page, "api.token looks like a security setting");
+    await button(page, "Save anyway").click();
     await expectState(page, "Running");
     await waitForLines(fixture.files.join("out"), (lines) => lines.length === 3);
     await page.getByRole("main").getByRole("link", { name: "Configuration" }).click();
