@@ -62,10 +62,12 @@ async function runCommand(
   if (args[0] === "__complete") {
     return await (await import("./completion/respond.ts")).respond(commands, args.slice(1));
   }
-  const found = findCommand(commands, args);
-  const wantsHelp = args.includes("--help") || args.includes("-h") || args[0] === "help";
+  const words = args[0] === "help" ? args.slice(1) : args;
+  const found = findCommand(commands, words);
+  const options = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
+  const wantsHelp = options.includes("--help") || options.includes("-h") || args[0] === "help";
   if (found === null) {
-    const group = commands.filter(({ name }) => name.startsWith(`${args[0]} `));
+    const group = commands.filter(({ name }) => name.startsWith(`${words[0]} `));
     if (wantsHelp || args.length === 0) {
       print(overview(group.length > 0 ? group : commands));
       return args.length === 0 ? ExitCode.USAGE : ExitCode.OK;
@@ -78,6 +80,7 @@ async function runCommand(
     return ExitCode.OK;
   }
   const parsed = readArguments(found.rest, command.options);
+  for (const warning of parsed.warnings) printError(`Warning: ${warning}`);
   if (!("bootstrap-server" in command.options && "profile" in command.options)) {
     return await command.run(parsed);
   }

@@ -1,4 +1,7 @@
-/** Parses command-line arguments. Only this file imports `@std/cli`. */
+/**
+ * Parses command-line arguments. Only this file imports `@std/cli`. The library guesses at short
+ * options, boolean values and values that start with a dash, so it receives only `--name=value`.
+ */
 // @ts-types="./args_types.d.ts"
 import { parseArgs } from "@std/cli/parse-args";
 import { expandHome, NoHomeDirectoryError } from "../fs/home_directory.ts";
@@ -20,7 +23,7 @@ export interface Option {
   readonly choices?: readonly string[];
   /** The single-letter alias. */
   readonly letter?: string;
-  /** The option can be repeated. */
+  /** Every value applies. Any other option keeps its last value, with a warning. */
   readonly repeated?: true;
   readonly summary: string;
 }
@@ -32,6 +35,8 @@ export class Arguments {
   constructor(
     readonly positional: readonly string[],
     private readonly values: Readonly<Record<string, unknown>>,
+    /** One sentence for each option with a value that a later one replaced. */
+    readonly warnings: readonly string[] = [],
   ) {}
 
   /** The option's value, or undefined. */
@@ -58,45 +63,112 @@ export class Arguments {
     if (text === undefined) return undefined;
     const value = Number(text);
     if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
-    throw new ArgumentError(`--${name}: "${text}" must be an integer of at least ${min}`);
+    if (/^\d+$/.test(text) && value >= min) {
+      throw new ArgumentError(`--${name}: "${text}" is too large`);
+    }
+    const bound = min === Number.MIN_SAFE_INTEGER ? "" : ` of at least ${min}`;
+    throw new ArgumentError(`--${name}: "${text}" must be an integer${bound}`);
   }
 }
 
-/** Parses arguments. Throws `ArgumentError` for an unknown option or a missing value. */
+/** Parses arguments. Throws `ArgumentError` for an unknown option or a missing or invalid value. */
 export function readArguments(args: readonly string[], options: Options): Arguments {
   const names = Object.keys(options);
-  const takesValue = (name: string) => options[name].value !== undefined;
-  const alias: Record<string, string> = {};
-  for (const name of names) {
-    const { letter } = options[name];
-    if (letter !== undefined) alias[letter] = name;
-  }
-  // The library would parse a value that starts with a dash, such as an offset of -10, as an
-  // option.
-  const joined = joinValues(args, options);
-  const parsed = parseArgs(joined, {
-    boolean: names.filter((name) => !takesValue(name)),
-    string: ["_", ...names.filter(takesValue)],
-    collect: names.filter((name) => options[name].repeated),
-    alias,
-    unknown(argument, key) {
-      if (key === undefined) return true;
-      throw new ArgumentError(`unknown option ${argument}${suggestion(key, names)}`);
-    },
-  });
-  for (const name of names.filter(takesValue)) {
-    const values = [parsed[name]].flat();
-    if (values.includes("")) throw new ArgumentError(`--${name} needs a value`);
-    if (typeof parsed[name] === "string" && /FILE|DIR/.test(options[name].value!)) {
-      parsed[name] = expandPath(name, parsed[name]);
+  const parsed = parseArgs(normalize(args, options), { string: names, collect: names });
+  const values: Record<string, unknown> = {};
+  const warnings: string[] = [];
+  for (const [name, option] of Object.entries(options)) {
+    const given = (parsed[name] as string[]).map((text) => parseValue(name, option, text));
+    values[name] = option.repeated ? given : given.at(-1);
+    const count = option.value === undefined ? new Set(given).size : given.length;
+    // The values are omitted, because they may contain credentials.
+    if (count > 1 && !option.repeated) {
+      warnings.push(`--${name} was given more than once; only the last value is used.`);
     }
   }
-  return new Arguments(parsed._.map(String), parsed);
+  return new Arguments(parsed._.map(String), values, warnings);
+}
+
+function parseValue(name: string, { value }: Option, text: string): string | boolean {
+  if (value === undefined) {
+    if (/^(?:true|t|yes|y|on|1)$/i.test(text)) return true;
+    if (/^(?:false|f|no|n|off|0)$/i.test(text)) return false;
+    throw new ArgumentError(`--${name}: ${JSON.stringify(text)} must be true or false`);
+  }
+  if (text === "") throw new ArgumentError(`--${name} needs a value`);
+  return /FILE|DIR/.test(value) ? expandPath(name, text) : text;
+}
+
+/** Rewrites each option as `--name=value`, and moves the positional arguments after `--`. */
+function normalize(args: readonly string[], options: Options): string[] {
+  const named: string[] = [];
+  const positional: string[] = [];
+  let i = 0;
+  for (; i < args.length && args[i] !== "--"; i++) {
+    const word = args[i];
+    if (word === "-" || !word.startsWith("-")) {
+      positional.push(word);
+      continue;
+    }
+    const uses = word.startsWith("--") ? [longOption(word, options)] : shortOptions(word, options);
+    for (const { name, attached } of uses) {
+      const text = attached ?? (takesNext(name, options[name], args[i + 1]) ? args[++i] : "true");
+      named.push(`--${name}=${text}`);
+    }
+  }
+  return [...named, "--", ...positional, ...args.slice(i + 1)];
+}
+
+/** Whether the next argument is the option's value. Throws if a required value is missing. */
+function takesNext(name: string, { value }: Option, next = ""): boolean {
+  // Other boolean spellings are common arguments, as in `cluster drain --dry-run 1`.
+  if (value === undefined) return /^(?:true|false)$/i.test(next);
+  if (next === "") throw new ArgumentError(`--${name} needs a value`);
+  if (!/^--?[a-z]|^--$/i.test(next)) return true;
+  throw new ArgumentError(
+    `--${name} needs a value; if the value starts with a dash, write --${name}=VALUE`,
+  );
+}
+
+interface OptionUse {
+  readonly name: string;
+  /** Undefined if the value may be the next argument. */
+  readonly attached: string | undefined;
+}
+
+function nameOfLetter(letter: string, options: Options): string | undefined {
+  return Object.keys(options).find((name) => options[name].letter === letter);
+}
+
+function longOption(word: string, options: Options): OptionUse {
+  const [, key, attached] = /^--([^=]*)(?:=(.*))?$/s.exec(word)!;
+  const name = Object.hasOwn(options, key) ? key : nameOfLetter(key, options);
+  if (name !== undefined) return { name, attached };
+  throw new ArgumentError(`unknown option --${key}${suggestion(key, Object.keys(options))}`);
+}
+
+/** Splits a bundle such as `-fn5`. An option with a value takes the rest of the word. */
+function shortOptions(word: string, options: Options): OptionUse[] {
+  const [key] = word.slice(1).split("=");
+  // `-group` would otherwise select the group "roup".
+  if (key.length > 1 && Object.hasOwn(options, key)) {
+    throw new ArgumentError(`unknown option -${key}; did you mean --${key}?`);
+  }
+  const uses: OptionUse[] = [];
+  for (let i = 1;; i++) {
+    const name = nameOfLetter(word[i], options);
+    if (name === undefined) throw new ArgumentError(`unknown option -${key}`);
+    const rest = word.slice(i + 1);
+    if (rest === "") return [...uses, { name, attached: undefined }];
+    if (rest.startsWith("=")) return [...uses, { name, attached: rest.slice(1) }];
+    if (options[name].value !== undefined) return [...uses, { name, attached: rest }];
+    uses.push({ name, attached: "true" });
+  }
 }
 
 /** Returns `; did you mean --topic?` for a misspelled name, or for one word of a longer name. */
 function suggestion(name: string, names: readonly string[]): string {
-  if (name.length === 1) return "";
+  if (name.length <= 1) return "";
   const suggested = closestMatch(name, names) ??
     names.find((known) => known.split("-").includes(name));
   return suggested === undefined ? "" : `; did you mean --${suggested}?`;
@@ -110,22 +182,4 @@ function expandPath(name: string, value: string): string {
     if (!(error instanceof NoHomeDirectoryError)) throw error;
     throw new ArgumentError(`--${name}: ${error.message}`);
   }
-}
-
-/** Rewrites `--name value` as `--name=value` if the value is a negative number. */
-function joinValues(args: readonly string[], options: Options): string[] {
-  const letters = new Map(
-    Object.entries(options).map(([name, { letter }]) => [`-${letter}`, name]),
-  );
-  const joined: string[] = [];
-  for (let i = 0; i < args.length; i++) {
-    const long = args[i].startsWith("--") ? args[i].slice(2) : letters.get(args[i]);
-    const next = args[i + 1];
-    const takesValue = long !== undefined && options[long]?.value !== undefined;
-    if (takesValue && next !== undefined && /^-\d/.test(next)) {
-      joined.push(`--${long}=${next}`);
-      i++;
-    } else joined.push(args[i]);
-  }
-  return joined;
 }

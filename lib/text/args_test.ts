@@ -90,3 +90,12 @@ Deno.test("arguments: ~ expands to the home directory only in path options", () 
   }
   assertEquals(read("--topic=~/a").text("topic"), "~/a");
 });
+
+Deno.test("arguments: integer() names a minimum only if the option has one", () => {
+  const { message } = assertThrows(() => read("-o", "start").integer("offset"), ArgumentError);
+  assertEquals(message, '--offset: "start" must be an integer');
+});
+
+Deno.test("arguments: a long name with one dash is not read as an attached value", () => {
+  assertThrows(() => read("-topic", "a"), ArgumentError, "did you mean --topic?");
+});

@@ -1,0 +1,103 @@
+/** Generated from the command table: every argument is applied or rejected. */
+import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
+import { ArgumentError, type Arguments, readArguments } from "../lib/text/args.ts";
+import { COMMAND_TABLE } from "./command_table.ts";
+
+const COMMANDS = await Promise.all(COMMAND_TABLE.map(({ load }) => load()));
+const OPTIONS = COMMANDS.flatMap((command) =>
+  Object.entries(command.options).map(([name, option]) => ({
+    ...option,
+    name,
+    command,
+    label: `${command.name} --${name}`,
+    forms: option.letter === undefined ? [`--${name}`] : [`--${name}`, `-${option.letter}`],
+    read: (...words: string[]): Arguments => readArguments(words, command.options),
+    valuesIn: (args: Arguments): unknown[] =>
+      option.repeated ? args.texts(name) : [args.text(name)],
+  }))
+);
+const FLAGS = OPTIONS.filter(({ value }) => value === undefined);
+const VALUED = OPTIONS.filter(({ value }) => value !== undefined);
+
+Deno.test("every repeated option keeps all values, or the last one with a warning", () => {
+  for (const { name, label, forms, repeated, read, valuesIn } of VALUED) {
+    const args = read(`--${name}=a`, forms.at(-1)!, "b");
+    assertEquals(valuesIn(args), repeated ? ["a", "b"] : ["b"], label);
+    assertEquals(args.warnings.map((text) => text.split(" ")[0]), repeated ? [] : [forms[0]]);
+  }
+  for (const { name, label, read } of FLAGS) {
+    const args = read(`--${name}`, `--${name}=no`);
+    assertEquals([args.has(name), args.warnings.length], [false, 1], label);
+    assertEquals(read(`--${name}`, `--${name}`).warnings, [], label);
+  }
+});
+
+Deno.test("every flag parses its value or rejects it", () => {
+  for (const { name, label, forms, read } of FLAGS) {
+    for (const form of forms) {
+      for (const text of ["false", "False", "FALSE", "f", "no", "No", "n", "off", "0"]) {
+        assertEquals(read(`${form}=${text}`).has(name), false, `${label}=${text}`);
+      }
+      for (const text of ["true", "True", "t", "yes", "Y", "on", "1"]) {
+        assertEquals(read(`${form}=${text}`).has(name), true, `${label}=${text}`);
+      }
+      for (const text of ["", "2", "None", "null", "false\r", "$RUN"]) {
+        assertThrows(() => read(`${form}=${text}`), ArgumentError, `--${name}`);
+      }
+      for (const text of ["false", "False"]) {
+        const args = read(form, text);
+        assertEquals([args.has(name), args.positional], [false, []], label);
+      }
+      assertEquals(read(form, "0").positional, ["0"], label);
+    }
+  }
+});
+
+Deno.test("every option receives its value unchanged, separate or attached", () => {
+  const texts = [":", "billing", "a=b", "007", "false", "-", "-1h", "->", "a.b", "a\nb", " ", "😀"];
+  for (const { label, forms, letter, read, valuesIn } of VALUED) {
+    for (const text of texts) {
+      const lines = forms.flatMap((form) => [[form, text], [`${form}=${text}`]]);
+      if (letter !== undefined) lines.push([`-${letter}${text}`]);
+      for (const words of lines) {
+        const args = read(...words, "rest");
+        assertEquals([...valuesIn(args), ...args.positional], [text, "rest"], `${label}: ${words}`);
+      }
+    }
+    assertEquals(valuesIn(read(`${forms[0]}=--x`)), ["--x"], label);
+    for (const rest of [[], [""], ["--", "a"], ["--json"], [forms[0], "a"]]) {
+      assertThrows(() => read(forms.at(-1)!, ...rest), ArgumentError, "needs a value");
+    }
+  }
+});
+
+Deno.test("every short flag can be bundled with the command's other short options", () => {
+  for (const flag of FLAGS.filter(({ letter }) => letter !== undefined)) {
+    for (const { command, letter, name, value, read, valuesIn } of OPTIONS) {
+      if (command !== flag.command || letter === undefined) continue;
+      const args = read(`-${flag.letter}${letter}${value === undefined ? "" : "5"}`);
+      assert(args.has(flag.name), flag.label);
+      assert(value === undefined ? args.has(name) : valuesIn(args)[0] === "5", name);
+    }
+    assertThrows(() => flag.read(`-${flag.letter}0`), ArgumentError, "unknown option");
+  }
+});
+
+Deno.test("every command rejects names that only resemble an option, except after --", () => {
+  for (const { options } of COMMANDS) {
+    const names = Object.keys(options);
+    const words = ["--_=a", "-_", "--__proto__=a", "--constructor", "--toString", "--=a", "---"];
+    for (const word of [...words, ...names.map((name) => `--${name}.a=1`)]) {
+      assertThrows(() => readArguments([word], options), ArgumentError, "unknown option");
+    }
+    const rest = [...words, "--", "", ...names.flatMap((name) => [`--${name}`, "-1"])];
+    assertEquals(readArguments(["--", ...rest], options).positional, rest);
+  }
+});
+
+Deno.test("no command uses a letter twice, or the letter of --help", () => {
+  for (const { name, options } of COMMANDS) {
+    const letters = ["h", ...Object.values(options).flatMap(({ letter }) => letter ?? [])];
+    assertEquals(letters, [...new Set(letters)], name);
+  }
+});
