@@ -35,6 +35,7 @@ export function connectTransactionalId(connector: string, task: number): string 
 }
 
 export const CLEANUP_POLICY = "cleanup.policy";
+export const PROTECT_INTERNAL_TOPICS = "takhin.internal.topics.protect";
 export const FIRST_SCHEMA_ID = "takhin.schemas.first.id";
 
 type Configs = Readonly<Record<string, string>>;
@@ -64,6 +65,8 @@ export interface InternalTopic {
   /** The required `cleanup.policy`. The other policy would delete records that are still needed. */
   readonly cleanupPolicy: "compact" | "delete";
   readonly backup: Backup;
+  /** What happens if the topic or its records are deleted, as a clause. */
+  readonly ifDeleted: string;
   /** Set if the topic works only with its default number of partitions. */
   readonly hasFixedPartitions?: true;
   /** Set if the topic's reader needs every record, in one partition. */
@@ -84,6 +87,7 @@ export interface InternalTopic {
 
 export const SCHEMAS = {
   name: SCHEMAS_TOPIC,
+  ifDeleted: "the schema registry loses all schemas, and records that use them cannot be decoded",
   isCoordinatorTopic: false,
   cleanupPolicy: "compact",
   backup: { store: "always", isUrgent: true, snapshot: "needed", contents: "schemas" },
@@ -102,6 +106,7 @@ export const SCHEMAS = {
 
 export const AUDIT = {
   name: { key: "takhin.audit.topic" },
+  ifDeleted: "the audit log loses its events",
   isCoordinatorTopic: false,
   // Audit events have no keys, so a compacted topic rejects new ones and discards stored ones.
   cleanupPolicy: "delete",
@@ -123,9 +128,15 @@ export function hasEncryptionKeys(config: BrokerConfig): boolean {
 }
 
 /** Configs contain passwords, and traces and source offsets may quote data, so all are encrypted if possible. */
-function connectTopic(name: string, partitions: number, backup: Backup): InternalTopic {
+function connectTopic(
+  name: string,
+  partitions: number,
+  backup: Backup,
+  ifDeleted: string,
+): InternalTopic {
   return {
     name,
+    ifDeleted,
     backup: { ...backup, isSensitive: true },
     isCoordinatorTopic: false,
     cleanupPolicy: "compact",
@@ -147,6 +158,7 @@ function connectTopic(name: string, partitions: number, backup: Backup): Interna
 const INTERNAL_TOPICS: readonly InternalTopic[] = [
   {
     name: GROUP_METADATA_TOPIC,
+    ifDeleted: "all groups lose their committed offsets, so consumers skip or repeat records",
     backup: { store: "always", snapshot: "needed", contents: "committed offsets" },
     isCoordinatorTopic: true,
     cleanupPolicy: "compact",
@@ -161,6 +173,7 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
   {
     name: TRANSACTION_STATE_TOPIC,
+    ifDeleted: "open transactions never complete, which blocks read_committed consumers",
     // A restore leaves no transaction open, and producers register again.
     backup: { store: "never", snapshot: "optional", contents: "transactional IDs" },
     isCoordinatorTopic: true,
@@ -178,6 +191,7 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
   {
     name: SHARE_GROUP_STATE_TOPIC,
+    ifDeleted: "all share groups lose their acknowledgments, so they skip or repeat records",
     backup: { store: "always", snapshot: "needed", contents: "acknowledgments of share groups" },
     isCoordinatorTopic: true,
     cleanupPolicy: "delete",
@@ -198,18 +212,18 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     isUrgent: true,
     snapshot: "needed",
     contents: "connectors",
-  }),
+  }, "all connectors and their configs are lost"),
   connectTopic(CONNECT_OFFSETS_TOPIC, 1, {
     store: "always",
     snapshot: "needed",
     contents: "offsets of source connectors",
-  }),
+  }, "all source connectors lose their offsets, so they skip or repeat records"),
   // Tasks report their status again when they start.
   connectTopic(CONNECT_STATUS_TOPIC, CONNECT_STATUS_PARTITIONS, {
     store: "never",
     snapshot: "optional",
     contents: "connector statuses",
-  }),
+  }, "all connector tasks are interrupted, and their statuses are lost"),
   AUDIT,
 ];
 
@@ -227,6 +241,34 @@ function nameOf({ name }: InternalTopic, config: BrokerConfig): string {
 
 export function findInternalTopic(name: string, config: BrokerConfig): InternalTopic | undefined {
   return name === "" ? undefined : INTERNAL_TOPICS.find((topic) => nameOf(topic, config) === name);
+}
+
+/** Like `findInternalTopic`, for a client, which may not know the name of the audit topic. */
+function findByName(name: string, auditTopic: string): InternalTopic | undefined {
+  return INTERNAL_TOPICS.find((topic) => topic.name === name) ??
+    (name !== "" && name === auditTopic ? AUDIT : undefined);
+}
+
+/** Whether a topic is shown as internal. Kafka's `isInternal` flag covers only the coordinators' topics. */
+export function isSystemTopic(name: string, auditTopic = ""): boolean {
+  return findByName(name, auditTopic) !== undefined;
+}
+
+/** States the consequence of deleting an internal topic. Returns null for any other topic. */
+export function deletionWarning(name: string, auditTopic = ""): string | null {
+  const topic = findByName(name, auditTopic);
+  if (topic === undefined) return null;
+  return `${name} is an internal topic. If its records are deleted, ${topic.ifDeleted}.`;
+}
+
+export const LIFT_PROTECTION = "To allow this, first run " +
+  `"takhin broker alter --cluster --config ${PROTECT_INTERNAL_TOPICS}=false".`;
+
+/** Why a topic and its records must not be deleted, or null if they may be (ADR 53). */
+export function protectionReason(name: string, config: BrokerConfig): string | null {
+  if (!config.boolean(PROTECT_INTERNAL_TOPICS)) return null;
+  const warning = deletionWarning(name, config.string(AUDIT.name.key));
+  return warning && `${warning} ${LIFT_PROTECTION}`;
 }
 
 /** The names of the internal topics that this node knows of, whether or not they exist. */

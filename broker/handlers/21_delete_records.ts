@@ -1,5 +1,6 @@
 /** API 21, DeleteRecords: advances the log start offset of partitions (KIP-107). */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
+import { protectionReason } from "../../config/internal_topics.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -40,6 +41,9 @@ function deleteUpTo(
     return failed(index, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   }
   if (isInternalTopic(topic)) return failed(index, ErrorCode.INVALID_TOPIC_EXCEPTION);
+  if (protectionReason(topic, services.config) !== null) {
+    return failed(index, ErrorCode.POLICY_VIOLATION);
+  }
   try {
     const partition = services.replicas.require(topic, index);
     deletions.push({ partition, offset: partition.deleteRecords(offset) });

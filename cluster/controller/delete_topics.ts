@@ -22,6 +22,7 @@ import {
 } from "./operation.ts";
 import { requireNotImported } from "./imported_topics.ts";
 import { countNames } from "./topics.ts";
+import { requireUnprotected } from "./internal_topics.ts";
 
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];
 
@@ -83,6 +84,7 @@ export function* deleteTopics(
     yield;
     try {
       requireNotImported(name, image);
+      requireUnprotected(name, context);
       quota(image.topicsById.get(topicId)!.partitions.length);
       records.push(metadataRecord("RemoveTopicRecord", 0, { topicId }));
       addResult(name, topicId, NO_ERROR);

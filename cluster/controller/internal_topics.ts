@@ -4,6 +4,8 @@ import {
   findInternalTopic,
   type InternalTopic,
   isSafePolicy,
+  protectionReason,
+  SHARE_GROUP_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -13,6 +15,14 @@ import type { ControllerContext } from "./operation.ts";
 type CreatableTopic = CreateTopicsRequest["topics"][number];
 
 const UNSPECIFIED = -1;
+const UNLIMITED = "-1";
+const RETENTION_KEYS: readonly string[] = ["retention.ms", "retention.bytes"];
+
+/** Throws POLICY_VIOLATION if the topic's records must not be deleted. */
+export function requireUnprotected(name: string, { config }: ControllerContext): void {
+  const reason = protectionReason(name, config);
+  if (reason !== null) throw new KafkaError("POLICY_VIOLATION", reason);
+}
 
 /** Completes a request for an internal topic from the table instead of the broker's topic defaults. */
 export function withInternalDefaults(
@@ -66,8 +76,14 @@ export function internalConfigValue(
   topic: string,
   key: string,
   value: string | null,
-  { config }: ControllerContext,
+  context: ControllerContext,
 ): string | null {
+  const { config } = context;
+  // This is the only topic with state that retention can delete; the others are compacted.
+  if (topic === SHARE_GROUP_STATE_TOPIC && RETENTION_KEYS.includes(key)) {
+    if (value === null) return protectionReason(topic, config) === null ? null : UNLIMITED;
+    if (value.trim() !== UNLIMITED) requireUnprotected(topic, context);
+  }
   const internal = key === CLEANUP_POLICY ? findInternalTopic(topic, config) : undefined;
   if (internal === undefined) return value;
   if (value === null) return internal.cleanupPolicy;

@@ -1,6 +1,6 @@
 /** Takhin-specific broker configs, which have no Kafka equivalent. */
 import { parseAddressRange } from "../../lib/net/ip_address.ts";
-import { type ConfigKeys, int, list, long, string } from "../define.ts";
+import { boolean, type ConfigKeys, int, list, long, string } from "../define.ts";
 import { maskFieldsProblem } from "../mask_fields.ts";
 import { listOf } from "../parse.ts";
 
@@ -206,6 +206,12 @@ export const TAKHIN_CONFIGS = {
     doc: "File for the audit log, which records denied requests, authentication and cluster " +
       "changes as JSON lines. If empty, audit events go to the node's log.",
     isPath: true,
+    internal: true,
+  }),
+  "takhin.internal.topics.protect": boolean(false, {
+    doc: "Whether requests to delete an internal topic or its records are rejected, even for " +
+      "super users. Set it on brokers and controllers.",
+    update: "cluster-wide",
     internal: true,
   }),
   "takhin.audit.topic": string("", {

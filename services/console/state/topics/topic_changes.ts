@@ -2,7 +2,12 @@
 import { createTopics } from "../../../../client/admin/create_topic.ts";
 import { requireAll } from "../../../../client/admin/requests.ts";
 import { createPartitions, deleteRecords, deleteTopics } from "../../../../client/admin/topics.ts";
-import { findInternalTopic } from "../../../../config/internal_topics.ts";
+import {
+  AUDIT,
+  deletionWarning,
+  findInternalTopic,
+  protectionReason,
+} from "../../../../config/internal_topics.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { sleep } from "../../../../lib/async/clock.ts";
@@ -217,6 +222,18 @@ function usageWarnings(usage: TopicUsage): Notice[] {
   return warnings;
 }
 
+/** Throws POLICY_VIOLATION for a protected topic, so that a dry run fails as the deletion would. */
+function requireUnprotected({ config }: ServiceHost, name: string): void {
+  const reason = protectionReason(name, config);
+  if (reason !== null) throw new KafkaError("POLICY_VIOLATION", reason);
+}
+
+function internalTopicWarnings({ config }: ServiceHost, topic: string): Notice[] {
+  const message = deletionWarning(topic, config.string(AUDIT.name.key));
+  if (message === null) return [];
+  return [{ code: "internalTopic", message, remedy: "Take a snapshot first.", values: { topic } }];
+}
+
 /** `before` returns the offset before which a partition's records are deleted. */
 async function previewDeletion(
   context: CallerContext,
@@ -241,6 +258,7 @@ export async function deleteTopic(
 ): Promise<TopicDeleted> {
   const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
+  if (dryRun) requireUnprotected(serviceHost, name);
   const usedBy = await getTopicUsage(context, topic);
   const [{ partitions, unavailablePartitions, records, bytes, cleanupPolicy }] = await topicRows(
     serviceHost,
@@ -255,7 +273,7 @@ export async function deleteTopic(
   }
   return {
     dryRun,
-    warnings: usageWarnings(usedBy),
+    warnings: [...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
     name,
     partitions,
     unavailablePartitions,
@@ -287,6 +305,7 @@ export async function purgeTopic(
     const message = `Cannot delete records from ${name} because it is an internal topic`;
     throw new KafkaError("POLICY_VIOLATION", message);
   }
+  requireUnprotected(serviceHost, name);
   if (!policy.includes("delete")) {
     throw new KafkaError(
       "POLICY_VIOLATION",
@@ -314,7 +333,7 @@ export async function purgeTopic(
   const before = ({ start }: PartitionLog, partition: number) => purged.get(partition) ?? start;
   return {
     dryRun,
-    warnings: usageWarnings(usedBy),
+    warnings: [...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
     name,
     partitions: moves.map(({ partition, before, after }) => ({
       partition,
