@@ -285,7 +285,8 @@ export class SequencedTopic {
     return baseOffset;
   }
 
-  private async create(): Promise<void> {
+  /** Creates the topic unless it exists. */
+  async create(): Promise<void> {
     const { clock, replicationFactor } = this.options;
     const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
     for (;;) {

@@ -9,6 +9,7 @@ import {
   type MetadataImage,
   type TopicImage,
 } from "../cluster/image/metadata_image.ts";
+import { usedSchemaIdsOf } from "../cluster/image/used_schema_ids.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import {
   CLEANUP_POLICY,
@@ -19,6 +20,7 @@ import {
   type InternalTopic,
   internalTopicNames,
 } from "../config/internal_topics.ts";
+import { unknownIdsReason } from "../config/used_schema_ids.ts";
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
@@ -171,7 +173,8 @@ export class InternalTopicMonitor {
       return null;
     }
     const logStartOffset = this.options.logStartOffset(image.name) ?? 0;
-    const reason = incompleteLogReason(image.partitions.length, logStartOffset);
+    const reason = incompleteLogReason(image.partitions.length, logStartOffset) ??
+      unknownIdsReason(usedSchemaIdsOf(this.options.image()));
     return reason === null ? null : {
       code: "internalTopicIncomplete",
       problem: `${labelOf(internal)} ${reason}. ${completeLog.consequence}`,

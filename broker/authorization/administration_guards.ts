@@ -1,5 +1,7 @@
 /** Authorizes topic creation and deletion, and the config APIs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
+import { isSchemasTopic } from "../../cluster/image/used_schema_ids.ts";
+import { REGISTRY_KEYS, USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
@@ -172,8 +174,25 @@ function isInheritanceQuery({ resources }: DescribeConfigsRequest, access: Acces
     access.permitsQuietly("DESCRIBE", "TOPIC", resourceName);
 }
 
+/** A registry needs only Read and Write on `_schemas`, which reveal and assign every schema ID anyway. */
+function isRegistryQuery({ resources }: DescribeConfigsRequest, access: Access): boolean {
+  if (resources.length !== 1) return false;
+  const [{ resourceType, resourceName, configurationKeys: keys }] = resources;
+  return isSchemasTopic(resourceType, resourceName) && keys?.includes(USED_SCHEMA_IDS) === true &&
+    keys.every((key) => REGISTRY_KEYS.includes(key)) &&
+    access.permitsQuietly("READ", "TOPIC", resourceName);
+}
+
+function raisesSchemaIds(resources: readonly AlteredResource[], access: Access): boolean {
+  if (resources.length !== 1 || resources[0].configs.length !== 1) return false;
+  const [{ resourceType, resourceName, configs: [{ name, value, configOperation }] }] = resources;
+  return isSchemasTopic(resourceType, resourceName) && name === USED_SCHEMA_IDS &&
+    configOperation === SET_OPERATION && value !== null &&
+    access.permitsQuietly("WRITE", "TOPIC", resourceName);
+}
+
 const describeConfigs = guard(DescribeConfigs, function* (request, access) {
-  if (isInheritanceQuery(request, access)) return { request };
+  if (isInheritanceQuery(request, access) || isRegistryQuery(request, access)) return { request };
   const groupId = reportedGroup(request);
   if (groupId !== undefined) {
     access.require("DESCRIBE", "GROUP", groupId);
@@ -188,8 +207,15 @@ const describeConfigs = guard(DescribeConfigs, function* (request, access) {
 });
 
 interface AlteredResource extends ConfigResource {
-  readonly configs: readonly { readonly name: string }[];
+  readonly configs: readonly {
+    readonly name: string;
+    readonly value: string | null;
+    /** Absent in AlterConfigs, which also removes the configs that it omits. */
+    readonly configOperation?: number;
+  }[];
 }
+
+const SET_OPERATION = 0;
 
 /** An API key is a credential, so changing one requires the same permission as changing a user. */
 function mayAlterApiKeys({ configs }: AlteredResource, access: Access): boolean {
@@ -205,6 +231,7 @@ function relaysDeadLetters({ configs }: AlteredResource, { context }: Access): b
 /** The guard for both AlterConfigs and IncrementalAlterConfigs. */
 const alterConfigsGuard = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
   guard(api as unknown as typeof AlterConfigs, function* (request, access) {
+    if (raisesSchemaIds(request.resources, access)) return { request };
     const { allowed, failed } = yield* authorizeResources(
       request.resources,
       "ALTER_CONFIGS",

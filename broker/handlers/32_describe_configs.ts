@@ -1,5 +1,7 @@
 /** API 32, DescribeConfigs: returns config values with their sources and documentation. */
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
+import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
+import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -33,6 +35,12 @@ function describe(
     const hasKeys = keys.size > 0;
     const entries = describeResource(resourceType, resourceName, services, { ...options, hasKeys });
     const configs = hasKeys ? entries.filter(({ name }) => keys.has(name!)) : entries;
+    if (keys.has(USED_SCHEMA_IDS) && isSchemasTopic(resourceType, resourceName)) {
+      configs.push({
+        name: USED_SCHEMA_IDS,
+        value: JSON.stringify(usedSchemaIdsOf(services.image)),
+      });
+    }
     return { errorCode: ErrorCode.NONE, errorMessage: "", resourceType, resourceName, configs };
   } catch (error) {
     if (!(error instanceof KafkaError)) {
@@ -58,7 +66,7 @@ function* limitResources(resources: readonly Resource[]): Steps<void> {
   let nonTopics = 0;
   for (const { resourceType: type, resourceName: name, configurationKeys } of resources) {
     yield;
-    if (configurationKeys?.length) continue;
+    if (configurationKeys?.length && !configurationKeys.includes(USED_SCHEMA_IDS)) continue;
     // A node ID has many spellings, such as "1" and "01".
     counter.child(type).add(type === BROKER || type === BROKER_LOGGER ? Number(name) : name);
     if (type !== TOPIC && ++nonTopics > NON_TOPIC_RESOURCES_MAX) {

@@ -3,9 +3,9 @@
  * retention of group offsets, which has no dynamic config.
  */
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { storeStateRecord, storeStateWithPrefix } from "../image/incarnation.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
 
 export type Settings = Readonly<Record<string, string>>;
 
@@ -31,16 +31,11 @@ export function publicSettingsOf({ staticConfigs }: BrokerConfig): Settings {
 
 /** A note is a hidden config that a restore leaves for the brokers, or for the next restore. */
 export function restoreNoteRecord(name: string, value: string | null): MetadataRecord {
-  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: INCARNATION_RESOURCE };
-  return metadataRecord("ConfigRecord", 0, { ...resource, name: NOTE_PREFIX + name, value });
+  return storeStateRecord(NOTE_PREFIX + name, value);
 }
 
 export function restoreNotesOf(image: MetadataImage): Map<string, string> {
-  const hidden = configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
-  return new Map(
-    [...hidden].filter(([name]) => name.startsWith(NOTE_PREFIX))
-      .map(([name, value]) => [name.slice(NOTE_PREFIX.length), value]),
-  );
+  return new Map(storeStateWithPrefix(image, NOTE_PREFIX));
 }
 
 /** If the old settings are unknown (null), group offsets do not expire by default. */

@@ -1,10 +1,7 @@
 /** Keeps a restored registry from assigning a schema ID that existing records may refer to. */
+import { SCHEMA_ID_GAP, SCHEMA_ID_MAX } from "../../config/used_schema_ids.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { readRecords } from "../../protocol/records/read.ts";
-
-/** The old cluster may have assigned IDs after its backup. This gap skips them. */
-const SCHEMA_ID_GAP = 10_000;
-const SCHEMA_ID_MAX = 2 ** 31 - 1;
 
 const decoder = new TextDecoder();
 

@@ -1,10 +1,6 @@
 /** Reads the settings for a snapshot from a node's files, because no request returns credentials. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import {
-  FIRST_SCHEMA_ID,
-  internalTopicNames,
-  SCHEMAS_TOPIC,
-} from "../../config/internal_topics.ts";
+import { internalTopicNames, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { SnapshotError, type SourceSettings } from "../../storage/backup/create.ts";
@@ -16,8 +12,9 @@ import { keyIdOf } from "../../storage/encryption/encrypted_batch.ts";
 import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
+import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
 import { highestSchemaIdIn } from "./schema_ids.ts";
 import { encodeSettings } from "./snapshot_settings.ts";
 
@@ -73,12 +70,13 @@ function localSchemaId(
   image: MetadataImage,
 ): number | undefined {
   const topic = image.topicsByName.get(SCHEMAS_TOPIC);
-  if (!topic?.partitions[0].replicas.includes(nodeId)) return undefined;
+  const reservedId = reservedSchemaIdOf(image);
+  if (topic === undefined) return reservedId > 0 ? reservedId : undefined;
+  if (!topic.partitions[0].replicas.includes(nodeId)) return undefined;
   const found = findFiles(files, logDirs, { topic: SCHEMAS_TOPIC, partition: 0 }, topic.id);
   if (found === null) throw new ConcurrentChangeError(`log for ${SCHEMAS_TOPIC}-0 not found`);
-  const firstId = configsOf(image, ConfigResourceType.TOPIC, SCHEMAS_TOPIC).get(FIRST_SCHEMA_ID);
   const paths = found.filter(({ isLog }) => isLog).map(({ path }) => path);
-  return highestSchemaIdInFiles(files, paths, Number(firstId ?? 0), loadCipher);
+  return highestSchemaIdInFiles(files, paths, reservedId, loadCipher);
 }
 
 /** Each record that cannot be decrypted counts as another ID. */

@@ -7,6 +7,7 @@ import { checkGroupConfigs } from "../../config/group_config.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { checkTopicConfigs, topicConfigKey } from "../../config/topic/topic_config.ts";
 import { listOf } from "../../config/parse.ts";
+import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -14,6 +15,7 @@ import { topicNameProblem } from "../../storage/topic_partition.ts";
 import { ENCRYPTION, encryptionProblem } from "./topic_encryption.ts";
 import { isCordoningSupported, isElrEnabled } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
+import { isSchemasTopic } from "../image/used_schema_ids.ts";
 import {
   type ApiError,
   apiErrorOf,
@@ -25,6 +27,7 @@ import {
 import { checkReadOnlyTopic } from "./imported_topics.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
+import { usedIdsChangeRecord } from "./schema_ids.ts";
 import { checkDefaultPolicy, checkInternalTiering, isRetainedIfOmitted } from "./topic_tiering.ts";
 
 /** An operation on one config key. */
@@ -126,6 +129,10 @@ export function configChangeRecords(
   for (const [name, operation] of operations) {
     const current = existing.get(name) ?? null;
     const value = valueAfter(resource, name, current, operation);
+    if (name === USED_SCHEMA_IDS && isSchemasTopic(resource.type, resource.name)) {
+      records.push(usedIdsChangeRecord(value, context.image));
+      continue;
+    }
     // Broker configs are written even if unchanged, because the record makes the broker reload
     // files.
     const changes = value !== current || resource.type === ConfigResourceType.BROKER;

@@ -3,9 +3,9 @@
  * matters to connectors, because their external systems were not restored with the cluster.
  * It is stored as JSON in the hidden configs that also hold the incarnation.
  */
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { INCARNATION_RESOURCE } from "./incarnation.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { storeStateOf, storeStateRecord } from "./incarnation.ts";
+import type { MetadataImage } from "./metadata_image.ts";
 
 const CHUNK_COUNT = "takhin.restore.point.chunks";
 const CHUNK_PREFIX = "takhin.restore.point.";
@@ -33,7 +33,7 @@ export interface RestorePoint {
 
 /** Returns null if the cluster was never restored. */
 export function restorePointOf(image: MetadataImage): RestorePoint | null {
-  const values = configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
+  const values = storeStateOf(image);
   const length = Number(values.get(CHUNK_COUNT) ?? 0);
   if (length === 0) return null;
   return JSON.parse(Array.from({ length }, (_, i) => values.get(CHUNK_PREFIX + i)).join(""));
@@ -57,7 +57,6 @@ export function restorePointRecords(
     { length: Math.ceil(json.length / CHUNK_LENGTH_MAX) },
     (_, i) => [CHUNK_PREFIX + i, json.slice(i * CHUNK_LENGTH_MAX, (i + 1) * CHUNK_LENGTH_MAX)],
   );
-  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: INCARNATION_RESOURCE };
   return [...chunks, [CHUNK_COUNT, String(chunks.length)]]
-    .map(([name, value]) => metadataRecord("ConfigRecord", 0, { ...resource, name, value }));
+    .map(([name, value]) => storeStateRecord(name, value));
 }

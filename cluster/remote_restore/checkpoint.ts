@@ -36,6 +36,7 @@ import type { TopicDefaults } from "../backup/topic_defaults.ts";
 import { applyInSteps } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
+import { SCHEMA_IDS_RESOURCE } from "../image/used_schema_ids.ts";
 import { ConfigResourceType, EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
 
 /** A batch ends with the record that reaches this size. It is encoded or decoded in one step. */
@@ -111,7 +112,7 @@ export async function listCheckpoints(store: Pick<MetadataStore, "list">): Promi
 export function isSecret({ type, data }: MetadataRecord): boolean {
   if (type === "UserScramCredentialRecord" || type === "DelegationTokenRecord") return true;
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return false;
-  if (data.resourceName === INCARNATION_RESOURCE) return false;
+  if ([INCARNATION_RESOURCE, SCHEMA_IDS_RESOURCE].includes(data.resourceName)) return false;
   if (data.value !== null && hideUrlCredentials(data.value) !== data.value) return true;
   return (brokerConfigKey(data.name)?.type ?? "password") === "password";
 }

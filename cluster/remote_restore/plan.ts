@@ -9,10 +9,11 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { sumOf, totalsOf } from "../../storage/remote/manifest.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_settings.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { batchesIn } from "../../storage/remote/object_builder.ts";
 import { firstSchemaIdAfter, highestSchemaIdIn } from "../backup/schema_ids.ts";
+import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
 import { type Checkpoint, generationOfCheckpoint } from "./checkpoint.ts";
 import type { ImageDraft } from "./image_draft.ts";
 import { CheckedObjects, recoverPartition, type RecoveryOptions } from "./partition/recovery.ts";
@@ -160,8 +161,7 @@ function preserveSettings(draft: ImageDraft, { origin }: Checkpoint, config: Bro
 
 /**
  * Finds the lowest ID for new schemas in the store, so that excluded and lost schemas count too.
- * @param
- * images The metadata that may have the lowest ID of an earlier restore.
+ * @param images The metadata that may have the lowest ID of an earlier restore.
  */
 async function findFirstSchemaId(
   options: SchemaIdOptions,
@@ -170,11 +170,7 @@ async function findFirstSchemaId(
 ): Promise<number> {
   const { io, cipher } = options;
   const reading = { ...options, isCompacted: true, readsData: true, dropsStaleKeys: false };
-  let highest = Math.max(
-    ...images.map((image) =>
-      Number(configsOf(image, ConfigResourceType.TOPIC, SCHEMAS_TOPIC).get(FIRST_SCHEMA_ID) ?? 0)
-    ),
-  );
+  let highest = Math.max(...images.map(reservedSchemaIdOf));
   let unread = 0;
   for (const { objects } of directories.filter(({ topic }) => topic === SCHEMAS_TOPIC)) {
     const { entries, fillers, losses } = await recoverPartition(reading, objects);

@@ -24,8 +24,9 @@ import { SchemaCache } from "./core/schema_cache.ts";
 import type { RegistryState } from "./core/state.ts";
 import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
+import { IdRecorder } from "./store/id_recorder.ts";
 import { SchemasTopic } from "./store/schemas_topic.ts";
-import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
+import { requireSafeWrite, StateWithReservedIds } from "./store/write_safety.ts";
 
 const REGISTRY_LIMIT_KEY = "takhin.registry.state.max.bytes";
 
@@ -41,7 +42,7 @@ export interface RegistryView {
 
 /** The view for one operation. It is replaced if the state is reset while the operation runs. */
 interface OperationView extends RegistryView {
-  readonly state: StateWithFirstId;
+  readonly state: StateWithReservedIds;
 }
 
 /** Runs `compute` synchronously on the current state, as often as needed to get a result. */
@@ -53,9 +54,10 @@ export interface RegistryOptions extends Omit<SequencedTopicOptions, "reader"> {
 }
 
 export class Registry implements SequencedReader {
-  private state = new StateWithFirstId();
+  private state = new StateWithReservedIds();
   private cache = new SchemaCache(this.state);
   private readonly topic: SchemasTopic;
+  private readonly idRecorder: IdRecorder;
   private readonly changes = new SerialQueue();
   private isLoaded = false;
   /** Whether the topic is being tailed. False while the topic does not exist. */
@@ -65,6 +67,7 @@ export class Registry implements SequencedReader {
 
   constructor(private readonly options: RegistryOptions) {
     this.topic = new SchemasTopic({ ...options, reader: this });
+    this.idRecorder = new IdRecorder(options);
   }
 
   /** Called by `SchemasTopic` for each record. */
@@ -85,7 +88,7 @@ export class Registry implements SequencedReader {
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
     this.onChange.emit();
-    this.state = new StateWithFirstId();
+    this.state = new StateWithReservedIds();
     this.cache = new SchemaCache(this.state);
     this.isTailing = false;
   }
@@ -155,14 +158,21 @@ export class Registry implements SequencedReader {
         const status = await translateStoreErrors(this.topic.status());
         const [{ changes, response }, lastSequence] = await run((view) => {
           const { state } = view;
-          state.firstId = status?.configs?.firstId ?? 0;
+          state.topicConfigs = status?.configs ?? null;
           const result = computeChange(view);
           if (status !== null) requireSafeWrite(result.changes, state, status);
           requireCapacity(result.changes, state, this.options.stateBytesMax ?? Infinity);
           return [result, this.topic.lastSequence] as const;
         });
-        if (changes.length === 0) return response;
-        if (await this.append(changes, lastSequence, audit)) return response;
+        if (status === null && changes.length > 0) {
+          // Only the configs of the new topic show which IDs an earlier one used.
+          await translateStoreErrors(this.topic.create());
+          await this.catchUp();
+        } else if (changes.length === 0 || await this.append(changes, lastSequence, audit)) {
+          const recorded = status?.configs?.usedIds;
+          if (recorded) await this.idRecorder.record(recorded, this.state.storedHighestIds());
+          return response;
+        }
       }
       throw timedOut("Too many conflicting registry writes from other nodes; retry the request");
     });
@@ -194,6 +204,7 @@ export class Registry implements SequencedReader {
 
   close(): void {
     this.topic.close();
+    this.idRecorder.close();
   }
 }
 

@@ -274,6 +274,11 @@ export class RegistryState {
     return this.ids.get(context)?.highest ?? 0;
   }
 
+  /** The highest ID that the log has in each context. */
+  storedHighestIds(): Record<string, number> {
+    return Object.fromEntries(this.ids.entries().map(([context, ids]) => [context, ids.highest]));
+  }
+
   /**
    * Returns the schemas that reference a version. Soft-deleted ones are included only if
    * `withDeleted` is set.

@@ -10,6 +10,16 @@ import {
   SCHEMAS,
   SCHEMAS_TOPIC,
 } from "../../../config/internal_topics.ts";
+import {
+  highestUsedId,
+  NO_USED_IDS,
+  parseUsedIds,
+  REGISTRY_KEYS,
+  SCHEMA_ID_MAX,
+  unknownIdsReason,
+  USED_SCHEMA_IDS,
+  type UsedSchemaIds,
+} from "../../../config/used_schema_ids.ts";
 import { storeFailed } from "../core/errors.ts";
 import type { Change } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
@@ -19,32 +29,41 @@ interface TopicConfigs {
   readonly cleanupPolicy: string;
   /** 0 if the operator has not set one. */
   readonly firstId: number;
+  /** Null if the broker does not keep them, like Apache Kafka. */
+  readonly usedIds: UsedSchemaIds | null;
 }
 
 export interface TopicStatus {
-  /** Null if the principal lacks DescribeConfigs. The brokers still enforce the cleanup policy. */
+  /** Null if the principal lacks DescribeConfigs, and the broker requires it. */
   readonly configs: TopicConfigs | null;
   readonly partitions: number;
   readonly logStartOffset: number;
 }
 
-/** A state that treats the IDs below `firstId` as used, in every context. */
-export class StateWithFirstId extends RegistryState {
-  firstId = 0;
+/** A state that also treats the IDs that the topic's configs reserve as used. */
+export class StateWithReservedIds extends RegistryState {
+  topicConfigs: TopicConfigs | null = null;
 
   override highestId(context: string): number {
-    return Math.max(super.highestId(context), this.firstId - 1);
+    const { firstId = 0, usedIds } = this.topicConfigs ?? {};
+    const recorded = highestUsedId(usedIds ?? NO_USED_IDS, context);
+    return Math.max(super.highestId(context), firstId - 1, recorded);
   }
 }
 
 export function readTopicConfigs(cluster: ClusterClient): Promise<TopicConfigs | null> {
   return cluster.withRetries(async () => {
-    const keys = [CLEANUP_POLICY, FIRST_SCHEMA_ID];
-    const configs = await readConfigs(cluster, topicResource(SCHEMAS_TOPIC), { keys })
+    const configs = await readConfigs(cluster, topicResource(SCHEMAS_TOPIC), {
+      keys: REGISTRY_KEYS,
+    })
       .catch(nullOn("TOPIC_AUTHORIZATION_FAILED"));
     if (configs === null) return null;
     const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? "";
-    return { cleanupPolicy: valueOf(CLEANUP_POLICY), firstId: Number(valueOf(FIRST_SCHEMA_ID)) };
+    return {
+      cleanupPolicy: valueOf(CLEANUP_POLICY),
+      firstId: Number(valueOf(FIRST_SCHEMA_ID)),
+      usedIds: parseUsedIds(valueOf(USED_SCHEMA_IDS)),
+    };
   });
 }
 
@@ -62,7 +81,13 @@ export function requireSafeWrite(
         `${CLEANUP_POLICY}=${SCHEMAS.cleanupPolicy}".`,
     );
   }
-  const reason = incompleteLogReason(partitions, logStartOffset);
+  if (
+    changes.some((change) => change.kind === "SCHEMA" && (change.value?.id ?? 0) > SCHEMA_ID_MAX)
+  ) {
+    throw storeFailed(`All schema IDs up to ${SCHEMA_ID_MAX} are used or reserved.`);
+  }
+  const reason = incompleteLogReason(partitions, logStartOffset) ??
+    unknownIdsReason(configs?.usedIds);
   if (reason === null || (configs?.firstId ?? 0) > 0) return;
   if (!changes.some((change) => assignsId(change, state))) return;
   const { consequence, remedy } = SCHEMAS.completeLog;

@@ -6,7 +6,10 @@ import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { fetchRecords } from "../../../tests/support/fetch_records.ts";
-import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
+import { alterConfigs, topicResource, writeConfigs } from "../../../client/admin/configs.ts";
+import { reservedSchemaIdOf } from "../../../cluster/image/used_schema_ids.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
@@ -150,6 +153,14 @@ Deno.test("_schemas: a principal without DescribeConfigs can register", async ()
   const registry = new Registry({ connect, clock, pacer, logger, replicationFactor: -1 });
   serviceHost.share(registry);
   assertEquals(await registerWith(registry, "B", "B"), 2);
+  await deleteSchemas(secured.node.broker);
+  await autoCreate(secured.node.broker, TOPIC);
+  assertEquals(await registerWith(registry, "C", "C"), 10_003);
+  using client = connect();
+  for (const key of ["takhin.schemas.used.ids", "takhin.schemas.first.id"]) {
+    const [{ error }] = await alterConfigs(client, [[topicResource(TOPIC), [[key, null]]]]);
+    assertEquals(error?.errorName, "TOPIC_AUTHORIZATION_FAILED");
+  }
 });
 
 Deno.test("_schemas: after records were deleted, no ID is assigned until the first ID is set", async () => {
@@ -217,4 +228,75 @@ Deno.test("_schemas: compaction is not mistaken for lost records", async () => {
   await until(async () => (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0);
   await node.restart();
   assertEquals(await register(node.broker, "A", "A"), 1);
+});
+
+async function deleteSchemas(broker: Broker): Promise<void> {
+  using client = broker.serviceHost.internalClient("test");
+  const request = { topics: [{ name: TOPIC }], timeoutMs: 30_000 };
+  requireNoError((await client.request(DeleteTopics, request)).responses[0].errorCode);
+  await until(() => !broker.serviceHost.topics.has(TOPIC));
+}
+
+async function resetUsedIds(broker: Broker): Promise<void> {
+  using client = broker.serviceHost.internalClient("test");
+  await writeConfigs(client, topicResource(TOPIC), [["takhin.schemas.used.ids", null]]);
+  await until(() => reservedSchemaIdOf(internalsOf(broker).metadata.loader.image) === 0);
+}
+
+const LOSSES: Record<string, (node: TestBroker) => Promise<void>> = {
+  deleted: ({ broker }) => deleteSchemas(broker),
+  async "deleted twice"(node) {
+    await deleteSchemas(node.broker);
+    await autoCreate(node.broker, TOPIC);
+    await deleteSchemas(node.broker);
+    await node.restart();
+  },
+  // To the registry, this looks like an unclean election of an empty replica.
+  async "lost without a request"({ broker }) {
+    const topicId = broker.serviceHost.topics.get(TOPIC)!.id;
+    await writeMetadata(broker, metadataRecord("RemoveTopicRecord", 0, { topicId }));
+    await until(() => !broker.serviceHost.topics.has(TOPIC));
+  },
+};
+
+Deno.test("_schemas: IDs increase in every context, after any two losses of the topic", async () => {
+  await using node = await TestBroker.start();
+  await sharedRegistry(node.broker.serviceHost)
+    .change(({ state }) => setMode(state, ":.imported:old", "IMPORT", false));
+  await register(node.broker, ":.imported:old", "Old", 500_000);
+  const highest = new Map([["", 0], [":.eu:", 0], [":.imported:", 500_000]]);
+  const names = Object.keys(LOSSES).reverse();
+  const losses = names.flatMap((first) => names.flatMap((second) => [first, second]));
+  for (const [i, loss] of [null, ...losses].entries()) {
+    if (loss !== null) await LOSSES[loss](node);
+    for (const [context, before] of highest) {
+      const id = await register(node.broker, `${context}orders`, `A${i}`);
+      assert(loss === null ? id === before + 1 : id > before, `${loss}: ID ${id} after ${before}`);
+      highest.set(context, id);
+    }
+  }
+});
+
+Deno.test("_schemas: if it is deleted before an ID was recorded, the operator must set the first ID", async () => {
+  await using node = await TestBroker.start(HTTP);
+  const { broker } = node;
+  await register(broker, "A", "A");
+  await resetUsedIds(broker);
+  await deleteSchemas(broker);
+  const { message } = await assertRejects(() => register(broker, "B", "B"), RegistryError);
+  assertMatch(message, /was deleted before .*takhin\.schemas\.first\.id=N/);
+  assertEquals(await problemCodes(broker), ["internalTopicIncomplete"]);
+  await setConfig(broker, TOPIC, "takhin.schemas.first.id", "50000");
+  assertEquals(await register(broker, "B", "B"), 50_000);
+  await deleteSchemas(broker);
+  assertEquals(await register(broker, "C", "C"), 60_001);
+});
+
+Deno.test("_schemas: registering an existing schema records the IDs of earlier versions", async () => {
+  await using node = await TestBroker.start();
+  for (const name of ["A", "B"]) await register(node.broker, name, name);
+  await resetUsedIds(node.broker);
+  await register(node.broker, "A", "A");
+  await deleteSchemas(node.broker);
+  assertEquals(await register(node.broker, "C", "C"), 10_003);
 });

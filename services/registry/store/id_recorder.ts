@@ -1,0 +1,54 @@
+/** Copies the registry's highest IDs to the cluster metadata, where they outlive `_schemas` (ADR 22). */
+import { topicResource, writeConfigs } from "../../../client/admin/configs.ts";
+import type { SequencedTopicOptions } from "../../../client/sequenced_topic.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
+import {
+  raiseUsedIds,
+  USED_SCHEMA_IDS,
+  type UsedSchemaIds,
+} from "../../../config/used_schema_ids.ts";
+import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
+
+/** The registry stays available without a controller. The next change records what this one could not. */
+const WAIT_MS_MAX = 5_000;
+
+export class IdRecorder {
+  /** A dedicated client, so that a request that waits for the controller delays no other. */
+  private readonly cluster: ClusterClient;
+  private readonly failure: RateLimitedWarning;
+  private isWriting = false;
+
+  constructor(
+    private readonly options: Pick<SequencedTopicOptions, "connect" | "clock" | "logger">,
+  ) {
+    const { connect, logger, clock } = options;
+    this.cluster = connect();
+    this.failure = new RateLimitedWarning("failed to record the highest schema ID", logger, clock);
+  }
+
+  /** Logs a failure instead of throwing it, because the schemas are already stored. */
+  async record(recorded: UsedSchemaIds, byContext: UsedSchemaIds["byContext"]): Promise<void> {
+    const value = JSON.stringify(raiseUsedIds(recorded, { byContext, all: 0 }));
+    if (this.isWriting || value === JSON.stringify(recorded)) return;
+    const { promise: timeout, resolve } = Promise.withResolvers<void>();
+    const timer = this.options.clock.schedule(WAIT_MS_MAX, resolve);
+    await Promise.race([this.write(value), timeout]);
+    timer.cancel();
+  }
+
+  private async write(value: string): Promise<void> {
+    this.isWriting = true;
+    try {
+      await writeConfigs(this.cluster, topicResource(SCHEMAS_TOPIC), [[USED_SCHEMA_IDS, value]]);
+    } catch (error) {
+      this.failure.log({ error: String(error) });
+    } finally {
+      this.isWriting = false;
+    }
+  }
+
+  close(): void {
+    this.cluster.close();
+  }
+}
