@@ -1,6 +1,6 @@
 /** `acl list|add|remove`: manages access control lists. */
 import { type AclBinding, createAcls, deleteAcls, describeAcls } from "../../client/admin/acls.ts";
-import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { ArgumentError, type Arguments, type Option } from "../../lib/text/args.ts";
 import {
   AclOperation,
   CLUSTER_NAME,
@@ -15,6 +15,8 @@ import { matchesNoClient } from "../../security/acl_host.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
+import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
@@ -26,8 +28,9 @@ const RESOURCES = {
   "transactional-id": ResourceType.TRANSACTIONAL_ID,
 } as const;
 
-const resourceOption = (resource: string) => ({
+const resourceOption = (resource: string): Option => ({
   value: "NAME",
+  repeated: true,
   summary: `Apply to this ${resource}, or * for all`,
 });
 
@@ -39,7 +42,11 @@ const ACL_OPTIONS = {
   cluster: { summary: "Apply to the cluster resource" },
   prefix: { summary: "Match the resource name as a prefix (default: literal)" },
   deny: { summary: "Deny the operations, overriding allow ACLs (default: allow)" },
-  host: { value: "ADDRESS", summary: "Client IP address or CIDR range to apply to (default: all)" },
+  host: {
+    value: "ADDRESS",
+    repeated: true,
+    summary: "Client IP address or CIDR range to apply to (default: all)",
+  },
   json: JSON_OPTION,
 } as const;
 
@@ -54,7 +61,7 @@ function parseOperation(text: string): number {
   );
 }
 
-/** Builds one ACL for each combination of resource and operation on the command line. */
+/** Builds one ACL for each combination of resource, host and operation on the command line. */
 function aclsFrom(args: Arguments): AclBinding[] {
   const [user, operations, ...extra] = args.positional;
   if (operations === undefined) {
@@ -63,8 +70,9 @@ function aclsFrom(args: Arguments): AclBinding[] {
   if (extra.length > 0) throw new ArgumentError(`unexpected argument ${extra[0]}`);
   const resources: Pick<AclBinding, "resourceType" | "resourceName">[] = [];
   for (const [option, resourceType] of Object.entries(RESOURCES)) {
-    const resourceName = args.text(option);
-    if (resourceName !== undefined) resources.push({ resourceType, resourceName });
+    for (const resourceName of new Set(args.texts(option))) {
+      resources.push({ resourceType, resourceName });
+    }
   }
   if (args.has("cluster")) {
     resources.push({ resourceType: ResourceType.CLUSTER, resourceName: CLUSTER_NAME });
@@ -78,12 +86,49 @@ function aclsFrom(args: Arguments): AclBinding[] {
   const rest = {
     patternType: args.has("prefix") ? PatternType.PREFIXED : PatternType.LITERAL,
     principal,
-    host: args.text("host") ?? "*",
     permissionType: args.has("deny") ? PermissionType.DENY : PermissionType.ALLOW,
   };
+  const hosts = args.has("host") ? [...new Set(args.texts("host"))] : ["*"];
+  const codes = [...new Set(operations.split(",").map(parseOperation))];
   return resources.flatMap((resource) =>
-    operations.split(",").map((each) => ({ ...resource, ...rest, operation: parseOperation(each) }))
+    hosts.flatMap((host) => codes.map((operation) => ({ ...resource, ...rest, host, operation })))
   );
+}
+
+const NAME_ADVICE = "Repeat the option for several names, or use --prefix without a *";
+
+/** Returns an option's names without the wildcard, which has no special meaning as a prefix. */
+function plainNames(args: Arguments, option: string): string[] {
+  return args.texts(option).filter((name) => name !== "*" || args.has("prefix"));
+}
+
+function impossibleTopics(args: Arguments): string[] {
+  const isDotPrefix = (name: string): boolean => args.has("prefix") && /^\.\.?$/.test(name);
+  return plainNames(args, "topic").filter((name) =>
+    topicNameProblem(name) !== null && !isDotPrefix(name)
+  );
+}
+
+function impossibleTopicError(name: string): ArgumentError {
+  return new ArgumentError(`--topic: no topic can match ${JSON.stringify(name)}. ${NAME_ADVICE}`);
+}
+
+/** These values are valid, but were probably meant as a list or a pattern. */
+function warnOfUnlikelyValues(args: Arguments): void {
+  const [user] = args.positional;
+  // A distinguished name, such as CN=a,O=b, contains commas.
+  if (user.includes(",") && !user.includes("=")) {
+    printError(`Warning: ${JSON.stringify(user)} is one user. Run the command once for each user.`);
+  }
+  for (const option of ["group", "transactional-id"]) {
+    for (const name of plainNames(args, option).filter((each) => /[,*]/.test(each))) {
+      printError(`Warning: --${option} ${JSON.stringify(name)} matches literally. ${NAME_ADVICE}.`);
+    }
+  }
+  for (const host of args.texts("host").filter(matchesNoClient)) {
+    const quoted = JSON.stringify(host);
+    printError(`Warning: --host ${quoted} matches no client. Use an IP address or a CIDR range.`);
+  }
 }
 
 const columnsOf = (binding: AclBinding) => ({
@@ -94,6 +139,17 @@ const columnsOf = (binding: AclBinding) => ({
   name: binding.resourceName + (binding.patternType === PatternType.PREFIXED ? "..." : ""),
   host: binding.host,
 });
+
+const aclText = (binding: AclBinding): string => Object.values(columnsOf(binding)).join(" ");
+
+function warnOfUnmatched(filters: readonly AclBinding[], matching: readonly AclBinding[]): void {
+  // The broker may spell a host differently, so the counts decide whether all filters matched.
+  if (matching.length >= filters.length) return;
+  const found = new Set(matching.map(aclText));
+  for (const text of filters.map(aclText).filter((each) => !found.has(each))) {
+    printError(`Warning: no ACL matches "${text}"; see \`takhin acl list\`.`);
+  }
+}
 
 export const aclList: Command = {
   name: "acl list",
@@ -132,14 +188,9 @@ export const aclAdd: Command = {
   notes: NOTES,
   run(args) {
     const acls = aclsFrom(args);
-    const { host } = acls[0];
-    if (matchesNoClient(host)) {
-      printError(
-        `Warning: --host ${
-          JSON.stringify(host)
-        } matches no client. Use an IP address or a CIDR range.`,
-      );
-    }
+    const [impossible] = impossibleTopics(args);
+    if (impossible !== undefined) throw impossibleTopicError(impossible);
+    warnOfUnlikelyValues(args);
     return withCluster(args, async (cluster) => {
       await createAcls(cluster, acls);
       printResult(
@@ -156,12 +207,33 @@ export const aclRemove: Command = {
   name: "acl remove",
   summary: "Remove ACLs",
   usage: "acl remove USER OPERATION,... [OPTION]...",
-  options: ACL_OPTIONS,
+  options: { ...ACL_OPTIONS, "dry-run": DRY_RUN_OPTION },
   notes: NOTES,
   run(args) {
     const filters = aclsFrom(args);
     return withCluster(args, async (cluster) => {
+      // Other tools can create an ACL with an impossible name, and it must stay removable.
+      for (const resourceName of impossibleTopics(args)) {
+        const existing = await describeAcls(cluster, {
+          resourceType: ResourceType.TOPIC,
+          resourceName,
+          patternType: filters[0].patternType,
+        });
+        if (existing.length === 0) throw impossibleTopicError(resourceName);
+      }
+      if (args.has("dry-run")) {
+        const matching: AclBinding[] = [];
+        for (const filter of filters) matching.push(...await describeAcls(cluster, filter));
+        warnOfUnmatched(filters, matching);
+        return reportDryRun(
+          args,
+          { removed: [], matching: matching.map(columnsOf) },
+          `Would remove ${pluralize(matching.length, "ACL")}.`,
+          ...matching.map((acl) => `  ${aclText(acl)}`),
+        );
+      }
       const removed = await deleteAcls(cluster, filters);
+      warnOfUnmatched(filters, removed);
       printResult(
         args,
         { removed: removed.map(columnsOf) },

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { lines, run } from "../testing/run.ts";
 
@@ -49,4 +49,29 @@ Deno.test("user and acl commands: add, list and remove users and ACLs", async ()
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+});
+
+Deno.test("acl commands: every resource and host applies, and impossible names are reported", async () => {
+  await using secured = await SecuredBroker.start({ "sasl.enabled.mechanisms": "PLAIN" });
+  const path = await Deno.makeTempFile();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
+  await Deno.writeTextFile(
+    path,
+    "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" +
+      `${MODULE}.plain.PlainLoginModule required username="admin" password="admin-secret";\n`,
+  );
+  const acl = (line: string) =>
+    run("acl", ...line.split(" "), `-b127.0.0.1:${secured.node.port}`, "--command-config", path);
+  const all = "ann read --deny --prefix=no --topic a --topic b --topic a --group g --group h " +
+    "--transactional-id x --transactional-id y --host 10.0.0.1 --host 10.0.0.2";
+  assertEquals(await acl(`add ${all}`), { code: 0, out: "Added 12 ACLs.\n", err: "" });
+  assertEquals(JSON.parse((await acl(`remove ${all} --dry-run --json`)).out).matching.length, 12);
+  assertEquals(await acl(`remove ${all}`), { code: 0, out: "Removed 12 ACLs.\n", err: "" });
+  assertMatch((await acl("remove ann read --topic a")).err, /no ACL matches/);
+  for (const name of ["a,b", "a*", "* --prefix"]) {
+    assertEquals((await acl(`add ann read --topic ${name}`)).code, 2, name);
+    assertEquals((await acl(`remove ann read --topic ${name}`)).code, 2, name);
+    assertMatch((await acl(`add ann read --group ${name}`)).err, /^Warning: --group/);
+  }
+  assertMatch((await acl("add ann,bob read --topic *")).err, /one user/);
 });
