@@ -23,6 +23,7 @@ Deno.test("every repeated option keeps all values, or the last one with a warnin
   for (const { name, label, forms, repeated, read, valuesIn } of VALUED) {
     const args = read(`--${name}=a`, forms.at(-1)!, "b");
     assertEquals(valuesIn(args), repeated ? ["a", "b"] : ["b"], label);
+    assertEquals([args.has(name), read().has(name)], [true, false], label);
     assertEquals(args.warnings.map((text) => text.split(" ")[0]), repeated ? [] : [forms[0]]);
   }
   for (const { name, label, read } of FLAGS) {

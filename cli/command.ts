@@ -1,6 +1,7 @@
 /** The command interface, help formatting and shared argument parsers. */
 import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
-import { parseDurationMs } from "../lib/text/units.ts";
+import { printError } from "./format/output.ts";
+import { resolveTime } from "./time_argument.ts";
 
 export interface Command {
   readonly name: string;
@@ -86,24 +87,23 @@ export function keyValue(text: string, option: string): [key: string, value: str
 
 /** The help for options that `timestamp` parses. */
 export const TIME_HELP =
-  "TIME is ISO 8601, Unix milliseconds, now, or relative to now, such as -1h, -2d12h or +30s.";
+  "TIME is ISO 8601, Unix seconds or milliseconds, now, or relative, such as -1h, -2d12h or +30s.\n" +
+  "Without a time zone, a date alone is in UTC, and a date with a time is in local time.";
 
-function parseTime(text: string, nowMs: number): number {
-  if (text === "now") return nowMs;
-  if (/^\d+$/.test(text)) return Number(text);
-  const sign = { "-": -1, "+": 1 }[text[0]];
-  if (sign !== undefined) return nowMs + sign * (parseDurationMs(text.slice(1)) ?? NaN);
-  // `Date.parse` finds a date in almost any text with a number, such as "5 min" or "1.5".
-  return /\d{4}/.test(text) && parseDurationMs(text) === null ? Date.parse(text) : NaN;
-}
-
-/** Parses a time, as `TIME_HELP` describes it, into Unix milliseconds. Throws `ArgumentError`. */
+/**
+ * Parses a time, as `TIME_HELP` describes it, into Unix milliseconds, and prints the instant on
+ * standard error. Throws `ArgumentError`.
+ */
 export function timestamp(text: string, option: string, nowMs = Date.now()): number {
-  const time = parseTime(text, nowMs);
+  const time = resolveTime(text, nowMs);
   // ListOffsets reserves negative timestamps for special values.
-  if (time >= 0 && Number.isSafeInteger(time)) return time;
-  throw new ArgumentError(
-    `--${option}: "${text}" is not a valid time; expected Unix milliseconds, ISO 8601 or a ` +
-      "relative time such as -1h, not before 1970",
-  );
+  if (time === null || time.timeMs < 0 || !Number.isSafeInteger(time.timeMs)) {
+    throw new ArgumentError(
+      `--${option}: "${text}" is not a valid time; expected an existing date such as 2026-01-31 or ` +
+        "2026-01-31T09:30:00Z, Unix seconds or milliseconds, or a relative time such as -1h, not before 1970",
+    );
+  }
+  const instant = new Date(time.timeMs).toJSON() ?? time.timeMs;
+  printError(`--${option}: using ${instant} (${time.reading}).`);
+  return time.timeMs;
 }

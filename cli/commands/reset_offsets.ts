@@ -51,7 +51,7 @@ const TARGETS = ["to-earliest", "to-latest", "to-time", "shift", "to-offset", "f
 
 /** Returns null for a file, whose rows are the targets. Throws `ArgumentError` unless exactly one target option is set. */
 function targetFrom(args: Arguments): ResetTarget | null {
-  const specified = TARGETS.filter((name) => args.has(name) || args.text(name) !== undefined);
+  const specified = TARGETS.filter((name) => args.has(name));
   if (specified.length !== 1) {
     const names = TARGETS.map((name) => `--${name}`).join(", ");
     throw new ArgumentError(
@@ -311,6 +311,48 @@ export const groupResetOffsets: Command = {
   },
 };
 
+/** Returns the selected offsets, sorted and distinct. Throws if a scope selects none. */
+async function selectOffsets(
+  cluster: ClusterClient,
+  group: GroupRef,
+  scopes: readonly TopicScope[],
+): Promise<GroupOffset[]> {
+  const selected = new Map<string, GroupOffset>();
+  for (const { topic, partitions } of scopes) {
+    const offsets = await offsetsToDelete(cluster, group, topic, partitions ?? undefined);
+    if (offsets.length === 0) {
+      const scope = partitions === null ? topic : `${topic}:${partitions}`;
+      throw new InputError(`group ${group.groupId} has no offsets for ${scope}`);
+    }
+    for (const each of offsets) selected.set(partitionName(topic, each.partition), each);
+    for (const partition of partitions ?? []) {
+      const name = partitionName(topic, partition);
+      if (!selected.has(name)) printError(`Warning: the group has no offset for ${name}.`);
+    }
+  }
+  return [...selected.values()].sort(comparePartitions);
+}
+
+/** Each topic takes one request, so a failure first names the topics that are already done. */
+async function deleteByTopic(
+  cluster: ClusterClient,
+  group: GroupRef,
+  offsets: readonly GroupOffset[],
+): Promise<void> {
+  const done: string[] = [];
+  for (const [topic, ofTopic] of Map.groupBy(offsets, ({ topic }) => topic)) {
+    try {
+      await deleteGroupOffsets(cluster, group, ofTopic);
+    } catch (error) {
+      if (done.length > 0) {
+        printError(`Deleted the offsets of ${done.join(", ")}, but failed at ${topic}.`);
+      }
+      throw error;
+    }
+    done.push(topic);
+  }
+}
+
 export const groupDeleteOffsets: Command = {
   name: "group delete-offsets",
   summary: "Delete a group's offsets for a topic (dry run without --execute)",
@@ -320,6 +362,7 @@ export const groupDeleteOffsets: Command = {
     topic: {
       value: "TOPIC[:0,1,...]",
       letter: "t",
+      repeated: true,
       summary: "Delete the offsets of this topic, or only of these partitions",
     },
     execute: { summary: "Delete the offsets (default: dry run)" },
@@ -329,24 +372,19 @@ export const groupDeleteOffsets: Command = {
     "can\nonly be deleted for a whole topic.",
   run(args) {
     const groupId = onlyArgument(args, "group ID");
-    const scope = args.text("topic");
-    if (scope === undefined) throw new ArgumentError("specify --topic");
-    const { topic, partitions } = topicScope(scope);
+    const scopes = args.texts("topic").map(topicScope);
+    if (scopes.length === 0) throw new ArgumentError("specify --topic");
     return withMonitoredCluster(args, async (monitored) => {
       const { cluster } = monitored;
       const group = await describe(monitored, groupId);
-      const offsets = await offsetsToDelete(cluster, group, topic, partitions ?? undefined);
-      if (offsets.length === 0) {
-        throw new InputError(`group ${groupId} has no offsets for ${scope}`);
-      }
-      if (args.has("execute")) await deleteGroupOffsets(cluster, group, offsets);
-      offsets.sort(comparePartitions);
+      const offsets = await selectOffsets(cluster, group, scopes);
+      if (args.has("execute")) await deleteByTopic(cluster, group, offsets);
       if (args.has("json")) {
-        for (const { partition, offset } of offsets) {
+        for (const { topic, partition, offset } of offsets) {
           printJson({ group: groupId, topic, partition, offset, dryRun: !args.has("execute") });
         }
       } else {
-        const rows = offsets.map(({ partition, offset }) => [topic, partition, offset]);
+        const rows = offsets.map(({ topic, partition, offset }) => [topic, partition, offset]);
         table(["TOPIC", "PARTITION", "OFFSET"], rows).forEach(printLine);
       }
       printError(

@@ -105,7 +105,10 @@ Deno.test("group reset-offsets: clamps out-of-range offsets with a warning", asy
   ]);
   assertEquals(await to("--to-time", "12"), {
     moves: ["orders-0=10", "orders-1=12"],
-    notes: ["orders-0: no record at or after that time; using the latest offset 10."],
+    notes: [
+      "--to-time: using 1970-01-01T00:00:00.012Z (UTC; read as Unix milliseconds).",
+      "orders-0: no record at or after that time; using the latest offset 10.",
+    ],
   });
 });
 
@@ -264,4 +267,35 @@ Deno.test("group reset-offsets: rejects invalid arguments before connecting", as
   const missing = await fixture.reset("-t", "orders:5", "--to-latest");
   assertEquals([missing.code, missing.out], [2, ""]);
   assert(missing.err.includes("--topic: orders has no partition 5"), missing.err);
+});
+
+Deno.test("group reset-offsets: --to-time prints the instant and how it was read", async () => {
+  await using fixture = withGroup();
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const cases = [
+    ["2023-11-14", "2023-11-14T00:00:00.000Z (no time zone given; read as UTC"],
+    [
+      "2023-11-14T10:00",
+      `${
+        new Date(2023, 10, 14, 10).toISOString()
+      } (no time zone given; read as local time, ${zone}`,
+    ],
+    ["2023-11-14T10:00-01:00", "2023-11-14T11:00:00.000Z (UTC)"],
+    ["1700000000", "2023-11-14T22:13:20.000Z (UTC; read as Unix seconds)"],
+  ];
+  for (const [text, expected] of cases) {
+    const { notes: [note] } = await fixture.plan("--all-topics", "--to-time", text);
+    assert(note.startsWith(`--to-time: using ${expected}`), note);
+  }
+});
+
+Deno.test("group delete-offsets: every --topic applies, and each must have offsets", async () => {
+  const committed = { orders: { 0: 8, 1: 12 }, audit: { 0: 1 } };
+  await using fixture = withGroup({ groups: { g: { committed } } });
+  const plan = (...args: string[]) =>
+    run("group", "delete-offsets", "g", "--json", "-b", fixture.fake.address, ...args);
+  const { out } = await plan("-torders:0", "-taudit", "-torders");
+  assertEquals(lines(out).map((line) => JSON.parse(line).offset), [1, 8, 12]);
+  assertEquals((await plan("-tmissing", "-taudit")).code, 1);
+  assert((await plan("-torders:0,7")).err.includes("no offset for orders-7"));
 });

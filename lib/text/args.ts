@@ -51,8 +51,10 @@ export class Arguments {
     return Array.isArray(value) ? value.map(String) : [];
   }
 
+  /** Whether a flag is true, or an option with a value was given. */
   has(name: string): boolean {
-    return this.values[name] === true;
+    return this.values[name] === true || this.text(name) !== undefined ||
+      this.texts(name).length > 0;
   }
 
   /**

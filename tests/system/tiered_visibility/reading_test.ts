@@ -46,7 +46,7 @@ Deno.test("tiered topic: every reader returns both tiers from a slow store", asy
     run("consume", TOPIC, "--bootstrap-server", `127.0.0.1:${node.api.node.port}`, ...args);
   await step("consume from a timestamp", async () => {
     const { out, err } = await consume("--time", `${FIRST_TIME_MS + 7}`);
-    assertEquals([lines(out), err], [VALUES.slice(7), ""]);
+    assertEquals([lines(out), err.replace(/^--time: using .*\n/, "")], [VALUES.slice(7), ""]);
   });
   await step("consume --follow", async () => {
     const { out, err } = await consume("--follow", "--max", `${VALUES.length}`);
