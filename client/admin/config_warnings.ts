@@ -1,4 +1,5 @@
 /** Warns about configs that differ between brokers, or that would after a change. */
+import { configUnit } from "../../config/units.ts";
 import type { MonitoredCluster } from "../availability.ts";
 import {
   type BrokerValue,
@@ -24,16 +25,21 @@ export interface ConfigWarning {
   readonly values: Record<string, string>;
 }
 
-/** Formats a value for a message, for example with a unit. */
-export type ValueFormat = (name: string, value: string) => string;
+const TIME_UNITS = [["d", 86_400_000], ["h", 3_600_000], ["min", 60_000], ["s", 1_000]] as const;
 
-const EXACT: ValueFormat = (_, value) => value;
+/** Gives a duration the largest unit that represents it exactly. */
+function format(name: string, value: string): string {
+  const ms = Number(value);
+  if (configUnit(name) !== "milliseconds" || !Number.isSafeInteger(ms) || ms <= 0) return value;
+  const [unit, size] = TIME_UNITS.find(([, size]) => ms % size === 0) ?? ["ms", 1];
+  return `${ms / size} ${unit}`;
+}
 
 function brokerList(ids: readonly number[]): string {
   return `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
 }
 
-function listValues(name: string, values: readonly BrokerValue[], format: ValueFormat): string {
+function listValues(name: string, values: readonly BrokerValue[]): string {
   return values.map(({ value, brokers }) =>
     `${value === null ? "not set" : format(name, value)} (${brokerList(brokers)})`
   ).join("; ");
@@ -73,7 +79,6 @@ export function compareBrokerChange(
   described: ConfigsByBroker,
   brokerId: number | null,
   edits: readonly ConfigEdit[],
-  format: ValueFormat = EXACT,
 ): ConfigWarning[] {
   const source = brokerId === null ? "cluster" : "broker";
   // The first setting of a name and source applies, so a null value hides the stored one.
@@ -88,7 +93,7 @@ export function compareBrokerChange(
   return [...names].flatMap((name) => {
     if (!entries.some((each) => each.name === name && !each.isSensitive)) return [];
     const values = groupByValue(described, (_, id) => after(id, name)?.value ?? null);
-    const listed = listValues(name, values, format);
+    const listed = listValues(name, values);
     const shadowing = [...described.configs.keys()].filter((id) => {
       const setting = after(id, name);
       return setting?.source === "broker" &&
@@ -109,35 +114,32 @@ export async function brokerChangeWarnings(
   monitored: MonitoredCluster,
   brokerId: number | null,
   edits: Iterable<ConfigEdit>,
-  format: ValueFormat = EXACT,
 ): Promise<ConfigWarning[]> {
   // Other configs, such as listeners, are meant to differ between brokers.
   const compared = [...edits].filter(([name]) => brokerId === null || isTopicDefault(name));
   if (compared.length === 0) return [];
   const described = await readAllBrokerConfigs(monitored, compared.map(([name]) => name))
     .catch(nullOn("CLUSTER_AUTHORIZATION_FAILED"));
-  return described === null ? [] : compareBrokerChange(described, brokerId, compared, format);
+  return described === null ? [] : compareBrokerChange(described, brokerId, compared);
 }
 
 /** Returns the warnings for removing the named overrides from a topic. */
 export function topicResetWarnings(
   replicas: ConfigsByBroker,
   names: readonly string[],
-  format: ValueFormat = EXACT,
 ): ConfigWarning[] {
   return names.filter(isTopicDefault).flatMap((name) => {
     const values = defaultValues(replicas, name);
-    return values.length > 1 ? [brokersDiffer(name, listValues(name, values, format))] : [];
+    return values.length > 1 ? [brokersDiffer(name, listValues(name, values))] : [];
   }).concat(notCompared(replicas));
 }
 
 /** Returns a warning for each topic config on which the available replicas disagree. */
 export function replicaWarnings(
   replicas: ConfigsByBroker,
-  format: ValueFormat = EXACT,
 ): ConfigWarning[] {
   return Array.from(replicaDifferences(replicas), ([name, differing]) => {
-    const values = listValues(name, differing, format);
+    const values = listValues(name, differing);
     return {
       code: "replicasDiffer",
       message: `${name} differs between the replicas of this topic: ${values}.`,

@@ -1,6 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
+import { cutCells } from "./cut_cells.ts";
 import { register } from "./schemas.ts";
 import { button, createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
@@ -15,7 +16,7 @@ const VIEWS = {
   "topics/looks/settings": "retention.ms",
   "topics/looks/groups": "consumer group",
   "groups": "Consumer groups",
-  "configuration": "log.dirs",
+  "configuration": "log.retention.ms",
   "clients": "Clients",
   "clients/transactions": "transactions",
   "access": "ACLs",
@@ -66,6 +67,28 @@ export const APPEARANCE: Scenarios = {
     }
   },
 
+  "appearance: short keys are shown in full in any script and at any width": async (fixture) => {
+    const keys = ["2970", "订单-上海-🚚", "3f2b8c1e-7a4d-4e9b-b6a0-5c8d2e1f9a37"];
+    await createTopic(fixture, "keys");
+    const page = await fixture.page("topics/keys");
+    for (const data of keys) {
+      await produce(fixture, "keys", [{ key: { data }, value: { data: "1" } }]);
+      await page.reload();
+      for (const width of [1440, 1000, 600]) {
+        await page.setViewportSize({ width, height: 800 });
+        await page.locator(".two-lines").first().waitFor({
+          state: width > 1100 ? "hidden" : "visible",
+        });
+        await expectText(page, data);
+        assertEquals(await cutCells(page), [], `${width} px`);
+      }
+    }
+    await page.getByRole("gridcell", { name: "2970", exact: true }).evaluate((cell) => {
+      cell.style.width = "30px";
+    });
+    assertEquals((await cutCells(page)).length, 1, "the check notices a narrow cell");
+  },
+
   "appearance: on a phone, no page is wider than the screen": async (fixture) => {
     const page = await fixture.page("", { size: PHONE });
     for (const [view, text] of Object.entries(VIEWS)) {
@@ -75,6 +98,7 @@ export const APPEARANCE: Scenarios = {
         elements,
       ) => elements.filter((each) => each.scrollWidth > each.clientWidth).map((e) => e.className));
       assertEquals(overflowing, [], `#/${view}`);
+      assertEquals(await cutCells(page), [], `#/${view}`);
     }
     await page.goto(`${fixture.url}/#/topics/looks`);
     await expectText(page, "Retention");

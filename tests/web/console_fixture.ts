@@ -2,6 +2,7 @@
 import { NodeProcess } from "../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { Browser, Page } from "./browser.ts";
+import { cutCells } from "./cut_cells.ts";
 
 /** The timeout for any page action, generous enough for a busy machine. */
 const PAGE_TIMEOUT_MS = 20_000;
@@ -65,6 +66,11 @@ export abstract class PageFixture implements AsyncDisposable {
     this.pages.push(page);
     await page.goto(`${options.url ?? this.url}/#/${view}`);
     return page;
+  }
+
+  /** Returns the cells that are needlessly cut off on the open pages. */
+  async cutCells(): Promise<string[]> {
+    return (await Promise.all(this.pages.filter((page) => !page.isClosed()).map(cutCells))).flat();
   }
 
   async closePages(): Promise<void> {

@@ -6,6 +6,7 @@
 import { findBrowser, openBrowser } from "./browser.ts";
 import { type Suite, SUITES } from "./scenarios.ts";
 import { CLUSTER } from "./cluster.ts";
+import { CLUSTER_CONFIGS } from "./cluster_configs.ts";
 import { ClusterFixture } from "./cluster_fixture.ts";
 import { ConsoleFixture, type PageFixture } from "./console_fixture.ts";
 import type { Scenarios } from "./steps.ts";
@@ -28,6 +29,7 @@ async function runScenario<F extends PageFixture>(
   fixture.pageErrors.length = 0;
   try {
     await run(fixture);
+    fixture.pageErrors.push(...await fixture.cutCells());
     if (fixture.pageErrors.length > 0) {
       failure = `errors on the page: ${fixture.pageErrors.join("\n")}`;
     }
@@ -63,7 +65,7 @@ try {
       scenarios,
     );
   }
-  await runSuite("cluster", () => ClusterFixture.open(browser), CLUSTER);
+  await runSuite("cluster", () => ClusterFixture.open(browser), { ...CLUSTER_CONFIGS, ...CLUSTER });
 } finally {
   await browser.close();
 }

@@ -5,6 +5,7 @@ import { Producer } from "../../client/producer/producer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
 import type { ConsoleFixture, PageFixture } from "./console_fixture.ts";
+import { cutCells } from "./cut_cells.ts";
 
 /** Tests by name. */
 export type Scenarios<F = ConsoleFixture> = Readonly<Record<string, (fixture: F) => Promise<void>>>;
@@ -13,9 +14,11 @@ export function button(scope: Page | Locator, name: string | RegExp): Locator {
   return scope.getByRole("button", { name, exact: typeof name === "string" });
 }
 
-/** Waits until the text is visible. */
+/** Waits until the text is visible. It also checks the layout, so that every page and dialog is covered. */
 export async function expectText(scope: Page | Locator, text: string | RegExp): Promise<void> {
-  await scope.getByText(text).first().waitFor();
+  const found = scope.getByText(text).first();
+  await found.waitFor();
+  assertEquals(await cutCells(found.page()), [], `cells are cut off on ${found.page().url()}`);
 }
 
 /** Waits until the text is no longer visible. */

@@ -55,6 +55,11 @@ export const Config = z.object({
     description:
       "The value that applies if this override is removed, or in place of an unset config",
   }),
+  brokerValues: z.array(z.object({ value: z.string().nullable(), brokers: z.array(z.int()) }))
+    .optional().meta({
+      description:
+        "The effective values on the available brokers; present only if a topic's replicas disagree, or if a cluster default does not apply to all brokers",
+    }),
 }).meta({ id: "Config" });
 export type Config = z.infer<typeof Config>;
 

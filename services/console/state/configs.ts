@@ -31,7 +31,7 @@ import type {
   FoundConfig,
 } from "../api/configs.ts";
 
-function apiSource(source: ConfigOrigin = "unknown"): ConfigSource {
+export function apiSource(source: ConfigOrigin = "unknown"): ConfigSource {
   if (source === "cluster") return "all-brokers";
   if (source === "static") return "file";
   return source === "unknown" ? "default" : source;
@@ -292,15 +292,13 @@ export async function allConfigs(
 
 export type Values = Readonly<Record<string, string | null>>;
 
-/**
- * Returns the changes that `values` would cause. `entitySource` is the source of values set on the
- * entity.
- */
-function diffConfigs(
+/** Returns the changes that `values` would cause to the entity's `configs`. */
+export function diffConfigs(
   configs: readonly Config[],
   values: Values,
-  entitySource: ConfigSource,
+  entity: Entity,
 ): ConfigChange[] {
+  const entitySource = sourceOf(entity);
   return Object.entries(values).flatMap(([name, value]): ConfigChange[] => {
     const config = configs.find((each) => each.name === name);
     const before = config === undefined ? null : config.value ?? inheritedValue(config);
@@ -328,6 +326,7 @@ export async function alterEntity(
   values: Values,
   validateOnly: boolean,
 ): Promise<void> {
+  if (Object.keys(values).length === 0) return;
   const route = await routeTo(client, entity);
   await writeConfigs(route, resourceOf(entity), Object.entries(values), { validateOnly });
 }
@@ -342,7 +341,7 @@ export async function changeConfigs(
   const changes = diffConfigs(
     await entityConfigs(client, entity, broker),
     values,
-    sourceOf(entity),
+    entity,
   );
   if (Object.keys(values).length > 0) await alterEntity(client, entity, values, dryRun);
   return changes;

@@ -16,11 +16,16 @@ import {
 import {
   ALL_BROKERS,
   allConfigs,
-  changeConfigs,
-  describeClusterDefaults,
+  alterEntity,
   entityConfigs,
   ignoredConfigWarnings,
 } from "../../state/configs.ts";
+import {
+  comparedClusterDefaults,
+  comparedTopicConfigs,
+  differenceWarnings,
+  plannedChanges,
+} from "../../state/config_comparison.ts";
 import { paginate } from "../../state/page.ts";
 import { configDataLoss } from "../../state/topics/config_data_loss.ts";
 import { operation } from "../operation.ts";
@@ -70,12 +75,14 @@ const read = operation({
   params,
   query: ConfigEntityQuery,
   response: ConfigEntity,
-  run: async ({ params, query }, { cluster, serviceHost }) => ({
-    ...params,
-    configs: query.unset && params.kind === "broker" && params.name === ALL_BROKERS
-      ? await describeClusterDefaults(cluster, serviceHost.config)
-      : await entityConfigs(cluster, params, serviceHost.config),
-  }),
+  async run({ params, query }, context) {
+    const { kind, name } = params;
+    if (kind === "topic") return { ...params, configs: await comparedTopicConfigs(context, name) };
+    const configs = query.unset && kind === "broker" && name === ALL_BROKERS
+      ? await comparedClusterDefaults(context)
+      : await entityConfigs(context.cluster, params, context.serviceHost.config);
+    return { ...params, configs };
+  },
 });
 
 const change = operation({
@@ -89,12 +96,13 @@ const change = operation({
   body: ConfigPatch,
   response: ConfigPlan,
   async run({ params, query: { dryRun = false }, body: { configs } }, context) {
-    const broker = context.serviceHost.config;
-    const changes = await changeConfigs(context.cluster, params, configs, { dryRun, broker });
+    const changes = await plannedChanges(context, params, configs);
+    const differences = await differenceWarnings(context.serviceHost, params, configs);
+    await alterEntity(context.cluster, params, configs, dryRun);
     return {
       ...params,
       dryRun,
-      warnings: ignoredConfigWarnings(params.kind, configs),
+      warnings: [...ignoredConfigWarnings(params.kind, configs), ...differences],
       changes,
       dataLoss: dryRun ? await configDataLoss(context, params, changes) : null,
     };

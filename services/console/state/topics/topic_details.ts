@@ -3,7 +3,7 @@ import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { entityConfigs } from "../configs.ts";
+import { comparedTopicConfigs } from "../config_comparison.ts";
 import { sizeOf } from "./log_sizes.ts";
 import { partitionTiering } from "./tiered_sizes.ts";
 import { requireTopic } from "./topic_changes.ts";
@@ -26,7 +26,7 @@ export async function topicDetails(
     offsetsAt(nodes, [topic], LATEST, "committed"),
     sizes.get(),
     tiered.get(),
-    entityConfigs(cluster, { kind: "topic", name }, serviceHost.config),
+    comparedTopicConfigs(context, name),
     cluster.metadata([name]),
   ]);
   const offline = new Map(

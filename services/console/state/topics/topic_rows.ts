@@ -17,6 +17,7 @@ import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, TopicHealth, Topics } from "../../api/topics.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
+import { defaultCleanupPolicies } from "../config_comparison.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
 import { oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
@@ -134,12 +135,13 @@ export async function topicRows(
   const state = getClusterState(serviceHost);
   const wait = <T>(cache: RefreshingCache<T>) =>
     quick ? cache.getWithTimeout(QUICK_MS) : cache.get();
-  const [offsets, sizes, tiered, consumers, overrides] = await Promise.all([
+  const [offsets, sizes, tiered, consumers, overrides, defaultPolicyOf] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
     wait(state.tiered),
     wait(state.consumers),
     topicOverrides(serviceHost, topics, [CLEANUP_POLICY]),
+    defaultCleanupPolicies(serviceHost),
   ]);
   const consumersOf = visibleConsumers(
     consumers ?? NO_CONSUMERS,
@@ -170,7 +172,9 @@ export async function topicRows(
         replicationFactor: replicationFactorOf(topic),
         cleanupPolicy: configs === undefined
           ? null
-          : new TopicConfig(configs, serviceHost.config).canonicalText(CLEANUP_POLICY),
+          : configs.has(CLEANUP_POLICY)
+          ? new TopicConfig(configs, serviceHost.config).canonicalText(CLEANUP_POLICY)
+          : defaultPolicyOf(topic),
         withoutLeader: partitions.filter(HAS_HEALTH.offline).length,
         underReplicated: partitions.filter(HAS_HEALTH["under-replicated"]).length,
         unavailablePartitions: [...logOffsets.unavailable],

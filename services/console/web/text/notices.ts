@@ -197,6 +197,21 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `${partition} 中没有位移 ${wanted}，将使用 ${taken}。`,
   }),
   ignoredConfig: ({ name, reason }) => ({ message: `${name} 不会生效。原因：${reason}` }),
+  brokersDiffer: ({ name, values }) => ({
+    message: `修改后，各 Broker 的 ${name} 不一致：${values}。每个 Broker 对其副本使用自己的值。`,
+    remedy: "如需统一，请设置集群默认值，并移除各 Broker 的覆盖项。",
+  }),
+  defaultShadowed: ({ name, brokers, values }) => ({
+    message: `Broker ${brokers} 覆盖了 ${name} 的集群默认值。修改后的值为：${values}。`,
+    remedy: `如需让默认值全部生效，请移除 Broker ${brokers} 的覆盖项。`,
+  }),
+  brokersNotCompared: ({ brokers }) => ({
+    message: `无法读取 Broker ${brokers} 的配置，其值可能不同。`,
+    remedy: "请在所有 Broker 在线后再次检查。",
+  }),
+  internalTopic: ({ topic }, english) => ({
+    message: `${topic} 是内部主题，删除其数据会影响集群。${english}`,
+  }),
   keysMove: ({ after }) => ({
     message: `分区数变为 ${after}，同一个键的新消息可能写入其他分区。`,
     remedy: "如果同键消息的顺序很重要，请先让消费者读完。",

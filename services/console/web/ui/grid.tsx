@@ -5,6 +5,7 @@
  */
 import { useVirtualizer } from "@tanstack/react-virtual";
 import {
+  type CSSProperties,
   type KeyboardEvent,
   type MouseEvent,
   type ReactNode,
@@ -17,11 +18,14 @@ import {
 } from "react";
 import type { SortOrder } from "../../api/common.ts";
 import { texts } from "../text.ts";
+import { type ContentWidths, useContentWidths } from "./content_widths.ts";
 import { Icon } from "./icon.tsx";
 
 /** The height of a row with one line. */
 const ROW_PX = 34;
 const HEAD_PX = 32;
+/** The style sheet takes the heights from here, because scrolling depends on them. */
+const HEIGHTS = { "--row": `${ROW_PX}px`, "--head": `${HEAD_PX}px` } as CSSProperties;
 /** The number of rows rendered beyond each edge of the viewport. */
 const OVERSCAN = 12;
 
@@ -33,14 +37,19 @@ const useText = texts(
 export interface Column<T> {
   readonly id: string;
   readonly title: ReactNode;
-  /** As in `grid-template-columns`. */
-  readonly width: string;
+  /** As in `grid-template-columns`. A function receives the pixels that the widest cell needs. */
+  readonly width: string | ((contentPx: number, all: ContentWidths) => string);
   readonly isNumber?: boolean;
   /** The sort key, if the column is sortable. */
   readonly sort?: string;
   /** The column is hidden if the grid is narrower than this, in pixels. */
   readonly minGridWidth?: number;
   readonly cell: (row: T, index: number) => ReactNode;
+}
+
+/** The width of a column that is exactly as wide as its widest cell. */
+export function fitContent(contentPx: number): string {
+  return `${contentPx}px`;
 }
 
 export interface Sort {
@@ -73,6 +82,10 @@ export interface GridProps<T> {
   readonly onSelect?: (selected: ReadonlySet<string>) => void;
   /** Reports the rows in view, and whether the user has jumped to the end. */
   readonly onVisibleRange?: (first: number, last: number, toTheEnd: boolean) => void;
+}
+
+function measuredId<T>({ id, width }: Column<T>): string | undefined {
+  return typeof width === "string" ? undefined : id;
 }
 
 function useWidth(element: React.RefObject<HTMLElement | null>): number {
@@ -172,12 +185,16 @@ export function Grid<T>(props: GridProps<T>) {
   const { scroller, items, height, active, setActive, releaseEnd, measure } = state;
   const width = useWidth(scroller);
   const visibleColumns = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
-  const template = [onSelect && "42px", ...visibleColumns.map((column) => column.width)]
-    .filter(Boolean).join(" ");
+  const widths = useContentWidths(scroller, [rows, columns, width, items[0]?.index, items.length]);
+  const tracks = visibleColumns.map(({ id, width }) =>
+    typeof width === "string" ? width : width(widths[id] ?? 0, widths)
+  );
+  const template = [...onSelect ? ["42px"] : [], ...tracks].join(" ");
   return (
     <div
       ref={scroller}
       className="grid"
+      style={HEIGHTS}
       data-wraps={!props.isSingleLine || undefined}
       role="grid"
       aria-label={label}
@@ -312,6 +329,7 @@ function Row<T>(props: RowProps<T>) {
           key={column.id}
           className="cell"
           role="gridcell"
+          data-measured={measuredId(column)}
           data-first={column === columns[0] || undefined}
           data-end={column.isNumber || undefined}
         >
@@ -328,7 +346,8 @@ interface HeadProps<T> {
   readonly onSort?: (sort: Sort) => void;
 }
 
-function Head<T>({ column: { title, sort: by, isNumber }, sort, onSort }: HeadProps<T>) {
+function Head<T>({ column, sort, onSort }: HeadProps<T>) {
+  const { title, sort: by, isNumber } = column;
   const isSorted = by !== undefined && sort?.by === by;
   const direction = sort?.order === "asc" ? "ascending" : "descending";
   // Numeric columns sort in descending order first.
@@ -338,6 +357,7 @@ function Head<T>({ column: { title, sort: by, isNumber }, sort, onSort }: HeadPr
     <div
       className="cell"
       role="columnheader"
+      data-measured={measuredId(column)}
       data-end={isNumber || undefined}
       aria-sort={isSorted ? direction : undefined}
     >

@@ -14,12 +14,20 @@ import { DataLossPreview, deletesData } from "./data_loss.tsx";
 import { ValueField } from "./value_field.tsx";
 
 const useText = texts({
+  allBrokers: "Applies to all brokers, as the cluster default.",
+  broker: (id: string) => `Applies to broker ${id} only.`,
+  topic: (name: string) => `Applies to topic ${name}.`,
+  group: (name: string) => `Applies to group ${name}.`,
   value: "Value",
   inherit: (value: string) => `Reset to default: ${value}`,
   reset: "Reset to default",
   save: "Save",
   done: (name: string) => `${name} updated.`,
 }, {
+  allBrokers: "作为集群默认值，适用于所有 Broker。",
+  broker: (id: string) => `仅适用于 Broker ${id}。`,
+  topic: (name: string) => `适用于主题 ${name}。`,
+  group: (name: string) => `适用于消费组 ${name}。`,
   value: "值",
   inherit: (value: string) => `恢复默认值：${value}`,
   reset: "恢复默认值",
@@ -33,6 +41,13 @@ interface EditConfigProps {
   readonly config: Config;
   readonly onClose: () => void;
   readonly onDone: () => void;
+}
+
+function Scope({ kind, entity }: Pick<EditConfigProps, "kind" | "entity">) {
+  const text = useText();
+  if (kind !== "broker" && kind !== "topic" && kind !== "group") return null;
+  const isCluster = kind === "broker" && entity === "default";
+  return <strong>{isCluster ? text.allBrokers : text[kind](entity)}</strong>;
 }
 
 export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfigProps) {
@@ -54,7 +69,11 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
   return (
     <ChangeDialog
       title={<code>{name}</code>}
-      description={documentation}
+      description={
+        <>
+          <Scope kind={kind} entity={entity} /> {documentation}
+        </>
+      }
       changes={changes}
       plan={plan}
       action={text.save}

@@ -24,6 +24,10 @@ const useText = texts({
   notSet: "not set",
   noMatch: "No matching configs.",
   override: "override",
+  differs: "differs between brokers",
+  shadowed: "overridden per broker",
+  brokers: (ids: readonly number[]) =>
+    `${ids.length === 1 ? "Broker" : "Brokers"} ${ids.join(", ")}:`,
   topic: "topic",
   group: "group",
   "client-metrics": "client metrics",
@@ -46,6 +50,9 @@ const useText = texts({
   notSet: "未设置",
   noMatch: "没有匹配的配置。",
   override: "已覆盖",
+  differs: "各 Broker 不一致",
+  shadowed: "已被 Broker 配置覆盖",
+  brokers: (ids: readonly number[]) => `Broker ${ids.join("、")}：`,
   topic: "主题",
   group: "消费组",
   "client-metrics": "客户端指标",
@@ -80,6 +87,25 @@ function CurrentValue(
   return <ConfigValue name={name} value={value} />;
 }
 
+function BrokerValues({ config: { name, brokerValues } }: { readonly config: Config }) {
+  const text = useText();
+  if (brokerValues === undefined) return null;
+  return (
+    <>
+      {brokerValues.map(({ value, brokers }) => (
+        <div key={brokers[0]}>
+          {text.brokers(brokers)} {value ? <ConfigValue name={name} value={value} /> : text.notSet}
+        </div>
+      ))}
+      <div>
+        <span className="tag" data-kind="warn">
+          {brokerValues.length > 1 ? text.differs : text.shadowed}
+        </span>
+      </div>
+    </>
+  );
+}
+
 interface ConfigItemProps {
   readonly config: Config;
   readonly label?: string;
@@ -101,14 +127,19 @@ function ConfigItem({ config, label, onEdit }: ConfigItemProps) {
         {description && <p className="muted">{description}</p>}
       </div>
       <div className="config-value">
-        <CurrentValue config={config} />
-        <div>
-          <span className="tag" data-kind={isSet ? "accent" : undefined}>
-            {isSet ? text.override : text[config.source]}
-          </span>{" "}
-          {isIgnored && <span className="tag" data-kind="warn">{text.ignoredTag}</span>}
-          {!isIgnored && isReadOnly && <span className="tag">{text.readOnly}</span>}
-        </div>
+        {(isSet || config.brokerValues === undefined) && (
+          <>
+            <CurrentValue config={config} />
+            <div>
+              <span className="tag" data-kind={isSet ? "accent" : undefined}>
+                {isSet && config.source !== "all-brokers" ? text.override : text[config.source]}
+              </span>{" "}
+              {isIgnored && <span className="tag" data-kind="warn">{text.ignoredTag}</span>}
+              {!isIgnored && isReadOnly && <span className="tag">{text.readOnly}</span>}
+            </div>
+          </>
+        )}
+        <BrokerValues config={config} />
       </div>
       {canChange && !isReadOnly && (isSet || !isIgnored) && (
         <Button

@@ -4,15 +4,11 @@ import type { Record } from "../../../api/records.ts";
 import { useSettings } from "../../settings.ts";
 import { useRecordsText } from "../../text/records.ts";
 import { formatTime, zoneLabel } from "../../time.ts";
-import type { Column } from "../../ui/grid.tsx";
+import { type Column, fitContent } from "../../ui/grid.tsx";
 import { ContentLine } from "./content.tsx";
 
-/** Columns are sized for this many rows from the top, and for the last row. */
-const MEASURED_ROWS = 200;
-const KEY_CHARACTERS_MAX = 38;
-/** The approximate width of a monospace character, and the padding of a cell, in pixels. */
-const CHARACTER_PX = 7.6;
-const PADDING_PX = 18;
+/** Keys up to this width, such as UUIDs, take priority over values. Longer ones share the row. */
+const SHORT_KEY_PX_MAX = 340;
 
 const NARROW = matchMedia("(max-width: 1100px)");
 const PHONE = matchMedia("(max-width: 520px)");
@@ -23,17 +19,6 @@ function useMatches(media: MediaQueryList): boolean {
     return () => media.removeEventListener("change", notify);
   }, [media]);
   return useSyncExternalStore(subscribe, () => media.matches);
-}
-
-function widthOf(rows: readonly Record[], lengthOf: (record: Record) => number): number {
-  const lengths = [...rows.slice(0, MEASURED_ROWS), ...rows.slice(-1)].map(lengthOf);
-  return Math.ceil(Math.max(0, ...lengths) * CHARACTER_PX + PADDING_PX);
-}
-
-/** Hex has a space after each byte. */
-function keyLength({ key }: Record): number {
-  const length = (key?.data.length ?? 0) * (key?.encoding === "hex" ? 1.5 : 1);
-  return Math.min(KEY_CHARACTERS_MAX, length);
 }
 
 function Key({ record: { key } }: { readonly record: Record }) {
@@ -69,7 +54,7 @@ function Value({ record: { value, control, transaction } }: { readonly record: R
 }
 
 /** If space is short, the time, partition and offset share one column. On a phone, so do the key and value. */
-export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): Column<Record>[] {
+export function useRecordColumns(isPaneOpen: boolean): Column<Record>[] {
   const text = useRecordsText();
   const { zone } = useSettings();
   const isCompact = useMatches(NARROW) || isPaneOpen;
@@ -80,7 +65,7 @@ export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): 
   const position: Column<Record> = {
     id: "position",
     title: twoLines(zoneName, text.position),
-    width: "128px",
+    width: fitContent,
     cell: (record) =>
       twoLines(timeOf(record), <span className="muted">{record.partition} · {record.offset}</span>),
   };
@@ -93,18 +78,18 @@ export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): 
     }];
   }
   const separate: Column<Record>[] = [
-    { id: "time", title: text.timeColumn(zoneName), width: "186px", cell: timeOf },
+    { id: "time", title: text.timeColumn(zoneName), width: fitContent, cell: timeOf },
     {
       id: "partition",
       title: text.partition,
-      width: "76px",
+      width: fitContent,
       isNumber: true,
       cell: ({ partition }) => partition,
     },
     {
       id: "offset",
       title: text.offsetColumn,
-      width: `${Math.max(72, widthOf(rows, ({ offset }) => offset.length + 1))}px`,
+      width: fitContent,
       isNumber: true,
       cell: ({ offset }) => offset,
     },
@@ -112,12 +97,13 @@ export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): 
   return [...isCompact ? [position] : separate, {
     id: "key",
     title: text.key,
-    width: `minmax(48px, ${Math.max(48, widthOf(rows, keyLength))}px)`,
+    width: (px) => `minmax(48px, ${px}px)`,
     cell: (record) => <Key record={record} />,
   }, {
     id: "value",
     title: text.value,
-    width: "minmax(110px, 1fr)",
+    width: (px, { key }) =>
+      `minmax(min(${px}px, ${key > SHORT_KEY_PX_MAX ? "40%" : "110px"}), 1fr)`,
     cell: (record) => <Value record={record} />,
   }];
 }

@@ -42,7 +42,7 @@ function RecordGrid({ topic, list, selection, onProduce }: RecordGridProps) {
   const { items, tail, input, onVisibleRange } = list;
   const text = useRecordsText();
   const openKey = useRoute().query.get("record");
-  const columns = useRecordColumns(items, openKey !== null);
+  const columns = useRecordColumns(openKey !== null);
   const isCurrent = list.isSearch || list.records.isCurrent;
   return (
     <div className="split" data-open={openKey !== null || undefined}>

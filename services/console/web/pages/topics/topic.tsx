@@ -36,6 +36,8 @@ const useText = texts({
   records: (n: string) => pluralize(n, "record"),
   perSecond: (n: string) => `${n} records/s`,
   retention: (limits: string) => `Retention: ${limits}`,
+  retentionDiffers: "Retention differs between brokers",
+  configsDiffer: "Configs differ between brokers",
   more: "More",
   import: "Import records…",
   replay: "Replay dead letters…",
@@ -54,6 +56,8 @@ const useText = texts({
   records: (n: string) => `${n} 条消息`,
   perSecond: (n: string) => `${n} 条/秒`,
   retention: (limits: string) => `保留：${limits}`,
+  retentionDiffers: "各 Broker 的保留策略不一致",
+  configsDiffer: "各 Broker 的配置不一致",
   more: "更多",
   import: "导入消息…",
   replay: "死信重投…",
@@ -69,6 +73,26 @@ const TABS = ["messages", "partitions", "settings", "groups"] as const;
 const POLL_INTERVAL_MS = 3_000;
 
 type DialogName = "import" | "replay" | "add" | "purge" | "delete" | null;
+
+const RETENTION_KEYS = ["retention.ms", "retention.bytes", "cleanup.policy"];
+
+function ConfigSummary({ topic }: { readonly topic: TopicDetails }) {
+  const text = useText();
+  const differing = topic.configs.filter(({ brokerValues }) => brokerValues !== undefined);
+  const isRetention = differing.some(({ name }) => RETENTION_KEYS.includes(name));
+  return (
+    <>
+      {!isRetention && <RetentionLink topic={topic} />}
+      {differing.length > 0 && (
+        <a href={linkTo(["topics", topic.name, "settings"])}>
+          <span className="tag" data-kind="warn">
+            {isRetention ? text.retentionDiffers : text.configsDiffer}
+          </span>
+        </a>
+      )}
+    </>
+  );
+}
 
 /** Links to the configs, because retention is what people most often look for. */
 function RetentionLink(
@@ -112,7 +136,7 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
       {topic && topic.recordsPerSecond !== null && (
         <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
       )}
-      {topic && <RetentionLink topic={topic} />}
+      {topic && <ConfigSummary topic={topic} />}
     </>
   );
 }
