@@ -11,7 +11,8 @@ import {
 import { DEBEZIUM_DRIVER_KEYS, DEBEZIUM_KEYS, debeziumSettings } from "./config/debezium_keys.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { REPLICA_ADVICE } from "./order.ts";
-import { connect, PostgresSinkTask } from "./sink_task.ts";
+import { connect } from "./connect.ts";
+import { PostgresSinkTask } from "./sink_task.ts";
 
 const VALIDATION_TIMEOUT_MS = 5_000;
 

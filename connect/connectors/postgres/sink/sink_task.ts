@@ -1,29 +1,22 @@
 /** The task of the PostgreSQL sink. It writes each batch in one transaction, and buffers nothing. */
 import { sleep } from "../../../../lib/async/clock.ts";
-import { type DataError, FatalError, RetriableError } from "../../../data/errors.ts";
+import { type DataError, RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
-import { TaskProblemError } from "../../../data/task_problem.ts";
 import type {
-  PluginContext,
   SinkPartition,
   SinkPosition,
   SinkTask,
   SinkTaskContext,
 } from "../../../plugins/plugin.ts";
-import {
-  type ConnectionContext,
-  PostgresConnection,
-  PostgresError,
-  quoteIdentifier,
-} from "../connection.ts";
-import { readTls } from "../tls_files.ts";
-import { restartCommand, restoredEnd } from "../../../data/restore.ts";
+import type { PostgresConnection, PostgresError } from "../connection.ts";
 import { BatchReader } from "./batch_reader.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
+import { connect } from "./connect.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
-import { problemOf, snapshotAdvice, sqlRemedy } from "./problems.ts";
+import { problemOf, snapshotAdvice } from "./problems.ts";
+import { checkRestoredPosition } from "./restored_position.ts";
 import type { RowChange } from "./rows.ts";
 import type { SinkSession } from "./session.ts";
 import { isTransient, UnavailableValueError } from "./sql_errors.ts";
@@ -36,64 +29,8 @@ import { violationProblem } from "./violations.ts";
 const ATTEMPTS_MAX = 4;
 const BACKOFF_MS = 50;
 
-/** Offsets are committed after the rows, so a commit that a crash can undo would lose records. */
-const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
-  WHERE current_setting('synchronous_commit') = 'off'`;
-
-/** The open transaction of a frozen task, or of a node that lost power, blocks the next task until it ends. */
-const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '15s';
-  SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3`;
-
 /** A quota can delay the dead letters, which are written while the transaction is open. */
 const DEAD_LETTER_IDLE_LIMIT = "SET LOCAL idle_in_transaction_session_timeout = '2min'";
-
-const INSUFFICIENT_PRIVILEGE = "42501";
-
-async function setReplicationRole(
-  database: PostgresConnection,
-  role: string,
-  user: string,
-): Promise<void> {
-  const name = "session_replication_role";
-  try {
-    // Setting it needs a privilege even if the value stays the same.
-    await database.query("SELECT set_config($1, $2, false) WHERE current_setting($1) <> $2", [
-      name,
-      role,
-    ]);
-  } catch (error) {
-    if (!(error instanceof PostgresError) || error.code !== INSUFFICIENT_PRIVILEGE) throw error;
-    throw new TaskProblemError({
-      code: "replication_role_denied",
-      table: null,
-      cause: `The user ${user} may not set ${name}`,
-      remedy: `${sqlRemedy(`GRANT SET ON PARAMETER ${name} TO ${quoteIdentifier(user)}`)}. ` +
-        `Alternatively, before PostgreSQL 15, run \`ALTER ROLE ${
-          quoteIdentifier(user)
-        } SET ${name} = ${role}\``,
-    });
-  }
-}
-
-export async function connect(
-  { connection, tls, searchPath, replicationRole }: SinkSettings,
-  context: ConnectionContext & PluginContext,
-): Promise<PostgresConnection> {
-  const security = await readTls(connection.sslMode, tls, "connection.", context);
-  const database = await PostgresConnection.open({ ...connection, ...security }, context);
-  try {
-    await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMITS}`);
-    const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
-    if (schemas !== undefined) await database.query(`SET search_path = ${schemas}`);
-    if (replicationRole !== null) {
-      await setReplicationRole(database, replicationRole, connection.user);
-    }
-    return database;
-  } catch (error) {
-    await database.close();
-    throw error;
-  }
-}
 
 export class PostgresSinkTask implements SinkTask {
   private readonly partitionCounts = new Map<string, number>();
@@ -221,36 +158,5 @@ export class PostgresSinkTask implements SinkTask {
     if (changes.length > 0) await this.notes.commit(written);
     if (stop !== null) throw stop.error;
     return true;
-  }
-}
-
-/**
- * Stops a restored sink whose writes are not safe to repeat, until an operator has checked its tables.
- * Throws `FatalError`.
- */
-function checkRestoredPosition(
-  position: SinkPosition,
-  { keyMode, insertMode, keyNames }: SinkSettings,
-  { restore, connectorName }: SinkTaskContext,
-): void {
-  if (restore === undefined || restore.isConfirmed) return;
-  const name = `${position.topic}-${position.partition}`;
-  const start = Math.max(0, position.offset);
-  const end = restoredEnd(restore, position);
-  const restart = restartCommand(connectorName);
-  if (keyMode === "kafka") {
-    throw new FatalError(
-      `After the restore, new records of ${name} reuse the offsets from ${end}, and with ` +
-        `${keyNames.keyMode}=kafka they would collide with the rows of lost records. Change ` +
-        `${keyNames.tableFormat}, or move each partition's rows from the connector's offset on to ` +
-        `another table and run ${restart}.`,
-    );
-  }
-  if (insertMode === "insert" && start < end) {
-    throw new FatalError(
-      `The offsets ${start} to ${end - 1} of ${name} may have been inserted before the restore. ` +
-        `Set insert.mode=upsert, or move the connector's offsets past the rows that exist. To ` +
-        `insert them anyway, run ${restart}.`,
-    );
   }
 }

@@ -30,7 +30,7 @@ export function isForeignKeyViolation({ code }: PostgresError): boolean {
 /** Whether the batch may succeed on the same connection: after a deadlock, or after concurrent DDL. */
 export function isTransient(error: unknown): boolean {
   const cause = error instanceof RetriableError ? error.cause : error;
-  return cause instanceof PostgresError && /^(?:40001|40P01|42703|42P01)$/.test(cause.code);
+  return cause instanceof PostgresError && /^(?:40001|40P01|42703|42P01|428C9)$/.test(cause.code);
 }
 
 /** Data exceptions quote the value, which must not reach statuses and logs. */
