@@ -11,7 +11,7 @@ import { ENCRYPTION } from "../../protocol/derived_topic.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { QueueName } from "./policy.ts";
 
-/** The three texts of an error fit the 64 KiB that a dead-letter topic allows for headers. */
+/** An error's name, message and stack fit the 64 KiB that a dead-letter topic allows for headers. */
 const TEXT_LENGTH_MAX = 6000;
 
 const encoder = new TextEncoder();

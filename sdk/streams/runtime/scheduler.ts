@@ -1,5 +1,6 @@
 /** Shares the CPU and the commit buffer among the running tasks. */
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
+import { NO_STREAM_TIME } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { OrderPlan } from "../time/order_plan.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
@@ -10,8 +11,6 @@ const TASK_SLICE_MS = 5;
 
 /** The tasks commit early once their output and their state buffers have this size. One record can exceed it. */
 const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
-
-const NO_TIMESTAMP = -1;
 
 interface LocalTasks {
   readonly running: readonly RunningTask[];
@@ -26,8 +25,11 @@ export class TaskScheduler {
   private next = 0;
   /** The size of all state buffers, during a slice. */
   private stateBytes = 0;
+  private readonly merged: ReadonlySet<string>;
 
-  constructor(private readonly output: OutputBuffer, private readonly order: OrderPlan) {}
+  constructor(private readonly output: OutputBuffer, order: OrderPlan) {
+    this.merged = new Set(order.locallyMerged.map(({ id }) => id));
+  }
 
   /** Runs the tasks in turn until none can continue, the time slice ends or the buffers are full. */
   runSlice(tasks: LocalTasks): SliceResult {
@@ -46,10 +48,10 @@ export class TaskScheduler {
 
   /** Each turn returns whether it made progress. */
   private turnsOf({ running, restoring }: LocalTasks): (() => boolean)[] {
-    const merged = new Set(this.order.locallyMerged.map(({ id }) => id));
+    const { merged } = this;
     const turns = running.map((task) => {
       // A task in a merge needs its own turn too, for its timers and the results of `mapAsync`.
-      const timestampMax = merged.has(task.layout.subtopology.id) ? NO_TIMESTAMP : Infinity;
+      const timestampMax = merged.has(task.layout.subtopology.id) ? NO_STREAM_TIME : Infinity;
       return () => this.run(task, TASK_SLICE_MS, timestampMax);
     });
     for (const id of merged) {

@@ -46,14 +46,13 @@ export async function fetchCommitted(
   const found = sources.flatMap(({ topic }) => all.get(partitionName(topic, partition)) ?? []);
   requireNoGap(groupId, found);
   // A tool that resets offsets writes other metadata, and thereby resets the stream time too.
-  const decoded = found.flatMap(({ metadata }) => decodeStreamsCommit(metadata) ?? []);
+  const commits = found.map(({ metadata }) => decodeStreamsCommit(metadata));
+  const decoded = commits.flatMap((commit) => commit ?? []);
   return {
     offsets: new Map(found.map(({ topic, offset }) => [topic, offset])),
     streamTime: Math.max(NO_STREAM_TIME, ...decoded.map(({ streamTime }) => streamTime)),
     changelogEnds: new Map(decoded.flatMap(({ changelogs = {} }) => Object.entries(changelogs))),
-    orders: new Map(
-      found.map(({ topic, metadata }) => [topic, decodeStreamsCommit(metadata)?.order]),
-    ),
+    orders: new Map(found.map(({ topic }, i) => [topic, commits[i]?.order])),
     outputEnds: Object.assign({}, ...decoded.map(({ outputs }) => outputs)),
   };
 }
