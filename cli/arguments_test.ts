@@ -1,7 +1,9 @@
 /** Generated from the command table: every argument is applied or rejected. */
+import { FakeCluster } from "../client/testing/fake_groups.ts";
 import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { ArgumentError, type Arguments, readArguments } from "../lib/text/args.ts";
 import { COMMAND_TABLE } from "./command_table.ts";
+import { run } from "./testing/run.ts";
 
 const COMMANDS = await Promise.all(COMMAND_TABLE.map(({ load }) => load()));
 const OPTIONS = COMMANDS.flatMap((command) =>
@@ -101,4 +103,29 @@ Deno.test("no command uses a letter twice, or the letter of --help", () => {
     const letters = ["h", ...Object.values(options).flatMap(({ letter }) => letter ?? [])];
     assertEquals(letters, [...new Set(letters)], name);
   }
+});
+
+Deno.test("every command with a fixed number of arguments rejects one more", async () => {
+  await using fake = new FakeCluster({});
+  for (const { name, usage, options } of COMMANDS) {
+    const placeholders = usage.slice(name.length).split(/ [[(]?(?:-|OPTION|SCOPE|\|)/)[0];
+    // `start` would install signal handlers in the test process.
+    if (/[^,]\.\.\./.test(placeholders) || name === "start") continue;
+    const words = placeholders.split(" ").map(() => "1");
+    const target = ["bootstrap-server", "http"].filter((option) => option in options)
+      .map((option) => `--${option}=${fake.address}`);
+    const required = name === "snapshot create" ? ["--all-topics", "--to=unused"] : [];
+    const { code, err } = await run(...name.split(" "), ...words, ...target, ...required);
+    assertEquals(
+      [code, /unexpected argument|: expected a /.test(err)],
+      [2, true],
+      `${name}: ${err}`,
+    );
+  }
+});
+
+Deno.test("the program prints the parser's warnings, and --help after -- is an argument", async () => {
+  assert((await run("version", "--json", "--json=no")).err.startsWith("Warning: --json"));
+  assertEquals((await run("version", "--", "--help")).code, 2);
+  assertEquals(await run("help", "topic", "list"), await run("topic", "list", "--help"));
 });

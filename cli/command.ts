@@ -35,12 +35,7 @@ export const ExitCode = {
   USAGE: 2,
 } as const;
 
-/**
- * Invalid input, such as a malformed line in a file. The message includes the location and reason.
- */
-export class InputError extends Error {
-  override name = "InputError";
-}
+export { InputError } from "./format/input_error.ts";
 
 export const PROGRAM = "takhin";
 

@@ -82,8 +82,13 @@ async function reportingFailures(run: () => Promise<number>): Promise<number> {
   }
 }
 
-function listFrom(text: string): string[] {
-  return [...new Set(text.split(",").map((name) => name.trim()).filter((name) => name !== ""))];
+/** Returns null without `--topics`. Throws `ArgumentError`. */
+function namedTopics(args: Arguments): string[] | null {
+  if (!args.has("topics")) return null;
+  const names = args.texts("topics").flatMap((text) => text.split(",")).map((name) => name.trim())
+    .filter((name) => name !== "");
+  if (names.length === 0) throw new ArgumentError("--topics needs at least one topic name");
+  return [...new Set(names)];
 }
 
 function formatSummary(topics: readonly SnapshotTopic[]): string {
@@ -130,11 +135,10 @@ function bytesText({ linkedBytes, copiedBytes }: { linkedBytes: number; copiedBy
 
 /** Returns the selected topics, or null for all. Throws `ArgumentError`. */
 function selectedTopics(args: Arguments): string[] | null {
-  const text = args.text("topics");
-  if ((text !== undefined) === args.has("all-topics")) {
+  if (args.has("topics") === args.has("all-topics")) {
     throw new ArgumentError("specify either --topics or --all-topics");
   }
-  return text === undefined ? null : listFrom(text);
+  return namedTopics(args);
 }
 
 /** Returns the configuration, including the log directories, of the node to back up. */
@@ -196,6 +200,9 @@ async function create(args: Arguments): Promise<number> {
   const isOnline = args.text("bootstrap-server") !== undefined;
   if (isOnline && args.has("offline")) {
     throw new ArgumentError("--offline and --bootstrap-server are mutually exclusive");
+  }
+  for (const name of Object.keys(CONNECT_OPTIONS).filter((each) => args.has(each))) {
+    if (args.has("offline")) printError(`Warning: --${name} has no effect with --offline.`);
   }
   const config = sourceConfigFrom(args);
   const settings = nodeSettings(config);
@@ -301,7 +308,7 @@ export const snapshotCreate: Command = {
   summary: "Take a point-in-time snapshot of topics without stopping the broker",
   usage: "snapshot create (--topics NAME,... | --all-topics) --to DIR [OPTION]...",
   options: {
-    topics: { value: "NAME,...", summary: "Topics to include" },
+    topics: { value: "NAME,...", repeated: true, summary: "Topics to include" },
     "all-topics": { summary: "Include all topics, even internal ones like __consumer_offsets" },
     to: { value: "DIR", summary: "Snapshot directory; must be empty or not exist (required)" },
     ...CONNECT_OPTIONS,
@@ -376,10 +383,17 @@ function verifyWithProgress(directory: string): Promise<VerifiedSnapshot> {
 }
 
 /** `configFrom` would reject the positional argument. */
-function targetConfigFrom(args: Arguments): BrokerConfig {
+function targetConfigFrom(args: Arguments, nodeId: number): BrokerConfig {
   const values = configFrom(
     new Arguments([], { config: args.text("config"), set: args.texts("set") }),
   );
+  if (Number(values["node.id"] ?? nodeId) !== nodeId) {
+    printError(
+      `Warning: node.id=${
+        values["node.id"]
+      } is ignored, and node ${nodeId} is restored; use --node-id.`,
+    );
+  }
   return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
 }
 
@@ -391,8 +405,8 @@ async function restore(args: Arguments): Promise<number> {
   }
   const nodeId = args.integer("node-id", 0) ?? DEFAULT_NODE_ID;
   const clusterId = args.text("cluster-id") ?? randomUuid(systemRandom);
-  const names = args.text("topics");
-  const config = targetConfigFrom(args);
+  const names = namedTopics(args);
+  const config = targetConfigFrom(args, nodeId);
   const { cipher } = new NodeEncryption(config, { ...SYSTEM, logger: silentLog });
   const snapshot = await verifyWithProgress(snapshotDirectory);
   if (snapshot.problems.length > 0) {
@@ -474,10 +488,10 @@ function printChanges(
 
 function restoredTopics(
   topics: readonly SnapshotTopic[],
-  names: string | undefined,
+  names: readonly string[] | null,
 ): readonly SnapshotTopic[] {
-  if (names === undefined) return topics;
-  return listFrom(names).map((requested) => {
+  if (names === null) return topics;
+  return names.map((requested) => {
     const topic = topics.find(({ name }) => name === requested);
     if (topic !== undefined) return topic;
     throw new SnapshotError(`topic ${requested} not found in the snapshot`);
@@ -493,7 +507,7 @@ export const snapshotRestore: Command = {
       value: "DATA_DIR",
       summary: "New data directory; must be empty or not exist (required)",
     },
-    topics: { value: "NAME,...", summary: "Topics to restore (default: all)" },
+    topics: { value: "NAME,...", repeated: true, summary: "Topics to restore (default: all)" },
     "node-id": { value: "N", summary: `ID of the restored node (default: ${DEFAULT_NODE_ID})` },
     "cluster-id": { value: "ID", summary: "ID of the restored cluster (default: a new random ID)" },
     ...CONFIG_OPTIONS,

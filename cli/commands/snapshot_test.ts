@@ -133,3 +133,14 @@ Deno.test("snapshot: restore fails for a topic that is not in the snapshot", asy
   assertEquals(code, 1);
   assertStringIncludes(err, "topic orders not found in the snapshot");
 });
+
+Deno.test("snapshot: every --topics applies, and a list without names is rejected", async () => {
+  await using fixture = await withTopics();
+  const [snapshot, topics] = [fixture.path("snapshot"), ["--topics=orders", "--topics=audit"]];
+  assertStringIncludes((await fixture.create(...topics, "--to", snapshot)).out, "2 topics");
+  const restore = ["snapshot", "restore", snapshot, "--to", fixture.path("restored")];
+  assertEquals((await run(...restore, "--topics=,")).code, 2);
+  const { out, err } = await run(...restore, ...topics, "--set", "node.id=3");
+  assertStringIncludes(out, "2 topics");
+  assertStringIncludes(err, "use --node-id");
+});

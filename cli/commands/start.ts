@@ -22,6 +22,7 @@ export const start: Command = {
     // Ignore SIGXFSZ, which would kill the process. The write to a segment or the log fails instead.
     if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
     await using _output = { [Symbol.asyncDispose]: drainOutput };
+    const shutdown = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
     if (count > 1) {
       // Imported lazily, so that the supervisor process does not load the broker's modules.
       const { runCluster } = await import("../node/run_cluster.ts");
@@ -29,11 +30,10 @@ export const start: Command = {
         configValues(rawConfig),
         count,
         nodeLog(validateNodeConfig(rawConfig, ["CONTROLLER"])),
-        stop,
+        shutdown,
       );
     }
     const { runNode } = await import("../node/run_node.ts");
-    const shutdown = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
     // A pipe cannot be read twice.
     const file = args.text("config");
     const canReread = file === undefined || Deno.statSync(file).isFile;
