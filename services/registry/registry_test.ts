@@ -81,7 +81,7 @@ Deno.test("registry: the state is reset after the topic is deleted", async () =>
   });
   assertEquals(errorName(response.responses[0].errorCode), "NONE");
   assertEquals(await registry.readLatest(({ state }) => state.subjects()), []);
-  assertEquals((await register(registry, "payments", "D")).id, 1);
+  assertEquals((await register(registry, "payments", "D")).id, 10_004);
   assertEquals(await registry.readLatest(({ state }) => state.subjects()), ["payments"]);
 });
 

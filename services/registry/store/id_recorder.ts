@@ -40,6 +40,8 @@ export class IdRecorder {
   private async write(value: string): Promise<void> {
     this.isWriting = true;
     try {
+      // This makes the client prefer a broker that responds.
+      await this.cluster.metadata([]);
       await writeConfigs(this.cluster, topicResource(SCHEMAS_TOPIC), [[USED_SCHEMA_IDS, value]]);
     } catch (error) {
       this.failure.log({ error: String(error) });
