@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { CHART, HELM, run } from "./tools.ts";
 
 async function helm(command: string, values: object): Promise<string> {
@@ -77,4 +78,113 @@ HELM.test("Helm chart: auth without tls warns if it is allowed, and can still be
   const allowed = { auth: { ...auth, allowPlaintext: true } };
   assertStringIncludes(await helm("install takhin --dry-run=client", allowed), "TLS is off");
   assertStringIncludes(await helm("template takhin --is-upgrade", { auth }), "SASL_PLAINTEXT");
+});
+
+HELM.test("Helm chart: a number is rendered exactly or rejected", async () => {
+  const key = "log.retention.ms";
+  const image = (tag: number) => ({ image: { repository: "takhin", tag } });
+  for (
+    const values of [{ config: { [key]: 2 ** 63 } }, { config: { [key]: -(2 ** 53) } }, image(1.1)]
+  ) {
+    await assertRejects(() => helm("template takhin", values), Error, "quote it");
+  }
+  const manifests = await helm(`template takhin --set=config.a=${2n ** 63n - 1n}`, image(20261229));
+  assertStringIncludes(manifests, '"a": 9223372036854775807');
+  assertStringIncludes(manifests, 'image: "takhin:20261229"');
+});
+
+HELM.test("Helm chart: fullnameOverride names every object and address", async () => {
+  const manifests = await helm("template app", { fullnameOverride: "kafka" });
+  assertStringIncludes(manifests, "0@kafka-0.kafka-pods.");
+  assertEquals(manifests.includes("app-takhin"), false);
+});
+
+const SECURED = { tls: { existingSecret: "tls" }, auth: { existingSecret: "users" } };
+
+HELM.test("Helm chart: only external.allowInsecure permits external access without TLS or authentication", async () => {
+  const jaas = "listener.name.external.oauthbearer.sasl.jaas.config";
+  const cases = [
+    {},
+    { tls: SECURED.tls },
+    { auth: { ...SECURED.auth, allowPlaintext: true } },
+    { ...SECURED, extraEnv: [{ name: "TAKHIN_LISTENER_SECURITY_PROTOCOL_MAP", value: "x" }] },
+    { ...SECURED, config: { [jaas]: 'M required unsecuredLoginStringClaim_sub="a";' } },
+  ];
+  for (const values of cases) {
+    const upgrade = () =>
+      helm("template takhin --is-upgrade", { ...values, external: { enabled: true } });
+    await assertRejects(upgrade, Error, "requires TLS and authentication");
+  }
+  const external = { enabled: true, allowInsecure: true };
+  assertStringIncludes(
+    await helm("install takhin --dry-run=client", { external }),
+    "WARNING: The brokers",
+  );
+});
+
+HELM.test("Helm chart: external values that cannot work are rejected with the fix", async () => {
+  const cases: [object, string][] = [
+    [{ type: "LoadBalancer" }, "needs its own address"],
+    [{ type: "LoadBalancer", host: "kafka.example.org" }, "needs its own address"],
+    [{ hosts: ["a", "b"] }, "add one for each broker"],
+    [{ host: "a:9092" }, "does not match pattern"],
+    [{ host: "a", trafficPolicy: "Local" }, "use Cluster"],
+    [{ loadBalancerSourceRanges: ["192.0.2.0/24"] }, "no effect on a NodePort"],
+  ];
+  for (const [external, message] of cases) {
+    const values = { ...SECURED, external: { enabled: true, ...external } };
+    await assertRejects(() => helm("template takhin", values), Error, message);
+  }
+});
+
+/** Returns the config that start.sh writes in pod 1, with a stand-in for an image that has `keys`. */
+async function podConfig(manifests: string, keys = ""): Promise<Record<string, string>> {
+  await using root = await TemporaryDirectory.create();
+  const configMap = manifests.split("\n---\n").find((each) => each.includes("kind: ConfigMap"))!;
+  const { data } = parseYaml(configMap) as { data: Record<string, string> };
+  await Deno.mkdir(root.join("chart"));
+  for (const [name, text] of Object.entries(data)) {
+    await Deno.writeTextFile(
+      root.join("chart", name),
+      text.replace(/\/(etc|run)\/takhin/g, root.path),
+    );
+  }
+  await Deno.writeTextFile(root.join("takhin"), `#!/bin/sh\necho ${keys}`, { mode: 0o755 });
+  const env = [...manifests.matchAll(/name: (\w+), value: "?([^" ]+)/g)]
+    .map(([, name, value]) => `${name}=${value}`);
+  const path = `PATH=${root.path}:${Deno.env.get("PATH")}`;
+  await run(["env", path, "POD_NAME=takhin-1", ...env, "sh", root.join("chart", "start.sh")]);
+  return parseYaml(await Deno.readTextFile(root.join("server.yaml"))) as Record<string, string>;
+}
+
+HELM.test("Helm chart: a broker advertises the address of its own Service", async () => {
+  const annotations = { dns: "{host}" };
+  const cases: [external: object, address: string, inService: string][] = [
+    [{ host: "example.org" }, "example.org:30011", "nodePort: 30011"],
+    [{ type: "LoadBalancer", host: "k{id}.test", annotations }, "k1.test:9095", '"dns": "k1.test"'],
+    [
+      { type: "LoadBalancer", hosts: ["a", "2001:db8::1", "c"], port: 443 },
+      "[2001:db8::1]:443",
+      "port: 443",
+    ],
+  ];
+  for (const [external, address, inService] of cases) {
+    const manifests = await helm("template takhin", {
+      ...SECURED,
+      external: { enabled: true, ...external },
+    });
+    const config = await podConfig(manifests);
+    assertEquals(config["advertised.listeners"].split(",").at(-1), `EXTERNAL://${address}`);
+    assertStringIncludes(config["listener.security.protocol.map"], "EXTERNAL:SASL_SSL");
+    const service = manifests.split("\n---\n").find((each) => each.includes("pod-name: takhin-1"))!;
+    assertStringIncludes(service, inService);
+  }
+});
+
+HELM.test("Helm chart: internal topics are protected, unless the image is known to lack the config", async () => {
+  const key = "takhin.internal.topics.protect";
+  const manifests = await helm("template takhin", { external: null });
+  assertEquals((await podConfig(manifests, `takhin.http.address ${key}`))[key], "true");
+  assertEquals((await podConfig(manifests, ""))[key], "true");
+  assertEquals((await podConfig(manifests, "takhin.http.address"))[key], undefined);
 });

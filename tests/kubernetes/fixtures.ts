@@ -1,6 +1,7 @@
 /** The objects that exist before the chart is installed. */
 import { altNames, authority, certificate } from "../../lib/testing/certificates.ts";
 import { type ControlPlane, NAMESPACE } from "./control_plane.ts";
+import { GATEWAY } from "./network.ts";
 
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
 export const POD_DOMAIN = `takhin-pods.${NAMESPACE}.svc.cluster.local`;
@@ -12,7 +13,7 @@ const CA = authority({ name: "Takhin CA" });
 
 /** The contents of the TLS Secret, with a new certificate. */
 export function tlsFiles(name: string): Record<string, string> {
-  const extensions = [altNames(POD_DOMAIN, `*.${POD_DOMAIN}`, "localhost")];
+  const extensions = [altNames(POD_DOMAIN, `*.${POD_DOMAIN}`, "localhost", GATEWAY)];
   const { key, pem } = certificate({ name, issuer: CA, extensions });
   return { "tls.key": key, "tls.crt": pem, "ca.crt": CA.pem };
 }

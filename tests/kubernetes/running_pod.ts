@@ -72,10 +72,15 @@ export class RunningPod {
     }
   }
 
+  get address(): string {
+    return this.network!.address;
+  }
+
   private wrap(container: Container, command: readonly string[]): string[] {
     const { pod, host: { image, directory } } = this;
     const fields: Record<string, string> = {
       "metadata.name": this.name,
+      "status.hostIP": GATEWAY,
       "spec.nodeName": pod.spec.nodeName!,
     };
     const env = Object.fromEntries([

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { sleep } from "../support/sleep.ts";
 import type { ControlPlane } from "./control_plane.ts";
+import { checkExternalClient } from "./external_access.ts";
 import { POD_DOMAIN, tlsFiles, USERS, ZONE_LABEL } from "./fixtures.ts";
 import type { Image } from "./image.ts";
 import type { Kubelet } from "./kubelet.ts";
@@ -31,6 +32,7 @@ export class Scenario {
   async run(): Promise<void> {
     await this.step("install with TLS, users and racks", () => this.install());
     await using load = new Load(this.image, "orders");
+    await this.step("turn on external access", () => this.expose());
     await this.step("roll out a config change", () => this.rollOut());
     await this.step("wait for a node that fails during an update", () => this.failDuringUpdate());
     await this.step("allow one eviction at a time", () => this.evict());
@@ -85,6 +87,12 @@ export class Scenario {
     await assertRejects(() => this.kubelet.pod(1).exec(topics), Error, "401");
     const topic = await this.kubelet.pod(1).exec([...topics, "-u", `admin:${USERS.admin}`]);
     assertEquals(JSON.parse(topic).replicationFactor, 3);
+  }
+
+  private async expose(): Promise<void> {
+    await this.deploy({ external: { enabled: true } }, "--reuse-values");
+    this.assertSafeStops([2, 1, 0]);
+    await checkExternalClient(this.api, this.kubelet);
   }
 
   private async rollOut(): Promise<void> {
@@ -154,6 +162,8 @@ export class Scenario {
   }
 
   private async rejectChanges(): Promise<void> {
+    const renamed = { ...SECURED, fullnameOverride: "kafka" };
+    await assertRejects(() => this.upgrade(renamed), Error, "set fullnameOverride=takhin");
     for (const values of [PLAIN, { ...SECURED, controllers: 1 }]) {
       await assertRejects(() => this.upgrade(values), Error, "a rolling update cannot change");
     }

@@ -1,9 +1,14 @@
 # The guide to this chart is docs/operate/kubernetes.md.
 
+# The name of the objects (default: RELEASE-takhin), or only its second part. Neither can change
+# after the installation.
+fullnameOverride: ""
+nameOverride: ""
+
 image:
   # Required: the image that you built from deploy/Containerfile.
   repository: ""
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion. Quote a tag such as "1.0" or "007", which YAML reads as a number.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -37,6 +42,30 @@ auth:
   # Allows `auth` without `tls`. The nodes then send their super user's password unencrypted, so
   # set it only if the pod network is encrypted, as by a service mesh.
   allowPlaintext: false
+
+external:
+  # Adds a listener, and one Service per broker, for clients outside Kubernetes. It requires `tls`
+  # and `auth`.
+  enabled: false
+  # NodePort or LoadBalancer.
+  type: NodePort
+  # The host that each broker advertises. {id} is its ID, as in kafka-{id}.example.org.
+  # Default for NodePort: the IP address of the pod's Kubernetes node.
+  host: ""
+  # Instead of `host`: one name or IP address per broker, in the order of their IDs.
+  hosts: []
+  # NodePort: a broker's port is this number plus its ID.
+  firstNodePort: 30010
+  # LoadBalancer: the port of every load balancer.
+  port: 9095
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  # The Services' externalTrafficPolicy. Local preserves the clients' IP addresses.
+  trafficPolicy: Cluster
+  # For each Service. {id} and {host} in a value are replaced.
+  annotations: {}
+  # Allows external access without TLS or without authentication.
+  allowInsecure: false
 
 rack:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods are spread over its

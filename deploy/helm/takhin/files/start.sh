@@ -35,7 +35,34 @@ if [ "$id" -lt "$CONTROLLERS" ]; then
   advertised=$advertised,CONTROLLER://$host:9093
 fi
 
-cat "$chart/server.yaml" - >"$run/server.yaml" <<EOF
+if [ -n "${POD_EXTERNAL_TYPE:-}" ]; then
+  if [ -n "${POD_EXTERNAL_HOSTS:-}" ]; then
+    external_host=$(echo "$POD_EXTERNAL_HOSTS," | cut -d , -f $((id + 1)))
+  else
+    external_host=$(echo "$POD_EXTERNAL_HOST" | sed "s/{id}/$id/g")
+  fi
+  [ -n "$external_host" ] || fail "broker $id has no external address; add one to external.hosts"
+  case $external_host in *:*) external_host="[$external_host]" ;; esac
+  external_port=$POD_EXTERNAL_PORT
+  [ "$POD_EXTERNAL_TYPE" != NodePort ] || external_port=$((external_port + id))
+  listeners=$listeners,EXTERNAL://0.0.0.0:9095
+  advertised=$advertised,EXTERNAL://$external_host:$external_port
+fi
+
+# A release can pin an image that is older than the chart, and a node rejects unknown keys.
+protect=takhin.internal.topics.protect
+unsupported=
+keys=$(takhin config list) || keys=
+case $keys in
+  *"$protect"*) ;;
+  *takhin.http.address*)
+    echo "takhin: this image lacks $protect, so internal topics can be deleted; upgrade it" >&2
+    unsupported="/^\"$protect\":/d"
+    ;;
+esac
+
+sed "$unsupported" "$chart/server.yaml" >"$run/server.yaml"
+cat >>"$run/server.yaml" <<EOF
 node.id: $id
 process.roles: $roles
 listeners: $listeners

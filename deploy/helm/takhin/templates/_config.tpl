@@ -9,7 +9,7 @@ cluster.id: {{ include "takhin.clusterId" . | quote }}
 controller.quorum.voters: {{ join "," $voters | quote }}
 controller.listener.names: CONTROLLER
 inter.broker.listener.name: INTERNAL
-listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}
+listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }},EXTERNAL:{{ $protocol }}
 takhin.http.address: {{ if .Values.tls.existingSecret }}https://{{ end }}0.0.0.0:8080
 takhin.health.address: 0.0.0.0:9405
 takhin.metrics.address: 0.0.0.0:9404
@@ -42,6 +42,7 @@ listener.name.{{ . }}.plain.sasl.jaas.config: >-
 {{- $service := printf "%s.%s" $name .Release.Namespace -}}
 default.replication.factor: {{ min 3 (int .Values.replicas) }}
 min.insync.replicas: {{ if ge (int .Values.replicas) 3 }}2{{ else }}1{{ end }}
+takhin.internal.topics.protect: true
 takhin.http.names: {{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }},{{ include "takhin.podDomain" . }}
 {{- if include "takhin.hasConnectPort" . }}
 takhin.connect.address: {{ if .Values.tls.existingSecret }}https://{{ end }}0.0.0.0:8083
@@ -58,6 +59,9 @@ sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- range $key, $value := .Values.config -}}
 {{- if or (hasKey $managed $key) (has $key $perNode) -}}
 {{- fail (printf "config: the chart sets %s; remove it from your values" $key) -}}
+{{- end -}}
+{{- if include "takhin.isRounded" $value -}}
+{{- fail (printf "config: %s is too large for Helm to read exactly as a number; quote it, or use --set-string" $key) -}}
 {{- end -}}
 {{- if eq $key "takhin.http.names" }}{{ $value = printf "%s,%s" (get $config $key) $value }}{{ end -}}
 {{- $_ := set $config $key $value -}}

@@ -1,8 +1,25 @@
 {{/* The limit leaves room for the suffixes of pod names and revision labels. */}}
 {{- define "takhin.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-takhin" .Release.Name) (contains "takhin" .Release.Name) -}}
-{{- if gt (len $name) 52 }}{{ fail (printf "the name %s is longer than 52 characters; use a shorter release name" $name) }}{{ end -}}
+{{- $chart := .Values.nameOverride | default "takhin" -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $chart) (contains $chart .Release.Name)) -}}
+{{- if gt (len $name) 52 }}{{ fail (printf "the name %s is longer than 52 characters; use a shorter release name or fullnameOverride" $name) }}{{ end -}}
 {{- $name -}}
+{{- end }}
+
+{{/* Helm reads the numbers of a values file as floats, which are exact only below 2^53. */}}
+{{- define "takhin.isRounded" -}}
+{{- if and (kindIs "float64" .) (or (ge . 9007199254740992.0) (le . -9007199254740992.0)) }}true{{ end -}}
+{{- end }}
+
+{{- define "takhin.imageTag" -}}
+{{- $tag := .Values.image.tag -}}
+{{- if or (kindIs "string" $tag) (kindIs "invalid" $tag) -}}
+{{- $tag | default .Chart.AppVersion -}}
+{{- else if or (include "takhin.isRounded" $tag) (contains "." (toJson $tag)) -}}
+{{- fail (printf "image.tag was read as the number %s, which may have lost digits (1.10 becomes 1.1); quote it" (toJson $tag)) -}}
+{{- else -}}
+{{- toJson $tag -}}
+{{- end -}}
 {{- end }}
 
 {{- define "takhin.selector" -}}
@@ -42,6 +59,14 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- fail "auth without tls sends the password of the nodes' super user unencrypted; set tls.existingSecret, or auth.allowPlaintext=true if the pod network is encrypted" -}}
 {{- end -}}
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (include "takhin.name" .)).data | default dict -}}
+{{- if and .Release.IsUpgrade (not $installed) -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+{{- $isOfRelease := deepEqual .spec.selector.matchLabels (include "takhin.selector" $ | fromYaml) -}}
+{{- if and $isOfRelease (ne .metadata.name (include "takhin.name" $)) -}}
+{{- fail (printf "an upgrade cannot change the name, because the nodes would get empty volumes; set fullnameOverride=%s" .metadata.name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- range $name, $value := include "takhin.fixedValues" . | fromYaml -}}
 {{- if and (hasKey $installed $name) (ne (get $installed $name) $value) -}}
 {{- fail (printf "a rolling update cannot change %s from %s to %s; see \"Change a cluster\" in docs/operate/kubernetes.md" $name (get $installed $name) $value) -}}

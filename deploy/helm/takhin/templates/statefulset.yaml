@@ -77,7 +77,7 @@ spec:
       {{- end }}
       containers:
         - name: takhin
-          image: {{ printf "%s:%s" (required "image.repository is required: build deploy/Containerfile and push it to your registry" .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ printf "%s:%s" (required "image.repository is required: build deploy/Containerfile and push it to your registry" .Values.image.repository) (include "takhin.imageTag" .) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [sh, /etc/takhin/chart/start.sh]
           env:
@@ -90,6 +90,9 @@ spec:
             - { name: TAKHIN_CONTAINER, value: "false" }
             # The root of a volume can contain lost+found.
             - { name: TAKHIN_LOG_DIRS, value: /var/lib/takhin/data/log }
+            {{- with include "takhin.external" . }}
+            {{- include "takhin.externalEnv" (fromJson .) | nindent 12 }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -97,6 +100,9 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: controller, containerPort: 9093 }
             - { name: internal, containerPort: 9094 }
+            {{- if include "takhin.external" . }}
+            - { name: external, containerPort: 9095 }
+            {{- end }}
             - { name: http, containerPort: 8080 }
             {{- if include "takhin.hasConnectPort" . }}
             - { name: connect, containerPort: 8083 }
