@@ -5,6 +5,7 @@ import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
 import type { Ledger } from "../../connect/store/offset_records.ts";
+import { replicationSlotOf } from "../../connect/store/replication_slot.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
@@ -150,7 +151,13 @@ export class SupervisedTask {
 
   report(): TaskReport {
     const { nodeId } = this.runtime.node.services;
-    return { connector: this.connector.name, task: this.task, nodeId, ...this.state.report() };
+    return {
+      connector: this.connector.name,
+      task: this.task,
+      nodeId,
+      ...this.state.report(),
+      ...replicationSlotOf(this.connector) !== null && { hasReplicationSlot: true },
+    };
   }
 
   private async supervise(): Promise<void> {

@@ -15,6 +15,8 @@ interface AffectedTasks {
   readonly tasks: number;
   /** Describes the first of them. */
   readonly example: string;
+  /** The number of them that have a PostgreSQL replication slot. */
+  readonly slots: number;
 }
 
 export interface ConnectHealthInput {
@@ -39,7 +41,12 @@ export function connectHealthInput(
   const affected = (tasks: readonly TaskReport[], detail: (task: TaskReport) => string | null) => {
     if (tasks.length === 0) return null;
     const [{ task, connector }] = tasks;
-    return { tasks: tasks.length, example: `task ${task} of ${connector}: ${detail(tasks[0])}` };
+    const slots = tasks.filter(({ hasReplicationSlot }) => hasReplicationSlot).length;
+    return {
+      tasks: tasks.length,
+      slots,
+      example: `task ${task} of ${connector}: ${detail(tasks[0])}`,
+    };
   };
   // A task that is only starting has no error. An error may quote a record, so only its kind is shown.
   const inState = (state: TaskReport["state"]) =>
@@ -76,12 +83,12 @@ const PROBLEMS = {
   failed: {
     code: "connectTaskFailed",
     verbs: ["has failed", "have failed"],
-    remedy: `Fix the cause in the task's status, then restart the task. ${WAL_WARNING}`,
+    remedy: "Fix the cause in the task's status, then restart the task.",
   },
   restarting: {
     code: "connectTaskRestarting",
     verbs: ["is restarting after a failure", "are restarting after a failure"],
-    remedy: `Check the cause in the task's status. Restarts are automatic. ${WAL_WARNING}`,
+    remedy: "Check the cause in the task's status. Restarts are automatic.",
   },
   unassigned: {
     code: "connectTaskUnassigned",
@@ -100,9 +107,12 @@ export function* connectProblems(facts: ConnectHealthInput): Iterable<Problem> {
   for (const [name, { code, verbs: [one, many], remedy }] of Object.entries(PROBLEMS)) {
     const affected = facts[name as keyof typeof PROBLEMS];
     if (affected === null) continue;
-    const { tasks, example } = affected;
+    const { tasks, slots, example } = affected;
     const subject = pluralize(tasks, `connector task ${one}`, `connector tasks ${many}`);
-    yield { code, values: { tasks }, problem: `${subject} (${example}).`, remedy };
+    const problem = `${subject} (${example}).`;
+    yield slots > 0 && name !== "retaining"
+      ? { code, values: { tasks, slots }, problem, remedy: `${remedy} ${WAL_WARNING}` }
+      : { code, values: { tasks }, problem, remedy };
   }
   const code = "connectTaskProblem";
   for (const { connector, table, cause, remedy } of facts.problems) {

@@ -44,3 +44,16 @@ Deno.test("connect health: a problem of another node's task is reported, with or
   assertEquals(/orders|public/.test(JSON.stringify(hidden)), false);
   assertEquals([...connectProblems(hidden)].length, 1);
 });
+
+Deno.test("connect health: the remedy mentions WAL only if an affected task has a replication slot", () => {
+  for (const state of ["FAILED", "RESTARTING", "UNASSIGNED"] as const) {
+    const down = { ...HEALTHY, state, lastError: "no route" };
+    const mentionsWal = (source: TaskReport) => {
+      const [{ remedy }] = connectProblems(
+        connectHealthInput([down, { ...source, hasReplicationSlot: true }])!,
+      );
+      return remedy.includes("WAL");
+    };
+    assertEquals([mentionsWal(HEALTHY), mentionsWal(down)], [false, true], state);
+  }
+});

@@ -28,6 +28,8 @@ export interface TaskReport {
   readonly lastError: string | null;
   /** The kind of the latest failure, if there was one. */
   readonly failureKind?: FailureKind;
+  /** Set for a PostgreSQL source, whose database retains WAL while the task does not run. */
+  readonly hasReplicationSlot?: true;
   /** Older nodes omit them. */
   readonly problems?: readonly TaskProblem[];
 }

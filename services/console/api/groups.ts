@@ -61,11 +61,14 @@ export const Group = z.object({
   state: z.string().meta({ example: "Stable" }),
   coordinator: z.number().int(),
   members: Count.nullable(),
-  topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
+  topics: Count.nullable().meta({
+    description: "Topics with committed offsets, and those of a sink connector",
+  }),
   lag: Count.nullable().meta({
     description: "Consumer lag in records. For a share group, the records that are neither " +
       "acknowledged nor archived, in the partitions that have a start offset. For other groups, " +
-      "in the partitions that have a committed offset, so it is 0 if `topics` is 0",
+      "in the partitions that have a committed offset, so it is 0 if `topics` is 0. For a sink " +
+      "connector, it includes the records of partitions without a commit",
   }),
   lagSeconds: z.number().nullable().meta({
     description: "Time lag: the age of the oldest unconsumed record",
@@ -73,9 +76,14 @@ export const Group = z.object({
   trend: Trend.nullable(),
   isStalled: z.boolean().nullable().meta({
     description: "Whether the group has members, but a committed offset has not advanced for " +
-      `${STALLED_SECONDS} seconds while records were waiting. Null if unknown, and for share groups`,
+      `${STALLED_SECONDS} seconds while records were waiting. A share group is stalled if it ` +
+      "has finished no record in that time. Null if unknown",
   }),
   unavailablePartitions: UnavailableGroupPartitions,
+  uncommittedPartitions: z.array(TopicPartitions).meta({
+    description: "Non-empty partitions of the group's topics in which its position is unknown, " +
+      "because it has no committed offset. If there are any, lag is a lower bound",
+  }),
 }).meta({ id: "Group" });
 export type Group = z.infer<typeof Group>;
 export const Groups = listOf(Group, "Groups").extend({
@@ -133,6 +141,10 @@ export const ShareDetails = z.object({
   deadLetterTopic: z.string().nullable(),
   isDeadLetterTopicKnown: z.boolean().meta({
     description: "False if you lack DescribeConfigs on the group",
+  }),
+  deadLetters: Count.nullable().meta({
+    description: "Records in the dead-letter topic, including replayed ones and those of other " +
+      "groups. Null if the topic is missing, unavailable or hidden from you",
   }),
   inFlight: z.array(InFlightRange),
   inFlightUnknown: z.array(TopicPartitions).meta({
@@ -192,6 +204,7 @@ export const GroupDetails = Group.extend({
   memberDetails: z.array(GroupMember),
   partitions: z.array(GroupPartition),
   problems: z.array(Notice),
+  connector: z.string().optional().meta({ description: "The sink connector that owns the group" }),
   share: ShareDetails.optional().meta({ description: "Only for a share group" }),
   topology: Topology.optional().meta({ description: "Only for a streams group" }),
 }).meta({ id: "GroupDetails" });

@@ -4,6 +4,7 @@ import { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { ProducerIdentities } from "../../../client/producer/producer_identity.ts";
 import {
+  fetchCommittedOffsets,
   type GroupListing,
   listedGroups,
   type TopicConsumers,
@@ -15,6 +16,7 @@ import { type TieredSizes, tieredSizes } from "./topics/tiered_sizes.ts";
 import { Nodes } from "./nodes.ts";
 import { OffsetWatch } from "./groups/offset_watch.ts";
 import { RecordTimes } from "./groups/record_times.ts";
+import { withSinkStarts } from "./groups/sink_groups.ts";
 import { RefreshingCache } from "./refreshing_cache.ts";
 import { endOffsetSums, type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
 import { TopicRates } from "./topics/topic_rates.ts";
@@ -79,7 +81,11 @@ export class ClusterState {
     );
     this.consumers = new RefreshingCache<TopicConsumers>(
       clock,
-      async () => await topicConsumersOf(nodes, await this.groups.get()),
+      async () => {
+        const listing = await this.groups.get();
+        const committed = await fetchCommittedOffsets(nodes, listing.byId.values());
+        return topicConsumersOf(listing, await withSinkStarts(serviceHost, nodes, committed));
+      },
       ({ byGroup }) => byGroup.size,
       hasAllGroups,
     );

@@ -15,7 +15,7 @@ import { parseOffsetsBody } from "../../../connect/http/bodies.ts";
 import type { Notice } from "../../api/common.ts";
 import type { ConnectorChanged, ConnectorOffset, TargetState } from "../../api/connectors.ts";
 import { ConsoleError } from "../../http/console_error.ts";
-import { replicationSlotOf } from "./replication_slot.ts";
+import { replicationSlotOf } from "../../../../connect/store/replication_slot.ts";
 
 function changed({ isDryRun = false }: ConnectContext, warnings: Notice[] = []): ConnectorChanged {
   return { dryRun: isDryRun, warnings };

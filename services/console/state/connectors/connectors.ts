@@ -27,8 +27,9 @@ import {
 import { getClusterState } from "../cluster_state.ts";
 import { listPage } from "../list_page.ts";
 import type { SortValue } from "../page.ts";
-import { lagOf } from "../groups/group_lags.ts";
-import { replicationSlotOf } from "./replication_slot.ts";
+import { lagOf, uncommittedPartitions } from "../groups/group_lags.ts";
+import { withSinkStarts } from "../groups/sink_groups.ts";
+import { replicationSlotOf } from "../../../../connect/store/replication_slot.ts";
 import { describeTasks, type TaskSources } from "./tasks.ts";
 
 /** An unresponsive broker delays the response by at most this long. */
@@ -213,7 +214,7 @@ export async function offsetsOf(context: ConnectContext, name: string): Promise<
 
 /**
  * The lag of a sink whose tasks report none, such as a failed or paused one, from its committed offsets.
- * The lag stays unknown unless every partition of the group's topics has a committed offset and is
+ * The lag stays unknown unless every partition of the group's topics has a known position and is
  * available.
  */
 async function withCommittedLag(
@@ -228,12 +229,19 @@ async function withCommittedLag(
   ]);
   if (consumers === null || offsets === null) return rows;
   const mayDescribe = host.describeFilter(caller, "TOPIC");
+  // A sink that failed before it joined has no group, which only a complete listing proves.
+  const withoutGroup = rows.filter(lacksLag).map(({ name }) => sinkGroupId(name))
+    .filter((id) => !consumers.byGroup.has(id) && consumers.unavailableCoordinators.length === 0);
+  const starts = await withSinkStarts(
+    host,
+    state.nodes,
+    new Map(withoutGroup.map((id) => [id, []])),
+  );
   return rows.map((row) => {
-    const committed = lacksLag(row) ? consumers.byGroup.get(sinkGroupId(row.name)) ?? [] : [];
-    const isCovered = committed.length > 0 &&
-      committed.every(({ topic, partitions }) =>
-        mayDescribe(topic) && partitions.length === offsets.get(topic)?.ends.length
-      );
+    const id = sinkGroupId(row.name);
+    const committed = lacksLag(row) ? consumers.byGroup.get(id) ?? starts.get(id) ?? [] : [];
+    const isCovered = committed.length > 0 && committed.every(({ topic }) => mayDescribe(topic)) &&
+      uncommittedPartitions(committed, host.topics, offsets).length === 0;
     if (!isCovered) return row;
     const { lag, isComplete } = lagOf(committed, host.topics, offsets);
     return isComplete ? { ...row, lagRecords: lag } : row;

@@ -3,20 +3,12 @@
  * partition.
  */
 import type { ServiceHost } from "../../../host.ts";
-import { LATEST, listOffsets } from "../../../../client/consumer/reader.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { groupRecords } from "../../../../protocol/group_records/mod.ts";
-import { fetchStored } from "../../../../client/consumer/transactions.ts";
-import { offsetsAt } from "../../../../client/consumer/start_offsets.ts";
-import { storedBatches, type StoredRecord } from "../../../../client/consumer/stored_records.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
-import { getClusterState } from "../cluster_state.ts";
-
-/** The maximum number of records to scan. The partition also holds the records of other groups. */
-const RECORDS_MAX = 200_000;
-const FETCH_BYTES = 1024 * 1024;
+import type { StoredRecord } from "../../../../client/consumer/stored_records.ts";
+import { scanRecentRecords } from "./recent_records.ts";
 
 /** Offset commits use the record types up to this one, including the legacy type. */
 const OFFSET_COMMIT_MAX = 1;
@@ -33,10 +25,6 @@ export interface Commits {
   readonly since: number;
   /** Keyed by `partitionName`, oldest first. */
   readonly byPartition: ReadonlyMap<string, readonly Commit[]>;
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /**
@@ -66,41 +54,11 @@ export async function commitsSince(
   const byPartition = new Map<string, Commit[]>();
   const count = serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
   if (count === 0) return { since: sinceMs, byPartition };
-  const { client } = getClusterState(serviceHost).nodes;
   const partition = hashOf(groupId) % count;
-  const first = (await offsetsAt(client, GROUP_METADATA_TOPIC, [partition], sinceMs)).get(
-    partition,
-  )!;
-  const end = (await listOffsets(client, GROUP_METADATA_TOPIC, [partition], LATEST)).get(
-    partition,
-  )!;
-  const start = Math.max(first, end - RECORDS_MAX);
-  let since = start === first ? sinceMs : null;
-  const id = Buffer.from(groupId);
-  const filter = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
-  const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-  const yielder = new EventLoopYielder(serviceHost);
-  for (let offset = start; offset < end;) {
-    const positions = new Map([[partition, offset]]);
-    const fetched = (await client.withRetries(() =>
-      fetchStored(client, GROUP_METADATA_TOPIC, positions, limits)
-    ))
-      .get(partition)!;
-    yielder.resetSlice();
-    if (fetched.bytes.length === 0) break;
-    for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, filter)) {
-      since ??= firstTime;
-      for (const record of records) {
-        if (record.control !== null || record.transaction === "aborted") continue;
-        const found = parseCommit(record, groupId);
-        if (found === null) continue;
-        const commits = byPartition.get(found.name);
-        if (commits === undefined) byPartition.set(found.name, [found.commit]);
-        else commits.push(found.commit);
-      }
-      offset = nextOffset;
-      await yielder.yieldIfDue();
-    }
-  }
-  return { since: since ?? sinceMs, byPartition };
+  const scan = { topic: GROUP_METADATA_TOPIC, partition, groupId, sinceMs };
+  const since = await scanRecentRecords(serviceHost, scan, (record) => {
+    const found = parseCommit(record, groupId);
+    if (found !== null) byPartition.getOrInsert(found.name, []).push(found.commit);
+  });
+  return { since, byPartition };
 }

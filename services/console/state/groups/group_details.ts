@@ -14,13 +14,14 @@ import type { Notice } from "../../api/common.ts";
 import type { Group, GroupDetails, GroupPartition, Topology } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import type { CommittedTopic } from "./group_offsets.ts";
+import { type GroupPositions, groupPositions } from "./group_positions.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
 import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
 import { type GroupProgress, lagTrend } from "./progress.ts";
 import { shareDetails } from "./share_details.ts";
 import { NO_WORKERS_REMEDY } from "./share_problems.ts";
+import { sinksOf } from "./sink_groups.ts";
 import { StallReasons } from "./stall_reasons.ts";
 import {
   type Offsets,
@@ -52,6 +53,7 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
 function groupProblems(
   { groupId, type, state, members }: GroupDescription,
   lag: number | null,
+  connector: string | undefined,
 ): Notice[] {
   if (state === "NotReady") {
     return [{
@@ -71,6 +73,15 @@ function groupProblems(
     }];
   }
   if (members.length > 0 || lag === null || lag === 0) return [];
+  if (connector !== undefined) {
+    return [{
+      code: "connectorNotRunning",
+      message: `The group belongs to the sink connector ${connector}, which is not consuming.`,
+      remedy:
+        "Check the connector's status, then restart or resume it. Deleting the group would reset the connector's position.",
+      values: { connector },
+    }];
+  }
   return [{
     code: "noMembers",
     message: "The group has lag but no active members.",
@@ -82,23 +93,13 @@ function groupProblems(
   }];
 }
 
-/** Groups the committed offsets by topic, as `buildGroupRows` expects. */
-function byTopic(groupId: string, committed: readonly CommittedOffset[]): CommittedTopic[] {
-  return Array.from(Map.groupBy(committed, ({ topic }) => topic), ([topic, committedOffset]) => ({
-    groupId,
-    topic,
-    partitions: committedOffset.map(({ partition }) => partition),
-    offsets: committedOffset.map(({ offset }) => offset),
-  }));
-}
-
-/** The partitions that have a committed offset or are assigned to a member, sorted. */
+/** The partitions that have a position or are assigned to a member, sorted. */
 function partitionsOf(
   group: GroupDescription,
-  committed: ReadonlyMap<string, CommittedOffset>,
+  positions: GroupPositions,
 ): TopicPartition[] {
   const topicPartitions = new Map(
-    [...committed.values()].map(({ topic, partition }) => [
+    [...positions.byPartition.values()].map(({ topic, partition }) => [
       partitionName(topic, partition),
       { topic, partition },
     ]),
@@ -118,6 +119,7 @@ interface GroupSnapshot {
   /** Keyed by `partitionName`, like `owners`. */
   readonly committed: ReadonlyMap<string, CommittedOffset>;
   readonly owners: ReadonlyMap<string, string>;
+  readonly positions: GroupPositions;
   /** Keyed by topic, like the last stable offsets in `stable`. */
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
   readonly stable: ReadonlyMap<string, Offsets>;
@@ -146,10 +148,11 @@ async function partitionRow(
   const topic = serviceHost.topics.get(name);
   const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
   const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
-  const lag = committedOffset === null ? null : lagAt(committedOffset.offset, ends, partition);
-  const unconsumed = committedOffset === null || topic === undefined
+  const position = snapshot.positions.byPartition.get(key)?.offset ?? null;
+  const lag = position === null ? null : lagAt(position, ends, partition);
+  const unconsumed = position === null || topic === undefined
     ? null
-    : firstUnconsumed(topic, ends, partition, committedOffset.offset);
+    : firstUnconsumed(topic, ends, partition, position);
   const memberId = owners.get(key) ?? null;
   const progress = snapshot.progress.get(key);
   const lagSeconds = lag === null
@@ -190,7 +193,8 @@ async function committedDetails(
   const read = () => committedOffsets(cluster, groupId);
   const committed = await fromCoordinator(context, groupId, read);
   const owners = ownersOf(group);
-  const topicPartitions = partitionsOf(group, committed);
+  const positions = await groupPositions(context, groupId, committed.values());
+  const topicPartitions = partitionsOf(group, positions);
   const topics = [...new Set(topicPartitions.map(({ topic }) => topic))]
     .flatMap((name) => serviceHost.topics.get(name) ?? []);
   const [offsets, stable] = await Promise.all([
@@ -200,7 +204,7 @@ async function committedDetails(
   const { type, protocolType, coordinator: { id: coordinator } } = group;
   const listed = { groupId, type, protocolType, state: group.state, coordinator };
   const { rows: [row], progress } = await buildGroupRows(serviceHost, [listed], {
-    committed: new Map([[groupId, byTopic(groupId, [...committed.values()])]]),
+    committed: new Map([[groupId, positions.byTopic]]),
     members: new Map([[groupId, group.members.length]]),
     offsets,
   });
@@ -215,6 +219,7 @@ async function committedDetails(
     group,
     committed,
     owners,
+    positions,
     offsets,
     stable,
     progress: progress.get(groupId)!,
@@ -270,13 +275,15 @@ export async function groupDetails(context: CallerContext, groupId: string): Pro
   const group = await fromCoordinator(context, groupId, describe);
   const details = group.type === "Share" ? shareDetails : committedDetails;
   const { row, ...parts } = await details(context, group);
+  const connector = (await sinksOf(context.serviceHost, [groupId])).at(0)?.name;
   return {
     ...row,
     assignor: group.assignor,
     epoch: group.groupEpoch,
     memberDetails: group.members.map(memberJson),
     ...parts,
-    problems: groupProblems(group, row.lag),
+    problems: groupProblems(group, row.lag, connector),
+    ...connector !== undefined && { connector },
     ...group.topology && { topology: topologyJson(group.topology) },
   };
 }

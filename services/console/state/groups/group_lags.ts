@@ -7,6 +7,7 @@ import type { CommittedTopic, TopicConsumers } from "./group_offsets.ts";
 import { type LagClock, secondsSince, topicLag } from "./lag.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "./record_times.ts";
+import { missingPartitions } from "./sink_groups.ts";
 import { type TopicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
 
 interface GroupLag {
@@ -37,6 +38,25 @@ export function lagOf(
     unconsumed.push(...inTopic.unconsumed);
   }
   return { lag, unconsumed, unavailable, isComplete };
+}
+
+/** The partitions of the group's topics that may have records, but in which its position is unknown. */
+export function uncommittedPartitions(
+  committed: readonly CommittedTopic[],
+  topics: ReadonlyMap<string, TopicImage>,
+  offsets: ReadonlyMap<string, TopicOffsets>,
+): TopicPartitions[] {
+  return committed.flatMap(({ topic: name, partitions: all, share }) => {
+    const topic = topics.get(name);
+    if (topic === undefined) return [];
+    const { beginnings, ends } = offsets.get(name) ?? unknownOffsets(topic);
+    const partitions = missingPartitions(
+      topic,
+      share ? all.filter((_, i) => !share[i].isUnread) : all,
+    )
+      .filter((partition) => ends[partition] === null || ends[partition] !== beginnings[partition]);
+    return partitions.length === 0 ? [] : [{ topic: name, partitions }];
+  });
 }
 
 /** Both are a `lowerBound`. */

@@ -31,6 +31,8 @@ export interface CommittedTopic {
   readonly partitions: readonly number[];
   /** For a share group, the first unfinished offsets, or the stored start offsets if those are unknown. */
   readonly offsets: readonly number[];
+  /** If set, only this many offsets are commits. The others are where a sink connector will start. */
+  readonly commitCount?: number;
   /** Set only for a share group, whose lag omits finished records. Parallel to `partitions`. */
   readonly share?: readonly ShareProgress[];
 }
@@ -113,11 +115,10 @@ export interface TopicConsumers {
   readonly unavailableCoordinators: readonly number[];
 }
 
-export async function topicConsumersOf(
-  nodes: Nodes,
+export function topicConsumersOf(
   listing: GroupListing,
-): Promise<TopicConsumers> {
-  const byGroup = await fetchCommittedOffsets(nodes, listing.byId.values());
+  byGroup: TopicConsumers["byGroup"],
+): TopicConsumers {
   const missing = listing.byId.values().filter(({ groupId }) => !byGroup.has(groupId));
   return {
     byGroup,

@@ -8,9 +8,11 @@ import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import { type CommittedTopic, fetchCommittedOffsets, type ListedGroup } from "./group_offsets.ts";
-import { lagOf } from "./group_lags.ts";
+import { lagOf, uncommittedPartitions } from "./group_lags.ts";
 import { secondsSince } from "./lag.ts";
 import { type GroupProgress, isAnyStalled, lagTrend, progressOf } from "./progress.ts";
+import { isShareGroupStalled } from "./share_stall.ts";
+import { withSinkStarts } from "./sink_groups.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
@@ -86,12 +88,21 @@ export async function buildGroupRows(
       lagSeconds,
       trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), lagSeconds, isIdle) : null,
       // Without a committed offset, the group's position depends on its `auto.offset.reset`.
-      isStalled: partitions === undefined
-        ? null
-        : isAnyStalled(partitions, isComplete && ofGroup.length > 0),
+      isStalled: partitions === undefined ? null : isAnyStalled(
+        partitions,
+        isComplete && ofGroup.some(({ commitCount }) => commitCount !== 0),
+      ),
       unavailablePartitions: unavailable,
+      uncommittedPartitions: uncommittedPartitions(ofGroup ?? [], topics, offsets),
     };
   });
+  await Promise.all(
+    rows.filter(({ type }) => type === "Share").map(async (row) => {
+      const facts = { ...row, committed: committed.get(row.groupId) ?? [] };
+      row.isStalled = await isShareGroupStalled(serviceHost, facts);
+      if (row.isStalled) row.trend = "growing";
+    }),
+  );
   return { rows, progress };
 }
 
@@ -102,7 +113,9 @@ export async function currentGroupRows(
 ): Promise<GroupRows> {
   const state = getClusterState(serviceHost);
   const [committed, members] = await Promise.all([
-    fetchCommittedOffsets(state.nodes, groups),
+    fetchCommittedOffsets(state.nodes, groups).then((all) =>
+      withSinkStarts(serviceHost, state.nodes, all)
+    ),
     memberCounts(state, groups),
   ]);
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
@@ -195,8 +208,13 @@ export async function groupsPage(
   };
   const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
+  const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
+  const { rows } = await currentGroupRows(serviceHost, items);
   return {
-    items: (await currentGroupRows(serviceHost, items)).rows,
+    items: rows.map((row) => ({
+      ...row,
+      uncommittedPartitions: row.uncommittedPartitions.filter(({ topic }) => canDescribe(topic)),
+    })),
     total,
     next,
     unavailableCoordinators: ascending(unavailable),

@@ -10,6 +10,7 @@ import type { GroupHistory } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { type Commit, type Commits, commitsSince } from "./commit_history.ts";
+import { groupPositions } from "./group_positions.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { NO_RECORD, type Offsets, offsetsAt } from "../topics/topic_offsets.ts";
 
@@ -62,12 +63,13 @@ export async function groupHistory(context: CallerContext, groupId: string): Pro
   const { nodes } = getClusterState(serviceHost);
   // The coordinator authorizes the caller here. A nonexistent group has no offsets, so describing
   // it then throws.
-  const committed = await fromCoordinator(
+  const offsets = await fromCoordinator(
     context,
     groupId,
     () => committedOffsets(cluster, groupId),
   );
-  if (committed.size === 0) await describeAnyGroup(cluster, groupId);
+  if (offsets.size === 0) await describeAnyGroup(cluster, groupId);
+  const { byPartition: committed } = await groupPositions(context, groupId, offsets.values());
   const now = Math.round(serviceHost.clock.now());
   const names = new Set([...committed.values()].map(({ topic }) => topic));
   const topics = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);

@@ -26,8 +26,8 @@ const IDLE_WITHOUT_MEMBERS_MS = 10_000;
 const CAUGHT_UP_SECONDS = 60;
 
 /** The maximum number of concurrent history lookups, and how long a request waits for them. */
-const LOOKUPS_MAX = 8;
-const LOOKUP_WAIT_MS = 1_000;
+export const LOOKUPS_MAX = 8;
+export const LOOKUP_WAIT_MS = 1_000;
 
 /** The maximum number of consecutive transaction markers that are skipped. */
 const MARKERS_MAX = 8;
@@ -67,7 +67,7 @@ function waitingIn(
   return committed.flatMap((each) => {
     const [topic, logs] = [serviceHost.topics.get(each.topic), offsets.get(each.topic)];
     if (topic === undefined || logs === undefined) return [];
-    return each.partitions.flatMap((partition, i) => {
+    return each.partitions.slice(0, each.commitCount).flatMap((partition, i) => {
       const next = firstUnconsumed(topic, logs, partition, each.offsets[i]);
       if (next === null) return [];
       const key = `${topic.id}/${partition}/${groupId}`;

@@ -19,10 +19,27 @@ import { type ConfigValues, shareConfigWarnings } from "./share_problems.ts";
 
 const offsetText = (offset: number | null | undefined) => offset == null ? null : String(offset);
 
-function shareJson({ ranges, unknown }: InFlightRecords, configs: ConfigValues): ShareDetails {
+async function countDeadLetters(
+  { serviceHost, caller }: CallerContext,
+  configs: ConfigValues,
+): Promise<number | null> {
+  const topic = serviceHost.topics.get(configs[DEAD_LETTER_TOPIC] ?? "");
+  if (topic === undefined || !serviceHost.describeFilter(caller, "TOPIC")(topic.name)) return null;
+  const logs = await topicOffsets(getClusterState(serviceHost).nodes, [topic]);
+  const { beginnings, ends } = logs.get(topic.name) ?? unknownOffsets(topic);
+  if (beginnings.includes(null) || ends.includes(null)) return null;
+  return ends.reduce((sum: number, end, i) => sum + Math.max(0, end! - beginnings[i]!), 0);
+}
+
+function shareJson(
+  { ranges, unknown }: InFlightRecords,
+  configs: ConfigValues,
+  deadLetters: number | null,
+): ShareDetails {
   return {
     deadLetterTopic: configs[DEAD_LETTER_TOPIC] || null,
     isDeadLetterTopicKnown: DEAD_LETTER_TOPIC in configs,
+    deadLetters,
     inFlight: ranges.map((range) => ({
       ...range,
       firstOffset: String(range.firstOffset),
@@ -56,6 +73,7 @@ export async function shareDetails(
     [{ groupId, type, protocolType, state: group.state, coordinator }],
     { committed, members: new Map([[groupId, members.length]]), offsets },
   );
+  const isStalled = row.isStalled === true;
   const started = new Set(
     visible.filter(({ startOffset }) => startOffset !== null)
       .map(({ topic, partition }) => partitionName(topic, partition)),
@@ -81,16 +99,22 @@ export async function shareDetails(
         lagSeconds,
         trend: lag === null
           ? null
-          : lagTrend(state.trends.observe(`${groupId}/${name}`, lag), lagSeconds),
+          : lagTrend(state.trends.observe(`${groupId}/${name}`, lag), lagSeconds, isStalled),
         memberId: null,
         problems: [],
       };
     });
   });
-  const share = shareJson(inFlight, configs);
+  const share = shareJson(inFlight, configs, await countDeadLetters(context, configs));
   return {
     row,
-    partitions: await diagnoseShareGroup(context, { group, configs, inFlight, partitions }),
+    partitions: await diagnoseShareGroup(context, {
+      group,
+      configs,
+      inFlight,
+      partitions,
+      isStalled,
+    }),
     share: isReplayGroupId(groupId) ? { ...share, warnings: [] } : share,
   };
 }

@@ -40,6 +40,8 @@ export interface ShareSnapshot {
   readonly configs: ConfigValues;
   readonly inFlight: InFlightRecords;
   readonly partitions: readonly GroupPartition[];
+  /** Whether the whole group is stalled. */
+  readonly isStalled: boolean;
 }
 
 const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
@@ -138,7 +140,8 @@ export async function diagnoseShareGroup(
       finished,
       ranges,
       counts,
-      isStalled: state.now - sinceMs > STALLED_SECONDS * 1000,
+      isStalled: state.now - sinceMs > STALLED_SECONDS * 1000 ||
+        (snapshot.isStalled && (row.lagSeconds ?? 0) >= STALLED_SECONDS),
       isAtOpenTransaction,
     }, configs);
     if (!isAtOpenTransaction) return problems;

@@ -25,7 +25,7 @@ const RESPONSE_MS_MAX = 4_000;
 const STATE_READS_MAX = 2_000;
 
 /** The stored states Acknowledged and Archived. */
-const FINISHED_STATES: readonly number[] = [2, 4];
+export const FINISHED_STATES: readonly number[] = [2, 4];
 
 export interface ShareProgress {
   /** Null if the partition is unavailable, or if `isUnread`. */

@@ -1,10 +1,11 @@
 /** The replication state of partitions, from the metadata and from which brokers respond now. */
-import { isInternalTopic, type PartitionImage, type TopicImage } from "../../../host.ts";
+import type { PartitionImage, TopicImage } from "../../../host.ts";
 import { SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { ClusterPartition, PartitionState } from "../../api/brokers.ts";
 import type { Node } from "../../api/cluster.ts";
 import { isUnavailable, type Liveness } from "../availability.ts";
+import { holdsInternalState } from "../topics/internal_state.ts";
 
 /** A dead broker stays in the ISR until it is fenced, which never happens without a quorum. */
 function outOfSyncReplicas(
@@ -107,7 +108,7 @@ export class PartitionTotals {
     }
     if (!isVisible) return;
     if (topic.name === SCHEMAS_TOPIC) this.schemasPartitions = topic.partitions.length;
-    if (isInternalTopic(topic.name)) this.internalPartitions += topic.partitions.length;
+    if (holdsInternalState(topic.name)) this.internalPartitions += topic.partitions.length;
     else {
       this.topics++;
       this.partitions += topic.partitions.length;

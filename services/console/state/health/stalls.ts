@@ -37,7 +37,7 @@ function* suspectsOf(
     yield;
     const group = byId.get(groupId);
     if (!lag || (seconds !== null && seconds < STALLED_SECONDS) || group === undefined) continue;
-    if (group.type === "Share" || !hasMembers(group) || !canDescribe(groupId)) continue;
+    if (!hasMembers(group) || !canDescribe(groupId)) continue;
     suspects.push({ group, seconds: seconds ?? 0 });
   }
   return suspects.sort((a, b) => b.seconds - a.seconds).map(({ group }) => group);
@@ -45,7 +45,7 @@ function* suspectsOf(
 
 interface StalledGroup {
   readonly groupId: string;
-  /** By `partitionName`. */
+  /** By `partitionName`. Empty for a share group, which stalls as a whole. */
   readonly partitions: readonly string[];
 }
 
@@ -59,7 +59,9 @@ async function stalledGroups({ serviceHost, caller }: CallerContext) {
   const { rows, progress } = await currentGroupRows(serviceHost, inspected);
   const stalled = rows.filter(({ isStalled }) => isStalled).map(({ groupId }): StalledGroup => ({
     groupId,
-    partitions: [...progress.get(groupId)!].flatMap(([name, each]) => each.isStalled ? name : []),
+    partitions: [...progress.get(groupId) ?? []].flatMap(([name, each]) =>
+      each.isStalled ? name : []
+    ),
   }));
   const isComplete = lags.isComplete && inspected.length === suspects.length &&
     rows.every(({ isStalled }) => isStalled !== null);
@@ -108,13 +110,15 @@ function transactionIssue(transaction: Transaction): Issue {
   };
 }
 
-function groupIssue({ groupId }: StalledGroup): Issue {
+function groupIssue({ groupId, partitions }: StalledGroup): Issue {
   return {
     code: "groupStalled",
     severity: "warning",
     nodeIds: [],
     message: `Consumer group "${groupId}" is stalled: it has members and records are waiting, ` +
-      "but a committed offset does not advance.",
+      (partitions.length === 0
+        ? "but it finishes none of them."
+        : "but a committed offset does not advance."),
     remedy: "The group's page shows the stalled partitions and the cause.",
     values: { groupId },
     since: null,
@@ -130,7 +134,7 @@ export async function findStalls(context: CallerContext): Promise<Stalls> {
   // A group that waits only for an open transaction is a symptom of that transaction.
   const blocked = new Set(blocking.flatMap(partitionsOf));
   const stalled = groups.stalled.filter(({ partitions }) =>
-    partitions.some((name) => !blocked.has(name))
+    partitions.length === 0 || partitions.some((name) => !blocked.has(name))
   );
   const issues = [
     ...blocking.slice(0, LISTED_MAX).map(transactionIssue),

@@ -10,16 +10,16 @@ import { useGroupsText } from "../../text/groups.ts";
 import { type FormatTotal, useTotal } from "../../text/unavailable.ts";
 import type { Column, Sort } from "../../ui/grid.tsx";
 import { ListGrid } from "../list_view.tsx";
-import { knownLag } from "./known_lag.ts";
+import { knownLag, omittedPartitions } from "./known_lag.ts";
 import { GroupState, TimeLag } from "./state.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
 
 function GroupTimeLag({ group }: { readonly group: Group }) {
   const total = useTotal();
-  const { trend, isStalled, unavailablePartitions } = group;
+  const { trend, isStalled } = group;
   const { lagSeconds } = knownLag(group);
-  const format = (seconds: number) => total(seconds, unavailablePartitions, duration);
+  const format = (seconds: number) => total(seconds, omittedPartitions(group), duration);
   return <TimeLag seconds={lagSeconds} trend={trend} isStalled={isStalled} format={format} />;
 }
 
@@ -74,7 +74,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       width: "minmax(100px, 1fr)",
       isNumber: true,
       sort: "lag",
-      cell: (group) => total(knownLag(group).lag, group.unavailablePartitions),
+      cell: (group) => total(knownLag(group).lag, omittedPartitions(group)),
     },
     {
       id: "lagSeconds",

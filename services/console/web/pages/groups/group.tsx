@@ -4,7 +4,7 @@ import type { GroupDetails } from "../../../api/groups.ts";
 import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { duration } from "../../format.ts";
+import { count, duration } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
@@ -17,7 +17,7 @@ import { GroupConfigs } from "./configs.tsx";
 import { DeleteGroup } from "./delete.tsx";
 import { DeleteOffsets } from "./delete_offsets.tsx";
 import { InFlight } from "./in_flight.tsx";
-import { knownLag } from "./known_lag.ts";
+import { knownLag, omittedPartitions } from "./known_lag.ts";
 import { LagChart } from "./lag_chart.tsx";
 import { Members } from "./members.tsx";
 import { GroupPartitions } from "./partitions.tsx";
@@ -35,6 +35,8 @@ const useText = texts({
   delete: "Delete",
   replay: "Replay dead letters…",
   deadLetterTopic: "Dead-letter topic: ",
+  deadLetters: (records: string) => ` (${pluralize(records, "record")})`,
+  connector: "Connector: ",
   partitions: "Partitions",
   "in-flight": "In flight",
   members: "Members",
@@ -52,6 +54,8 @@ const useText = texts({
   delete: "删除",
   replay: "死信重投…",
   deadLetterTopic: "死信主题：",
+  deadLetters: (records: string) => `（${records} 条消息）`,
+  connector: "连接器：",
   partitions: "分区",
   "in-flight": "处理中",
   members: "成员",
@@ -78,7 +82,7 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
   // A share group's lag is also unknown in a partition that it has not fetched from yet.
   const missing = group.share
     ? group.partitions.filter(({ lag }) => lag === null)
-    : group.unavailablePartitions;
+    : omittedPartitions(group);
   const { lag } = knownLag(group);
   const deadLetterTopic = group.share?.deadLetterTopic;
   return (
@@ -96,10 +100,17 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
         </span>
       )}
       {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
+      {group.connector && (
+        <span>
+          {text.connector}
+          <a href={linkTo(["connectors", group.connector])}>{group.connector}</a>
+        </span>
+      )}
       {deadLetterTopic && (
         <span>
           {text.deadLetterTopic}
           <a href={linkTo(["topics", deadLetterTopic])}>{deadLetterTopic}</a>
+          {group.share?.deadLetters != null && text.deadLetters(count(group.share.deadLetters))}
         </span>
       )}
     </>

@@ -1,7 +1,7 @@
 /** A group's problems by cause, each with the actions that fix it. */
 import { type ReactNode, useState } from "react";
 import type { Notice } from "../../../api/common.ts";
-import type { GroupDetails, GroupPartition } from "../../../api/groups.ts";
+import type { GroupDetails, GroupPartition, TopicPartitions } from "../../../api/groups.ts";
 import { useHasRole } from "../../data/me.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
@@ -23,6 +23,9 @@ const useText = texts({
   viewTopology: "View topology",
   deleteOffsets: "Delete offsets…",
   heldBy: (client: string, host: string) => `, held by ${client} on ${host}`,
+  viewConnector: "View connector",
+  uncommitted: (partitions: string) =>
+    `The lag omits partitions without a committed offset: ${partitions}`,
   editConfigs: "Open configuration",
 }, {
   partitions: (partitions: string) => `分区：${partitions}`,
@@ -36,6 +39,8 @@ const useText = texts({
   viewTopology: "查看拓扑",
   deleteOffsets: "删除位移…",
   heldBy: (client: string, host: string) => `，由 ${host} 上的 ${client} 持有`,
+  viewConnector: "查看连接器",
+  uncommitted: (partitions: string) => `积压未计入没有已提交位移的分区：${partitions}`,
   editConfigs: "打开配置",
 });
 
@@ -59,6 +64,14 @@ interface ProblemCauseProps extends ProblemCause {
 }
 
 const nameOf = ({ topic, partition }: GroupPartition) => `${topic}-${partition}`;
+
+function namesOf(topics: readonly TopicPartitions[] = []): string[] {
+  return topics.flatMap(({ topic, partitions }) => partitions.map((each) => `${topic}-${each}`));
+}
+
+function shortList(names: readonly string[]): string {
+  return names.slice(0, LISTED_MAX).join(", ") + (names.length > LISTED_MAX ? ", …" : "");
+}
 
 /** One transaction is one problem, although its message differs between partitions. */
 function causeOf({ code, message, values }: Notice): string {
@@ -113,9 +126,7 @@ function FixRows<T>(
 
 function usePartitionList(): (partitions: readonly GroupPartition[]) => string {
   const text = useText();
-  return (partitions) =>
-    text.partitions(partitions.slice(0, LISTED_MAX).map(nameOf).join(", ")) +
-    (partitions.length > LISTED_MAX ? ", …" : "");
+  return (partitions) => text.partitions(shortList(partitions.map(nameOf)));
 }
 
 function TransactionFix({ notice, partitions }: ProblemCauseProps) {
@@ -191,6 +202,16 @@ function TopologyFix({ group }: ProblemCauseProps) {
   );
 }
 
+function ConnectorFix({ group }: ProblemCauseProps) {
+  const text = useText();
+  const link = linkTo(["connectors", group.connector!]);
+  return (
+    <FixRow>
+      <LinkButton small href={link}>{text.viewConnector}</LinkButton>
+    </FixRow>
+  );
+}
+
 function InFlightFixes({ group, notice, partitions }: ProblemCauseProps) {
   const text = useText();
   const canRead = useHasRole("read");
@@ -233,6 +254,7 @@ const FIXES: Readonly<Partial<Record<string, (props: ProblemCauseProps) => React
   noMembers: RecordFixes,
   largeBatch: RecordFixes,
   noMember: UnassignedFixes,
+  connectorNotRunning: ConnectorFix,
   topologyNotReady: TopologyFix,
   windowBlocked: InFlightFixes,
   windowFull: InFlightFixes,
@@ -245,12 +267,14 @@ const FIXES: Readonly<Partial<Record<string, (props: ProblemCauseProps) => React
 };
 
 export function GroupProblems({ group, onFix }: Pick<ProblemCauseProps, "group" | "onFix">) {
+  const text = useText();
   const outage = useUnavailableText();
   const problems = problemsOf(group);
-  const unavailable = group.unavailablePartitions.flatMap(({ topic, partitions }) =>
-    partitions.map((partition) => `${topic}-${partition}`)
-  );
-  if (problems.length + unavailable.length === 0) return null;
+  const unavailable = namesOf(group.unavailablePartitions);
+  // The table already shows the partitions that are assigned to a member.
+  const listed = new Set(group.partitions.map(nameOf));
+  const unlisted = namesOf(group.uncommittedPartitions).filter((name) => !listed.has(name));
+  if (problems.length + unavailable.length + unlisted.length === 0) return null;
   return (
     <div className="problems group-problems">
       {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
@@ -262,6 +286,7 @@ export function GroupProblems({ group, onFix }: Pick<ProblemCauseProps, "group" 
           </ServerNotice>
         );
       })}
+      {unlisted.length > 0 && <p className="muted">{text.uncommitted(shortList(unlisted))}</p>}
     </div>
   );
 }

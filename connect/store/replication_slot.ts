@@ -1,5 +1,5 @@
 /** Finds the PostgreSQL replication slot of a connector without loading its plugin. */
-import type { StoredConnector } from "../../../../connect/store/connector.ts";
+import type { StoredConnector } from "./connector.ts";
 
 /** The class of the PostgreSQL source, and its aliases. */
 const POSTGRES_SOURCE = [

@@ -1,5 +1,5 @@
-import { Catalog } from "../../../../connect/plugins/catalog.ts";
-import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { Catalog } from "../plugins/catalog.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { replicationSlotOf } from "./replication_slot.ts";
 
 Deno.test("replicationSlotOf: matches the PostgreSQL source's names and its default slot", async () => {
