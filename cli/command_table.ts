@@ -3,17 +3,31 @@
  * name and summary for the help and for completion. `command_table_test.ts` checks that they match.
  */
 import type { CommandEntry } from "./command.ts";
+import { withExplicitDryRun } from "./dry_run.ts";
+
+/**
+ * A command is destructive if it can delete or irreversibly replace records, replicas, offsets, schemas,
+ * credentials or configs. It must then have `--dry-run`, and a case in `dry_run_test.ts`.
+ */
+type ClassifiedEntry =
+  & CommandEntry
+  & (
+    | { readonly isReadOnly: true; readonly isDestructive?: never }
+    | { readonly isReadOnly?: never; readonly isDestructive: boolean }
+  );
 
 /** All commands, in the order that the help lists them. */
-export const COMMAND_TABLE: readonly CommandEntry[] = [
+export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
   {
     name: "start",
     summary: "Start a node (broker and controller) or a local cluster",
+    isDestructive: false,
     load: async () => (await import("./commands/start.ts")).start,
   },
   {
     name: "topic create",
     summary: "Create a topic",
+    isDestructive: false,
     load: async () => (await import("./commands/topic.ts")).topicCreate,
   },
   {
@@ -31,16 +45,19 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "topic delete",
     summary: "Delete topics and all their records",
+    isDestructive: true,
     load: async () => (await import("./commands/topic.ts")).topicDelete,
   },
   {
     name: "topic alter",
     summary: "Add partitions to a topic or change its configs",
+    isDestructive: true,
     load: async () => (await import("./commands/topic.ts")).topicAlter,
   },
   {
     name: "produce",
     summary: "Write lines from standard input or a file to a topic",
+    isDestructive: false,
     load: async () => (await import("./commands/produce.ts")).produce,
   },
   {
@@ -52,6 +69,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "import",
     summary: "Import records from a CSV, JSON Lines or JSON file into a topic",
+    isDestructive: false,
     load: async () => (await import("./commands/import.ts")).importCommand,
   },
   {
@@ -87,26 +105,40 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "group alter",
     summary: "Change a group's configs",
+    isDestructive: true,
     load: async () => (await import("./commands/group_config.ts")).groupAlter,
   },
   {
     name: "group reset-offsets",
     summary: "Reset a group's offsets (dry run without --execute)",
-    load: async () => (await import("./commands/reset_offsets.ts")).groupResetOffsets,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun(
+        (await import("./commands/reset_offsets.ts")).groupResetOffsets,
+        "execute",
+      ),
   },
   {
     name: "group delete-offsets",
     summary: "Delete a group's offsets for a topic (dry run without --execute)",
-    load: async () => (await import("./commands/reset_offsets.ts")).groupDeleteOffsets,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun(
+        (await import("./commands/reset_offsets.ts")).groupDeleteOffsets,
+        "execute",
+      ),
   },
   {
     name: "group replay",
     summary: "Replay a share group's dead letters (dry run without --execute)",
-    load: async () => (await import("./commands/group_replay.ts")).groupReplay,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun((await import("./commands/group_replay.ts")).groupReplay, "execute"),
   },
   {
     name: "group delete",
     summary: "Delete empty groups and their offsets",
+    isDestructive: true,
     load: async () => (await import("./commands/group.ts")).groupDelete,
   },
   {
@@ -124,6 +156,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "schema register",
     summary: "Register a schema as the next version of a subject",
+    isDestructive: false,
     load: async () => (await import("./commands/schema.ts")).schemaRegister,
   },
   {
@@ -135,11 +168,13 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "schema compatibility",
     summary: "Set the compatibility level of a subject",
+    isDestructive: false,
     load: async () => (await import("./commands/schema.ts")).schemaCompatibility,
   },
   {
     name: "schema delete",
     summary: "Delete a subject or one of its versions",
+    isDestructive: true,
     load: async () => (await import("./commands/schema.ts")).schemaDelete,
   },
   {
@@ -163,16 +198,19 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "connector create",
     summary: "Create a connector",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/configure.ts")).connectorCreate,
   },
   {
     name: "connector apply",
     summary: "Create a connector, or replace its config",
+    isDestructive: true,
     load: async () => (await import("./commands/connector/configure.ts")).connectorApply,
   },
   {
     name: "connector alter",
     summary: "Change some of a connector's configs",
+    isDestructive: true,
     load: async () => (await import("./commands/connector/configure.ts")).connectorAlter,
   },
   {
@@ -184,31 +222,37 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "connector pause",
     summary: "Pause a connector's tasks",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorPause,
   },
   {
     name: "connector resume",
     summary: "Resume a paused or stopped connector",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorResume,
   },
   {
     name: "connector stop",
     summary: "Shut down a connector's tasks, and keep its config",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorStop,
   },
   {
     name: "connector restart",
     summary: "Restart a connector and its tasks",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorRestart,
   },
   {
     name: "connector snapshot",
     summary: "Take a new snapshot of some of a source's tables",
+    isDestructive: false,
     load: async () => (await import("./commands/connector/snapshot.ts")).connectorSnapshot,
   },
   {
     name: "connector delete",
     summary: "Delete a connector",
+    isDestructive: true,
     load: async () => (await import("./commands/connector/lifecycle.ts")).connectorDelete,
   },
   {
@@ -220,12 +264,22 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "connector set-offsets",
     summary: "Set offsets of a stopped connector",
-    load: async () => (await import("./commands/connector/offsets.ts")).connectorSetOffsets,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun(
+        (await import("./commands/connector/offsets.ts")).connectorSetOffsets,
+        "execute",
+      ),
   },
   {
     name: "connector reset-offsets",
     summary: "Delete all offsets of a stopped connector",
-    load: async () => (await import("./commands/connector/offsets.ts")).connectorResetOffsets,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun(
+        (await import("./commands/connector/offsets.ts")).connectorResetOffsets,
+        "execute",
+      ),
   },
   {
     name: "connector plugins",
@@ -242,6 +296,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "client list",
     summary: "List the clients connected to a node",
+    isDestructive: false,
     load: async () => (await import("./commands/client.ts")).clientList,
   },
   {
@@ -253,11 +308,13 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "user add",
     summary: "Create a SCRAM user or change a user's password",
+    isDestructive: true,
     load: async () => (await import("./commands/user.ts")).userAdd,
   },
   {
     name: "user remove",
     summary: "Remove a SCRAM user and end their connections, sessions and connectors",
+    isDestructive: true,
     load: async () => (await import("./commands/user.ts")).userRemove,
   },
   {
@@ -269,16 +326,19 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "acl add",
     summary: "Add ACLs that allow or deny operations for a user",
+    isDestructive: false,
     load: async () => (await import("./commands/acl.ts")).aclAdd,
   },
   {
     name: "acl remove",
     summary: "Remove ACLs",
+    isDestructive: true,
     load: async () => (await import("./commands/acl.ts")).aclRemove,
   },
   {
     name: "api-key create",
     summary: "Create an API key for the console, schema registry and REST proxy",
+    isDestructive: false,
     load: async () => (await import("./commands/api_key.ts")).apiKeyCreate,
   },
   {
@@ -290,6 +350,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "api-key revoke",
     summary: "Revoke an API key immediately on all nodes",
+    isDestructive: true,
     load: async () => (await import("./commands/api_key.ts")).apiKeyRevoke,
   },
   {
@@ -307,6 +368,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "broker alter",
     summary: "Change a broker's configs, or the cluster-wide defaults",
+    isDestructive: true,
     load: async () => (await import("./commands/broker/alter.ts")).brokerAlter,
   },
   {
@@ -324,21 +386,25 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "cluster rebalance",
     summary: "Balance replicas and leaders across brokers with the fewest moves",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/rebalance.ts")).clusterRebalance,
   },
   {
     name: "cluster set-min-isr",
     summary: "Set min.insync.replicas for the cluster and its internal topics",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/min_isr.ts")).clusterSetMinIsr,
   },
   {
     name: "cluster drain",
     summary: "Move all replicas off a broker before removing it",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/rebalance.ts")).clusterDrain,
   },
   {
     name: "cluster elect-leaders",
     summary: "Elect the preferred leaders, or run an unclean election",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/rebalance.ts")).clusterElectLeaders,
   },
   {
@@ -350,32 +416,39 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "cluster cancel",
     summary: "Cancel partition reassignments",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/reassignments.ts")).clusterCancel,
   },
   {
     name: "cluster throttle",
     summary: "Show, change or remove the throttles of reassignments",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/throttle.ts")).clusterThrottle,
   },
   {
     name: "cluster add-voter",
     summary: "Add a controller to the metadata quorum",
+    isDestructive: false,
     load: async () => (await import("./commands/cluster/members.ts")).clusterAddVoter,
   },
   {
     name: "cluster remove-voter",
     summary: "Remove a controller from the metadata quorum",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/members.ts")).clusterRemoveVoter,
   },
   {
     name: "cluster unregister",
     summary: "Unregister a broker that has been permanently removed",
+    isDestructive: true,
     load: async () => (await import("./commands/cluster/members.ts")).clusterUnregister,
   },
   {
     name: "cluster recover",
     summary: "Make one controller the only voter after a permanent loss of quorum",
-    load: async () => (await import("./commands/cluster/recover.ts")).clusterRecover,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun((await import("./commands/cluster/recover.ts")).clusterRecover, "apply"),
   },
   {
     name: "snapshot create",
@@ -386,27 +459,33 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "snapshot verify",
     summary: "Verify that a snapshot is complete and not corrupt",
+    isDestructive: false,
     load: async () => (await import("./commands/snapshot.ts")).snapshotVerify,
   },
   {
     name: "snapshot restore",
     summary: "Restore a snapshot into a new data directory",
+    isDestructive: false,
     load: async () => (await import("./commands/snapshot.ts")).snapshotRestore,
   },
   {
     name: "remote status",
     summary: "Show the cluster checkpoint and the partitions in the object store",
+    isDestructive: false,
     load: async () => (await import("./commands/remote/inspect.ts")).remoteStatus,
   },
   {
     name: "remote verify",
     summary: "Verify that the object store is complete and not corrupt",
+    isDestructive: false,
     load: async () => (await import("./commands/remote/inspect.ts")).remoteVerify,
   },
   {
     name: "remote restore",
     summary: "Restore a cluster from its object store after all disks were lost",
-    load: async () => (await import("./commands/remote/restore.ts")).remoteRestore,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun((await import("./commands/remote/restore.ts")).remoteRestore, "apply"),
   },
   {
     name: "debug bundle",
@@ -417,71 +496,86 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "dump-log",
     summary: "Print and verify log segment, index and snapshot files",
+    isDestructive: false,
     load: async () => (await import("./commands/dump_log.ts")).dumpLog,
   },
   {
     name: "log repair",
     summary: "Find and remove corrupt batches in a partition directory",
-    load: async () => (await import("./commands/log_repair.ts")).logRepair,
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun((await import("./commands/log_repair.ts")).logRepair, "apply"),
   },
   {
     name: "config check",
     summary: "Validate a configuration without starting a node",
+    isDestructive: false,
     load: async () => (await import("./commands/config.ts")).configCheck,
   },
   {
     name: "config show",
     summary: "Show the effective value and source of each configuration key",
+    isDestructive: false,
     load: async () => (await import("./commands/config.ts")).configShow,
   },
   {
     name: "config list",
     summary: "List all configuration keys with their defaults and descriptions",
+    isDestructive: false,
     load: async () => (await import("./commands/config.ts")).configList,
   },
   {
     name: "profile create",
     summary: "Save a cluster's address and credentials as a profile",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileCreate,
   },
   {
     name: "profile set",
     summary: "Change a profile",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileSet,
   },
   {
     name: "profile use",
     summary: "Select the profile that commands use by default",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileUse,
   },
   {
     name: "profile list",
     summary: "List profiles",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileList,
   },
   {
     name: "profile current",
     summary: "Print the name of the profile in effect",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileCurrent,
   },
   {
     name: "profile show",
     summary: "Show a profile's properties, without its secrets",
+    isDestructive: false,
     load: async () => (await import("./commands/profile.ts")).profileShow,
   },
   {
     name: "profile delete",
     summary: "Delete a profile",
+    isDestructive: true,
     load: async () => (await import("./commands/profile.ts")).profileDelete,
   },
   {
     name: "completion",
     summary: "Print a completion script for bash, zsh or fish",
+    isDestructive: false,
     load: async () => (await import("./commands/completion.ts")).completion,
   },
   {
     name: "version",
     summary: "Print the Takhin and Deno versions",
+    isDestructive: false,
     load: async () => (await import("./commands/version.ts")).version,
   },
 ];

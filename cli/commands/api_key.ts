@@ -30,6 +30,7 @@ import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 /** Bounds the retries against a broker whose metadata may lag behind the controller. */
 const LOOKUPS_MAX = 10;
@@ -173,11 +174,17 @@ export const apiKeyRevoke: Command = {
   name: "api-key revoke",
   summary: "Revoke an API key immediately on all nodes",
   usage: "api-key revoke NAME [OPTION]...",
-  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  options: { ...CONNECT_OPTIONS, "dry-run": DRY_RUN_OPTION, json: JSON_OPTION },
   run(args) {
     const name = nameFrom(args);
     return withCluster(args, async (cluster) => {
       const existed = await exists(cluster, name, true);
+      if (args.has("dry-run")) {
+        const key = (await describe(cluster)).find((each) => each.name === name);
+        if (key === undefined) throw new InputError(`API key ${redactSecrets(name)} not found`);
+        const text = `Would revoke API key ${name} (role ${key.role}, created ${key.created}).`;
+        return reportDryRun(args, { ...key, revoked: false }, text);
+      }
       // Stale metadata must never prevent a revocation.
       await writeConfigs(cluster, brokerResource(), [[apiKeyConfig(name), null]]);
       if (!existed) throw new InputError(`API key ${redactSecrets(name)} not found`);

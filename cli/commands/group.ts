@@ -34,13 +34,14 @@ import {
   onlyArgument,
   PROGRAM,
 } from "../command.ts";
-import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connection/connect.ts";
+import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult, UNKNOWN } from "../format/result.ts";
 import { type Cell, table } from "../format/table.ts";
 import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
+import { DRY_RUN_OPTION, NOTHING_CHANGED } from "../dry_run.ts";
 
 /**
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
@@ -388,20 +389,44 @@ export const groupMembers: Command = {
   },
 };
 
+/** Prints the offsets that would be lost, or throws the `KafkaError` that the deletion would cause. */
+async function previewDeletion(
+  monitored: MonitoredCluster,
+  args: Arguments,
+  group: string,
+): Promise<void> {
+  const description = await describe(monitored, group);
+  if (description.members.length > 0) throw new KafkaError("NON_EMPTY_GROUP");
+  const read = description.type === "Share" ? shareStatus : partitionRows;
+  const status = await read(monitored, description);
+  if (args.has("json")) return printJson({ group, deleted: false, dryRun: true, ...status });
+  printLine(
+    `Would delete group ${group} and its offsets for ${
+      pluralize(status.partitions.length, "partition")
+    }.`,
+  );
+  if ("inFlight" in status) printShareStatus(status);
+  else printPartitions(status.partitions);
+}
+
 export const groupDelete: Command = {
   name: "group delete",
   summary: "Delete empty groups and their offsets",
   usage: "group delete GROUP... [OPTION]...",
-  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  options: { ...CONNECT_OPTIONS, "dry-run": DRY_RUN_OPTION, json: JSON_OPTION },
   notes:
     "If a group cannot be deleted, the command continues with the others and exits with code 1.",
   run(args) {
     if (args.positional.length === 0) throw new ArgumentError("missing argument: group ID");
-    return withCluster(args, async (cluster) => {
+    return withMonitoredCluster(args, async (monitored) => {
       let exitCode: number = ExitCode.OK;
       for (const groupId of args.positional) {
         try {
-          await deleteGroup(cluster, groupId);
+          if (args.has("dry-run")) {
+            await previewDeletion(monitored, args, groupId);
+            continue;
+          }
+          await deleteGroup(monitored.cluster, groupId);
           printResult(args, { group: groupId, deleted: true }, `Deleted group ${groupId}.`);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
@@ -409,6 +434,7 @@ export const groupDelete: Command = {
           exitCode = ExitCode.FAILED;
         }
       }
+      if (args.has("dry-run") && !args.has("json")) printError(NOTHING_CHANGED);
       return exitCode;
     });
   },

@@ -7,7 +7,8 @@ import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
-import { applyConfigOptions } from "./topic.ts";
+import { applyConfigOptions, configChangeLines } from "./topic.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 export const groupShowConfigs: Command = {
   name: "group configs",
@@ -47,6 +48,7 @@ export const groupAlter: Command = {
       repeated: true,
       summary: "Group config to reset to its default",
     },
+    "dry-run": DRY_RUN_OPTION,
     json: JSON_OPTION,
   },
   notes: "The group does not have to exist, so you can configure it before its first member joins.",
@@ -57,6 +59,10 @@ export const groupAlter: Command = {
     }
     return withCluster(args, async (cluster) => {
       const changes = await applyConfigOptions(cluster, groupResource(groupId), args);
+      if (args.has("dry-run")) {
+        const lines = [`Would alter group ${groupId}.`, ...configChangeLines(changes)];
+        return reportDryRun(args, { group: groupId, ...changes }, ...lines);
+      }
       printResult(args, { group: groupId, ...changes }, `Altered group ${groupId}.`);
       return ExitCode.OK;
     });

@@ -17,6 +17,7 @@ import {
   profilePath,
   setCurrentProfile,
 } from "../profiles/store.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 const JSON_RESULT = { summary: "Print the result as JSON" } as const;
 
@@ -217,10 +218,15 @@ export const profileDelete: Command = {
   name: "profile delete",
   summary: "Delete a profile",
   usage: "profile delete PROFILE",
-  options: { json: JSON_RESULT },
+  options: { "dry-run": DRY_RUN_OPTION, json: JSON_RESULT },
   run(args) {
     const name = onlyArgument(args, "profile name");
     const wasCurrent = currentProfileName() === name;
+    if (args.has("dry-run")) {
+      const path = existingProfilePath(name);
+      const text = `Would delete ${wasCurrent ? "the current " : ""}profile ${name} (${path}).`;
+      return reportDryRun(args, { name, wasCurrent, path }, text);
+    }
     deleteProfile(name);
     if (wasCurrent) setCurrentProfile(null);
     const effect = wasCurrent ? " There is no current profile now." : "";

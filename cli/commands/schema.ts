@@ -21,6 +21,7 @@ import { printResult } from "../format/result.ts";
 import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "../format/schema_file.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
 import { table } from "../format/table.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 const LATEST = -1;
 
@@ -205,6 +206,25 @@ export const schemaCompatibility: Command = {
   },
 };
 
+function previewDeletion(
+  args: Arguments,
+  subject: string,
+  schemas: readonly StoredSchema[],
+): number {
+  const permanent = args.has("permanent");
+  const versions = schemas.map(({ version, id }) => ({ version, id }));
+  const verb = permanent ? "permanently delete" : "soft-delete";
+  return reportDryRun(
+    args,
+    { subject, deletedVersions: [], versions, permanent },
+    `Would ${verb} ${pluralize(versions.length, "version")} of ${subject}.`,
+    ...table(["VERSION", "ID"], versions.map(({ version, id }) => [version, id])),
+    permanent
+      ? "Records with these IDs could no longer be decoded, unless another subject has the same ID."
+      : "Existing records would remain readable.",
+  );
+}
+
 export const schemaDelete: Command = {
   name: "schema delete",
   summary: "Delete a subject or one of its versions",
@@ -213,6 +233,7 @@ export const schemaDelete: Command = {
     ...CONNECT_OPTIONS,
     version: { value: "N", summary: "Version to delete (default: all)" },
     permanent: { summary: "Permanently delete a soft-deleted subject or version" },
+    "dry-run": DRY_RUN_OPTION,
     json: JSON_OPTION,
   },
   notes: "A soft-deleted schema can still be fetched by ID, so existing records remain readable.",
@@ -221,11 +242,17 @@ export const schemaDelete: Command = {
       const subject = onlyArgument(args, "subject");
       const version = args.integer("version", 1);
       const permanent = args.has("permanent");
-      const deleted = await registry.change<number | number[]>(({ state }) =>
+      const decide = ({ state }: { readonly state: RegistryState }) =>
         version === undefined
           ? deleteSubject(state, subject, permanent)
-          : deleteVersion(state, subject, version, permanent)
-      );
+          : deleteVersion(state, subject, version, permanent);
+      if (args.has("dry-run")) {
+        const schemas = await registry.readLatest(({ state }) =>
+          [decide({ state }).response].flat().map((each) => state.version(subject, each, true)!)
+        );
+        return previewDeletion(args, subject, schemas);
+      }
+      const deleted = await registry.change<number | number[]>(decide);
       const description = Array.isArray(deleted)
         ? `subject ${subject} (${pluralize(deleted.length, "version")})`
         : `version ${deleted} of ${subject}`;

@@ -1,5 +1,6 @@
 /** `topic create|list|describe|delete|alter`. */
 import {
+  type ConfigEdit,
   type ConfigResource,
   configValues,
   describeConfigs,
@@ -11,7 +12,7 @@ import { createPartitions, deleteTopics } from "../../client/admin/topics.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   type Command,
   ExitCode,
@@ -26,6 +27,17 @@ import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
 import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
+import { DRY_RUN_OPTION, NOTHING_CHANGED, reportDryRun } from "../dry_run.ts";
+import { LossPreview } from "../../client/admin/data_loss/preview.ts";
+import type { MonitoredCluster } from "../../client/availability.ts";
+import { deletionWarning, isSystemTopic } from "../../config/internal_topics.ts";
+import { dataLossLines } from "../format/data_loss.ts";
+import {
+  checkDeletion,
+  confirmInternalTopics,
+  type DeletionRules,
+  readDeletionRules,
+} from "../topic_deletion.ts";
 
 const CONFIG_OPTION = {
   value: "KEY=VALUE",
@@ -97,12 +109,21 @@ export const topicList: Command = {
   name: "topic list",
   summary: "List topics",
   usage: "topic list [OPTION]...",
-  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  options: {
+    ...CONNECT_OPTIONS,
+    "exclude-internal": { summary: "Omit internal topics, such as _schemas" },
+    json: JSON_OPTION,
+  },
   run(args) {
     noArguments(args);
-    return withCluster(args, async (cluster) => {
-      const { topics } = await cluster.metadata(null);
+    return withMonitoredCluster(args, async (monitored) => {
+      const { topics } = await monitored.cluster.metadata(null);
+      const hidesInternal = args.has("exclude-internal");
+      const findsInternal = hidesInternal || (Deno.stdout.isTerminal() && !args.has("json"));
+      const rules = findsInternal ? await readDeletionRules(monitored) : null;
       for (const topic of topics.sort((a, b) => a.name! < b.name! ? -1 : 1)) {
+        const isInternal = rules !== null && isSystemTopic(topic.name!, rules.auditTopic);
+        if (isInternal && hidesInternal) continue;
         printLine(
           args.has("json")
             ? JSON.stringify({
@@ -110,7 +131,7 @@ export const topicList: Command = {
               id: topic.topicId,
               partitions: topic.partitions.length,
             })
-            : topic.name!,
+            : topic.name! + (isInternal ? "  (internal)" : ""),
         );
       }
       return ExitCode.OK;
@@ -166,11 +187,40 @@ export const topicDescribe: Command = {
         const status = { name, id: topic.topicId, configs: overrides, partitions };
         if (args.has("json")) printJson(status);
         else printTopicStatus(status);
+        if (Deno.stdout.isTerminal() && !args.has("json") && isSystemTopic(name)) {
+          printLine(`  ${deletionWarning(name)}`);
+        }
         for (const warning of warnings) printError(`${PROGRAM}: ${warning}`);
         if (error !== null) throw error;
       });
     }),
 };
+
+async function previewDeletions(
+  monitored: MonitoredCluster,
+  args: Arguments,
+  rules: DeletionRules,
+): Promise<number> {
+  const preview = new LossPreview(monitored);
+  const { topics } = await monitored.cluster.metadata(args.positional);
+  const exitCode = await forEach(topics, async ({ name, errorCode, partitions }) => {
+    const result = { name, deleted: false, dryRun: true };
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && args.has("if-exists")) {
+      if (args.has("json")) printJson(result);
+      return;
+    }
+    requireNoError(errorCode);
+    const warnings = checkDeletion(name!, rules);
+    const dataLoss = [await preview.ofDeletion(name!)];
+    const headline = `Would delete topic ${name} with ${
+      pluralize(partitions.length, "partition")
+    }.`;
+    const text = [headline, ...warnings, ...dataLossLines(dataLoss)].join("\n  ");
+    printResult(args, { ...result, partitions: partitions.length, warnings, dataLoss }, text);
+  });
+  if (!args.has("json")) printError(NOTHING_CHANGED);
+  return exitCode;
+}
 
 export const topicDelete: Command = {
   name: "topic delete",
@@ -179,12 +229,18 @@ export const topicDelete: Command = {
   options: {
     ...CONNECT_OPTIONS,
     "if-exists": { summary: "Succeed if a topic does not exist" },
+    yes: { letter: "y", summary: "Do not ask on a terminal before deleting an internal topic" },
+    "dry-run": DRY_RUN_OPTION,
     json: JSON_OPTION,
   },
   run: (args) =>
-    withCluster(args, async (cluster) => {
+    withMonitoredCluster(args, async (monitored) => {
       if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
-      return await forEach(await deleteTopics(cluster, args.positional), ({ name, error }) => {
+      const rules = await readDeletionRules(monitored);
+      if (args.has("dry-run")) return await previewDeletions(monitored, args, rules);
+      await confirmInternalTopics(monitored, args, rules);
+      const results = await deleteTopics(monitored.cluster, args.positional);
+      return await forEach(results, ({ name, error }) => {
         if (error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION" && args.has("if-exists")) {
           if (args.has("json")) printJson({ name, deleted: false });
           return;
@@ -201,17 +257,80 @@ export interface ConfigChanges {
   readonly deletedConfigs: readonly string[];
 }
 
-/** Applies `--config` and `--delete-config` to a topic or a group. */
+/** Applies `--config` and `--delete-config` to a topic or a group. A dry run only validates them. */
 export async function applyConfigOptions(
   cluster: ClusterClient,
   resource: ConfigResource,
   args: Arguments,
 ): Promise<ConfigChanges> {
-  const values = configsFrom(args);
-  const deletedConfigs = args.texts("delete-config");
-  const edits = [...values, ...deletedConfigs.map((name) => [name, null] as const)];
-  if (edits.length > 0) await writeConfigs(cluster, resource, edits);
-  return { configs: Object.fromEntries(values), deletedConfigs };
+  const edits = editsFrom(args);
+  const validateOnly = args.has("dry-run");
+  if (edits.length > 0) await writeConfigs(cluster, resource, edits, { validateOnly });
+  return {
+    configs: Object.fromEntries(configsFrom(args)),
+    deletedConfigs: args.texts("delete-config"),
+  };
+}
+
+function editsFrom(args: Arguments): ConfigEdit[] {
+  return [...configsFrom(args), ...args.texts("delete-config").map((key) => [key, null] as const)];
+}
+
+export function configChangeLines({ configs, deletedConfigs }: ConfigChanges): string[] {
+  return [
+    ...Object.entries(configs).map(([key, value]) => `  Set ${key}=${value}`),
+    ...deletedConfigs.map((key) => `  Reset ${key} to its default`),
+  ];
+}
+
+async function previewAlteration(
+  monitored: MonitoredCluster,
+  args: Arguments,
+  name: string,
+  partitions: number | undefined,
+): Promise<number> {
+  const resource = topicResource(name);
+  const changes = await applyConfigOptions(monitored.cluster, resource, args);
+  const warnings: string[] = [];
+  if (partitions !== undefined) {
+    await createPartitions(monitored.cluster, name, partitions, { validateOnly: true });
+    warnings.push(
+      `With ${partitions} partitions, new records may go to a different partition than earlier ` +
+        "records with the same key.",
+    );
+  }
+  const change = { resource, edits: editsFrom(args) };
+  const dataLoss = await new LossPreview(monitored).ofConfigs(change, Date.now());
+  const internal = dataLoss.length === 0
+    ? null
+    : deletionWarning(name, (await readDeletionRules(monitored)).auditTopic);
+  if (internal !== null) warnings.push(internal);
+  return reportDryRun(
+    args,
+    { name, partitions, ...changes, warnings, dataLoss },
+    `Would alter topic ${name}.`,
+    ...configChangeLines(changes),
+    ...warnings,
+    ...dataLossLines(dataLoss),
+  );
+}
+
+/** Retention runs periodically, so a user who sees this may still have time to undo the change. */
+async function warnOfDataLoss(
+  monitored: MonitoredCluster,
+  args: Arguments,
+  name: string,
+): Promise<void> {
+  const [resource, edits] = [topicResource(name), editsFrom(args)];
+  if (edits.length === 0) return;
+  await writeConfigs(monitored.cluster, resource, edits, { validateOnly: true });
+  try {
+    const losses = await new LossPreview(monitored).ofConfigs({ resource, edits }, Date.now());
+    dataLossLines(losses.filter(({ records }) => records !== 0)).forEach(printError);
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    printError(`Cannot check whether the change deletes records: ${error.message}`);
+  }
 }
 
 export const topicAlter: Command = {
@@ -227,10 +346,12 @@ export const topicAlter: Command = {
       repeated: true,
       summary: "Topic config to reset to its default",
     },
+    "dry-run": DRY_RUN_OPTION,
     json: JSON_OPTION,
   },
   run: (args) =>
-    withCluster(args, async (cluster) => {
+    withMonitoredCluster(args, async (monitored) => {
+      const { cluster } = monitored;
       const name = onlyArgument(args, "topic name");
       const count = args.integer("partitions", 1);
       const hasNoChanges = count === undefined && args.texts("config").length === 0 &&
@@ -240,6 +361,8 @@ export const topicAlter: Command = {
           "nothing to alter; specify --partitions, --config or --delete-config",
         );
       }
+      if (args.has("dry-run")) return await previewAlteration(monitored, args, name, count);
+      if (Deno.stderr.isTerminal()) await warnOfDataLoss(monitored, args, name);
       const changes = await applyConfigOptions(cluster, topicResource(name), args);
       if (count !== undefined) await createPartitions(cluster, name, count);
       printResult(args, { name, partitions: count, ...changes }, `Altered topic ${name}.`);

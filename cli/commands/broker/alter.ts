@@ -15,12 +15,15 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, keyValue, noArguments, onlyArgument } from "../../command.ts";
 import { readConfigFile } from "../../config/file.ts";
 import { suggestion } from "../../config/keys.ts";
-import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
+import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { table } from "../../format/table.ts";
 import { nodeId } from "../cluster/node_id.ts";
 import { findBroker, KnownKeys } from "./known_keys.ts";
+import { LossPreview } from "../../../client/admin/data_loss/preview.ts";
+import type { DataLoss } from "../../../client/admin/data_loss/summary.ts";
+import { dataLossLines } from "../../format/data_loss.ts";
 
 /** A null value deletes the key. */
 type BrokerConfigChanges = ReadonlyMap<string, string | null>;
@@ -128,7 +131,12 @@ function warningsFor(name: string, value: string | null, state: State): string[]
   return warnings;
 }
 
-function printChanges(changes: BrokerConfigChanges, state: State, args: Arguments): void {
+function printChanges(
+  changes: BrokerConfigChanges,
+  state: State,
+  args: Arguments,
+  dataLoss: readonly DataLoss[] | undefined,
+): void {
   const results = Array.from(changes, ([name, value]) => {
     const before = state.stored.find((entry) => entry.name === name);
     const sensitive = state.keys.isSensitive(name);
@@ -143,7 +151,7 @@ function printChanges(changes: BrokerConfigChanges, state: State, args: Argument
     };
   });
   const [id, dryRun] = [state.broker?.id ?? null, args.has("dry-run")];
-  if (args.has("json")) return printJson({ broker: id, dryRun, changes: results });
+  if (args.has("json")) return printJson({ broker: id, dryRun, changes: results, dataLoss });
   const cell = (isSet: boolean, value: string | null): string =>
     isSet ? (value === "" ? '""' : value ?? "(hidden)") : "(not set)";
   const rows = results.map(({ name, operation, wasSet, from, to }) => [
@@ -153,6 +161,7 @@ function printChanges(changes: BrokerConfigChanges, state: State, args: Argument
   ]);
   table(["KEY", "FROM", "TO"], rows).forEach(printLine);
   for (const warning of results.flatMap(({ warnings }) => warnings)) printError(warning);
+  dataLossLines(dataLoss ?? [], { namesTopics: true }).forEach(printError);
   if (dryRun) printError("Dry run: the change is valid, but nothing was changed.");
   else printLine(`Altered ${id === null ? "the cluster-wide defaults" : `broker ${id}`}.`);
 }
@@ -189,7 +198,8 @@ export const brokerAlter: Command = {
     if (args.has("cluster")) noArguments(args, "; --cluster changes all brokers");
     const id = args.has("cluster") ? null : nodeId(onlyArgument(args, "broker ID or --cluster"));
     const changes = requestedChanges(args);
-    return withCluster(args, async (cluster) => {
+    return withMonitoredCluster(args, async (monitored) => {
+      const { cluster } = monitored;
       const state = await readState(cluster, id);
       if (!args.has("allow-unknown")) requireKnownKeys(changes, state);
       try {
@@ -200,7 +210,11 @@ export const brokerAlter: Command = {
       } catch (error) {
         throw explainRejection(error, changes, state);
       }
-      printChanges(changes, state, args);
+      const change = { resource: brokerResource(id), edits: [...changes] };
+      const dataLoss = args.has("dry-run")
+        ? await new LossPreview(monitored).ofConfigs(change, Date.now())
+        : [];
+      printChanges(changes, state, args, dataLoss.length > 0 ? dataLoss : undefined);
       return ExitCode.OK;
     });
   },

@@ -2,7 +2,7 @@
  * `cluster add-voter|remove-voter|unregister`: changes the membership of the cluster and its
  * metadata quorum.
  */
-import { unregisterBroker } from "../../../client/admin/brokers.ts";
+import { registeredBrokers, unregisterBroker } from "../../../client/admin/brokers.ts";
 import {
   addVoter,
   enableDynamicQuorum,
@@ -13,12 +13,16 @@ import {
 } from "../../../client/admin/quorum.ts";
 import { readNodes } from "../../../client/admin/reassignment/layout.ts";
 import { type ClusterClient, parseAddress } from "../../../client/cluster.ts";
-import { ArgumentError } from "../../../lib/text/args.ts";
+import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { nodeId } from "./node_id.ts";
 import { printResult } from "./result.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
 
 const OPTIONS = { ...CONNECT_OPTIONS, json: JSON_OPTION } as const;
 
@@ -79,7 +83,7 @@ export const clusterRemoveVoter: Command = {
   name: "cluster remove-voter",
   summary: "Remove a controller from the metadata quorum",
   usage: "cluster remove-voter NODE [OPTION]...",
-  options: OPTIONS,
+  options: { ...OPTIONS, "dry-run": DRY_RUN_OPTION },
   notes: "Requires a dynamic quorum (kraft.version 1).",
   run(args) {
     const voterId = nodeId(onlyArgument(args, "node ID"));
@@ -87,6 +91,22 @@ export const clusterRemoveVoter: Command = {
       const { currentVoters } = await requireQuorum(cluster);
       const voter = currentVoters.find(({ replicaId }) => replicaId === voterId);
       if (voter === undefined) throw new InputError(`node ${voterId} is not a voter`);
+      if (args.has("dry-run")) {
+        const remainingVoters = currentVoters.map(({ replicaId }) => replicaId).filter((id) =>
+          id !== voterId
+        );
+        if (remainingVoters.length === 0) throw new InputError(`node ${voterId} is the only voter`);
+        if (voter.replicaDirectoryId === ZERO_UUID) {
+          throw new InputError("the quorum is static; removing a voter requires kraft.version 1");
+        }
+        const failures = Math.floor((remainingVoters.length - 1) / 2);
+        return reportDryRun(
+          args,
+          { voter: voterId, remainingVoters },
+          `Would remove node ${voterId} from the voters, leaving ${remainingVoters.join(", ")}.`,
+          `The quorum would tolerate ${pluralize(failures, "failed voter")}.`,
+        );
+      }
       await removeVoter(cluster, voter);
       printResult(args, { removedVoter: voterId, directoryId: voter.replicaDirectoryId }, [
         `Removed node ${voterId} from the voters.`,
@@ -96,11 +116,36 @@ export const clusterRemoveVoter: Command = {
   },
 };
 
+async function previewUnregistration(
+  cluster: ClusterClient,
+  args: Arguments,
+  broker: number,
+): Promise<number> {
+  if (!(await registeredBrokers(cluster)).some(({ id }) => id === broker)) {
+    throw new KafkaError("BROKER_ID_NOT_REGISTERED");
+  }
+  const hosted = (await cluster.metadata(null)).topics.flatMap(({ name, partitions }) =>
+    partitions.filter(({ replicaNodes }) => replicaNodes.includes(broker)).map((each) => ({
+      ...each,
+      name: partitionName(name!, each.partitionIndex),
+    }))
+  );
+  const withoutInSyncReplica = hosted.filter(({ isrNodes }) =>
+    isrNodes.every((id) => id === broker)
+  ).map(({ name }) => name);
+  return reportDryRun(
+    args,
+    { broker, replicas: hosted.length, withoutInSyncReplica },
+    `Would unregister broker ${broker}, which has ${pluralize(hosted.length, "replica")}.`,
+    ...withoutInSyncReplica.map((name) => `  ${name} has no other in-sync replica.`),
+  );
+}
+
 export const clusterUnregister: Command = {
   name: "cluster unregister",
   summary: "Unregister a broker that has been permanently removed",
   usage: "cluster unregister NODE [OPTION]...",
-  options: OPTIONS,
+  options: { ...OPTIONS, "dry-run": DRY_RUN_OPTION },
   run(args) {
     const brokerId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
@@ -110,6 +155,7 @@ export const clusterUnregister: Command = {
           `broker ${brokerId} is running and would register again; stop it first`,
         );
       }
+      if (args.has("dry-run")) return await previewUnregistration(cluster, args, brokerId);
       await unregisterBroker(cluster, brokerId);
       printResult(args, { unregisteredBroker: brokerId }, [`Unregistered broker ${brokerId}.`]);
       return ExitCode.OK;

@@ -4,10 +4,11 @@ import type { Arguments } from "../../../lib/text/args.ts";
 import { JSON_OPTION } from "../../command.ts";
 import { CONNECT_OPTIONS } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
+import { DRY_RUN_OPTION } from "../../dry_run.ts";
 
 export const CHANGE_OPTIONS = {
   ...CONNECT_OPTIONS,
-  "dry-run": { summary: "Show the changes without applying them" },
+  "dry-run": DRY_RUN_OPTION,
   json: JSON_OPTION,
 } as const;
 

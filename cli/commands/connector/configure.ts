@@ -1,5 +1,6 @@
 /** `connector create|apply|alter|validate`. */
-import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
+import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
 import { type Command, ExitCode, InputError, keyValue, onlyArgument } from "../../command.ts";
 import { printError } from "../../format/output.ts";
 import { printResult } from "../../format/result.ts";
@@ -16,6 +17,7 @@ import {
 import { StoredConfig, Validation } from "./responses.ts";
 import { API_OPTIONS, openApi, openApiForChange } from "./target.ts";
 import { type Change, reportChange, WAIT_OPTIONS, waitSeconds } from "./wait.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
 
 interface Problem {
   readonly key: string;
@@ -71,6 +73,10 @@ async function createNew(api: ConnectApi, definition: Definition): Promise<Chang
   );
 }
 
+function differingKeys(a: Definition["config"], b: Definition["config"]): string[] {
+  return Object.keys({ ...a, ...b }).filter((key) => a[key] !== b[key]).sort();
+}
+
 async function apply(api: ConnectApi, definition: Definition): Promise<Change> {
   const { name, config } = definition;
   const stored = await storedConfig(api, name);
@@ -78,21 +84,50 @@ async function apply(api: ConnectApi, definition: Definition): Promise<Change> {
   await requireValid(api, definition);
   // An unchanged config is written too, because that makes the caller its owner.
   await api.send("PUT", `${connectorPath(name)}/config`, config);
-  const changedKeys = Object.keys({ ...stored, ...config })
-    .filter((key) => stored[key] !== config[key]).sort();
+  const changedKeys = differingKeys(stored, config);
   const text = changedKeys.length === 0
     ? `The config of connector ${name} is unchanged.`
     : `Updated connector ${name}: ${changedKeys.join(", ")}.`;
   return { name, text, fields: { created: false, changedKeys } };
 }
 
-function writeCommand(write: typeof apply): Pick<Command, "options" | "run"> {
+/** Names only the keys, because the values can be passwords. */
+async function previewWrite(
+  api: ConnectApi,
+  args: Arguments,
+  definition: Definition,
+  stored: Definition["config"] | null,
+): Promise<number> {
+  const { name, config } = definition;
+  await requireValid(api, definition);
+  const result = { name, created: false, exists: stored !== null };
+  if (stored === null) return reportDryRun(args, result, `Would create connector ${name}.`);
+  const changedKeys = differingKeys(stored, config);
+  const removedKeys = changedKeys.filter((key) => !(key in config));
+  return reportDryRun(
+    args,
+    { ...result, changedKeys, removedKeys },
+    `Would change ${pluralize(changedKeys.length, "config")} of connector ${name}.`,
+    ...changedKeys.map((key) => `  ${key in config ? "Set" : "Remove"} ${key}`),
+  );
+}
+
+function writeCommand(write: typeof apply, more: Options = {}): Pick<Command, "options" | "run"> {
   return {
-    options: { ...DEFINITION_OPTIONS, state: STATE_OPTION, ...WAIT_OPTIONS, ...API_OPTIONS },
+    options: {
+      ...DEFINITION_OPTIONS,
+      state: STATE_OPTION,
+      ...more,
+      ...WAIT_OPTIONS,
+      ...API_OPTIONS,
+    },
     async run(args: Arguments) {
       const seconds = waitSeconds(args);
       const definition = await readDefinition(args);
       const api = await openApiForChange(args);
+      if (args.has("dry-run")) {
+        return await previewWrite(api, args, definition, await storedConfig(api, definition.name));
+      }
       return await reportChange(api, args, await write(api, definition), seconds);
     },
   };
@@ -112,7 +147,7 @@ export const connectorApply: Command = {
   usage: "connector apply [FILE] [--set KEY=VALUE]... [--wait] [OPTION]...",
   notes:
     `${DEFINITION_HELP} An existing connector keeps its state, and loses the keys that you omit.`,
-  ...writeCommand(apply),
+  ...writeCommand(apply, { "dry-run": DRY_RUN_OPTION }),
 };
 
 export const connectorAlter: Command = {
@@ -122,6 +157,7 @@ export const connectorAlter: Command = {
   options: {
     set: SET_OPTION,
     unset: { value: "KEY", repeated: true, summary: "Config to remove" },
+    "dry-run": DRY_RUN_OPTION,
     ...WAIT_OPTIONS,
     ...API_OPTIONS,
   },
@@ -139,6 +175,16 @@ export const connectorAlter: Command = {
     }
     if (patch.size === 0) throw new ArgumentError("nothing to change; use --set or --unset");
     const api = await openApiForChange(args);
+    if (args.has("dry-run")) {
+      const stored = await api.get(`${connectorPath(name)}/config`, StoredConfig);
+      const config = { ...stored };
+      for (const [key, value] of patch) {
+        if (value === null) delete config[key];
+        else config[key] = value;
+      }
+      if (!(CLASS_KEY in config)) throw new InputError(`${CLASS_KEY} is required; do not unset it`);
+      return await previewWrite(api, args, { name, config }, stored);
+    }
     await api.send("PATCH", `${connectorPath(name)}/config`, Object.fromEntries(patch));
     const change = { name, text: `Updated connector ${name}.`, fields: { altered: true } };
     return await reportChange(api, args, change, seconds);

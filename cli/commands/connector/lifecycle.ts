@@ -9,6 +9,7 @@ import { CLASS_KEY } from "./input.ts";
 import { Status, StoredConfig } from "./responses.ts";
 import { API_OPTIONS, openApiForChange } from "./target.ts";
 import { reportChange, type TargetState, WAIT_OPTIONS, waitSeconds } from "./wait.ts";
+import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
 
 const POSTGRES_SOURCE = /(?:^|\.)Postgres(?:Connector)?$/;
 const DEFAULT_SLOT = "debezium";
@@ -93,15 +94,24 @@ export const connectorDelete: Command = {
   name: "connector delete",
   summary: "Delete a connector",
   usage: "connector delete NAME [OPTION]...",
-  options: API_OPTIONS,
+  options: { ...API_OPTIONS, "dry-run": DRY_RUN_OPTION },
   notes:
     "Its topics and offsets remain, so a new connector with this name resumes where it stopped.",
   async run(args) {
     const name = onlyArgument(args, "connector name");
     const api = await openApiForChange(args);
     const config = await api.get(`${connectorPath(name)}/config`, StoredConfig);
-    await api.send("DELETE", connectorPath(name));
-    printResult(args, { name, deleted: true }, `Deleted connector ${name}.`);
+    if (args.has("dry-run")) {
+      reportDryRun(
+        args,
+        { name, deleted: false },
+        `Would delete connector ${name} (${config[CLASS_KEY]}) and its config.`,
+        "Its topics and offsets would remain.",
+      );
+    } else {
+      await api.send("DELETE", connectorPath(name));
+      printResult(args, { name, deleted: true }, `Deleted connector ${name}.`);
+    }
     if (POSTGRES_SOURCE.test(config[CLASS_KEY]?.trim() ?? "")) {
       printError(
         `Warning: PostgreSQL retains WAL for the replication slot ` +

@@ -1,8 +1,2 @@
-/**
- * Totals during an outage all follow this rule: a total that lacks some of its parts is a lower
- * bound, and is reported together with the missing parts. A lower bound of 0 carries no
- * information, so it becomes null.
- */
-export function lowerBound(total: number | null, isComplete: boolean): number | null {
-  return total === 0 && !isComplete ? null : total;
-}
+/** The rule for totals during an outage. */
+export { lowerBound } from "../../../client/lower_bound.ts";

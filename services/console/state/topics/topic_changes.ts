@@ -1,5 +1,6 @@
 /** Creates, alters, purges and deletes topics, with dry-run support. */
 import { createTopics } from "../../../../client/admin/create_topic.ts";
+import type { PartitionLog } from "../../../../client/admin/data_loss/summary.ts";
 import { requireAll } from "../../../../client/admin/requests.ts";
 import { createPartitions, deleteRecords, deleteTopics } from "../../../../client/admin/topics.ts";
 import {
@@ -29,7 +30,7 @@ import { alterEntity, changeConfigs, entityConfigs, ignoredConfigWarnings } from
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
 import { configDataLoss } from "./config_data_loss.ts";
-import { dataLossOf, type PartitionLog, topicLogs } from "./data_loss.ts";
+import { dataLossOf, topicLogs } from "./data_loss.ts";
 import { describeProducers, type Producers } from "./producers.ts";
 import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";

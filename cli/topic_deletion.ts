@@ -1,0 +1,80 @@
+/** The checks that precede the deletion of topics (ADR 53). */
+import { brokerResource, configValues, readConfigs } from "../client/admin/configs.ts";
+import { nullOn, viaBroker } from "../client/admin/requests.ts";
+import { ifAvailable, type MonitoredCluster } from "../client/availability.ts";
+import {
+  AUDIT,
+  deletionWarning,
+  LIFT_PROTECTION,
+  PROTECT_INTERNAL_TOPICS,
+} from "../config/internal_topics.ts";
+import type { Arguments } from "../lib/text/args.ts";
+import { ErrorCode, KafkaError } from "../protocol/errors.ts";
+import { InputError } from "./command.ts";
+import { printError } from "./format/output.ts";
+
+const DELETION_ENABLED = "delete.topic.enable";
+const REPLY_BYTES_MAX = 1024;
+
+export interface DeletionRules {
+  readonly auditTopic: string;
+  readonly isEnabled: boolean;
+  readonly protectsInternalTopics: boolean;
+}
+
+/** Returns the defaults if no broker shows its configs to the caller. The controller enforces the real rules. */
+export async function readDeletionRules(
+  { cluster, monitor }: MonitoredCluster,
+): Promise<DeletionRules> {
+  const keys = [AUDIT.name.key, DELETION_ENABLED, PROTECT_INTERNAL_TOPICS];
+  let values: Record<string, string> = {};
+  for (const node of await cluster.nodes()) {
+    const read = async () =>
+      await readConfigs(viaBroker(cluster, node), brokerResource(node.id), { keys })
+        .catch(nullOn("CLUSTER_AUTHORIZATION_FAILED")) ?? [];
+    const configs = await ifAvailable(monitor.read(node, read));
+    if (configs === null) continue;
+    values = configValues(configs);
+    break;
+  }
+  return {
+    auditTopic: values[AUDIT.name.key] ?? "",
+    isEnabled: values[DELETION_ENABLED] !== "false",
+    protectsInternalTopics: values[PROTECT_INTERNAL_TOPICS] === "true",
+  };
+}
+
+/** Returns the warnings for a dry run, or throws the `KafkaError` that the deletion would cause. */
+export function checkDeletion(name: string, rules: DeletionRules): string[] {
+  if (!rules.isEnabled) throw new KafkaError("TOPIC_DELETION_DISABLED");
+  const warning = deletionWarning(name, rules.auditTopic);
+  if (warning === null) return [];
+  if (!rules.protectsInternalTopics) return [warning];
+  throw new KafkaError("POLICY_VIOLATION", `${warning} ${LIFT_PROTECTION}`);
+}
+
+async function confirm(question: string): Promise<boolean> {
+  Deno.stderr.writeSync(new TextEncoder().encode(`${question} [y/N] `));
+  const buffer = new Uint8Array(REPLY_BYTES_MAX);
+  const length = await Deno.stdin.read(buffer) ?? 0;
+  return /^y(?:es)?$/i.test(new TextDecoder().decode(buffer.subarray(0, length)).trim());
+}
+
+/** Warns of the internal topics among the arguments. On a terminal, throws `InputError` unless the user agrees. */
+export async function confirmInternalTopics(
+  { cluster }: MonitoredCluster,
+  args: Arguments,
+  { auditTopic }: DeletionRules,
+): Promise<void> {
+  const named = args.positional.filter((name) => deletionWarning(name, auditTopic) !== null);
+  if (named.length === 0) return;
+  const existing = (await cluster.metadata(named)).topics
+    .filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    .map(({ name }) => name!);
+  for (const name of existing) printError(`Warning: ${deletionWarning(name, auditTopic)}`);
+  const canAsk = Deno.stdin.isTerminal() && Deno.stderr.isTerminal();
+  if (existing.length === 0 || !canAsk || args.has("yes")) return;
+  if (!await confirm(`Delete ${existing.join(", ")}?`)) {
+    throw new InputError("canceled; no topic was deleted");
+  }
+}
