@@ -330,19 +330,3 @@ export async function alterEntity(
   const route = await routeTo(client, entity);
   await writeConfigs(route, resourceOf(entity), Object.entries(values), { validateOnly });
 }
-
-/** Returns the changes that `values` cause, and applies them unless this is a dry run. */
-export async function changeConfigs(
-  client: ClusterClient,
-  entity: Entity,
-  values: Values,
-  { dryRun, broker }: { readonly dryRun: boolean; readonly broker: BrokerConfig },
-): Promise<ConfigChange[]> {
-  const changes = diffConfigs(
-    await entityConfigs(client, entity, broker),
-    values,
-    entity,
-  );
-  if (Object.keys(values).length > 0) await alterEntity(client, entity, values, dryRun);
-  return changes;
-}

@@ -26,7 +26,8 @@ import type {
 } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { alterEntity, changeConfigs, entityConfigs, ignoredConfigWarnings } from "../configs.ts";
+import { differenceWarnings, plannedChanges } from "../config_comparison.ts";
+import { alterEntity, entityConfigs, ignoredConfigWarnings } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
 import { configDataLoss } from "./config_data_loss.ts";
@@ -117,10 +118,11 @@ export async function changeTopic(
   const entity = { kind: "topic", name } as const;
   // Validate all changes before applying any.
   await alter(true);
-  const broker = serviceHost.config;
-  const changes = await changeConfigs(cluster, entity, configs, { dryRun: true, broker });
+  const changes = await plannedChanges(context, entity, configs);
+  await alterEntity(cluster, entity, configs, true);
+  const differences = await differenceWarnings(serviceHost, entity, configs);
   if (!dryRun) {
-    if (Object.keys(configs).length > 0) await alterEntity(cluster, entity, configs, false);
+    await alterEntity(cluster, entity, configs, false);
     await alter(false);
     await waitForMetadata(
       serviceHost,
@@ -129,7 +131,11 @@ export async function changeTopic(
   }
   return {
     dryRun,
-    warnings: [...partitionsWarning(before, after), ...ignoredConfigWarnings("topic", configs)],
+    warnings: [
+      ...partitionsWarning(before, after),
+      ...ignoredConfigWarnings("topic", configs),
+      ...differences,
+    ],
     dataLoss: dryRun ? await configDataLoss(context, entity, changes) : null,
     name,
     partitions: { before, after },
