@@ -1,4 +1,5 @@
 /** Controller operation for DeleteTopics (20). */
+import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type {
@@ -23,6 +24,7 @@ import {
 import { requireNotImported } from "./imported_topics.ts";
 import { countNames } from "./topics.ts";
 import { requireUnprotected } from "./internal_topics.ts";
+import { schemasDeletionRecord } from "./schema_ids.ts";
 
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];
 
@@ -87,6 +89,7 @@ export function* deleteTopics(
       requireUnprotected(name, context);
       quota(image.topicsById.get(topicId)!.partitions.length);
       records.push(metadataRecord("RemoveTopicRecord", 0, { topicId }));
+      if (name === SCHEMAS_TOPIC) records.push(schemasDeletionRecord(image));
       addResult(name, topicId, NO_ERROR);
     } catch (error) {
       addResult(name, topicId, apiErrorOf(error));
