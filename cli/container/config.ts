@@ -19,6 +19,7 @@ import { MalformedFileError } from "../../storage/text_formats.ts";
 import { applyBitnamiVariables, BITNAMI_CONFIG_DIRECTORIES } from "./bitnami.ts";
 import { completeDataDirectory } from "./data_directory.ts";
 import { Draft } from "./draft.ts";
+import { addFormatUsers, FORMAT_COMMAND, readFormatRequest } from "./format_request.ts";
 import { type Environment, IMAGE_CONFIG_FILE, ImageFiles } from "./image.ts";
 import { applyJvmOptions, checkTlsOptions, JVM_VARIABLE } from "./jvm_options.ts";
 import { completeQuorum, replaceZookeeperAuthorizer } from "./quorum.ts";
@@ -105,10 +106,12 @@ export function collectContainerConfig(
   completeListeners(draft);
   completeQuorum(draft, usesZookeeper(mountedFile) ? `${path}: zookeeper.connect` : undefined);
   completeDataDirectory(draft);
-  completeClusterId(draft);
+  const format = readFormatRequest(files);
+  completeClusterId(draft, format?.clusterId);
   applySecretFiles(draft);
   applyJvmOptions(draft);
   applyBitnamiVariables(draft);
+  if (format !== null) addFormatUsers(draft, format);
   checkTlsOptions(draft);
   replaceZookeeperAuthorizer(draft);
   if (files.exists(INIT_SCRIPTS)) {
@@ -141,17 +144,21 @@ function usesZookeeper(file: string | undefined): boolean {
     readConfigFile(file, "--config").entries.some(({ key }) => key === "zookeeper.connect");
 }
 
-/** Chooses `cluster.id` from the variables of Kafka's images. */
-function completeClusterId(draft: Draft): void {
+/** Chooses `cluster.id` from the variables of Kafka's images, or else from `kafka-storage format`. */
+function completeClusterId(draft: Draft, formatted: string | undefined): void {
+  const variable = VARIABLES.find((each) => draft.variable(each) !== "");
+  const given = draft.get(KEY) || (variable === undefined ? formatted : draft.variable(variable));
+  if (formatted !== undefined && formatted !== given) {
+    draft.warn(`${FORMAT_COMMAND}: the configured cluster ID ${given} overrides ${formatted}`);
+  }
   if (draft.entries.has(KEY)) return;
   const stored = storedClusterId(draft);
-  const name = VARIABLES.find((each) => draft.variable(each) !== "");
-  if (name === undefined) {
+  if (given === undefined) {
     const isKraft = draft.isFromKafka("process.roles");
     if (stored === null && isKraft) draft.set(KEY, DEFAULT_CLUSTER_ID);
     return;
   }
-  const given = draft.variable(name);
+  const name = variable ?? FORMAT_COMMAND;
   const id = UUID.exec(given)?.[1] ??
     createHash("sha256").update(given).digest().subarray(0, UUID_BYTES).toString("base64url");
   // Depending on its version, Kafka stores the ID verbatim or clears the bits that are left over.
@@ -199,6 +206,9 @@ function completeListeners(draft: Draft): void {
     draft.set("listeners", bound.join(","), draft.originOf(ADVERTISED));
   } else if (draft.hasKafkaSettings || hasLegacyAddress) {
     draft.setDefault("listeners", DEFAULT_LISTENER);
+  } else if (isImageDefault && !draft.entries.has("process.roles")) {
+    // As in Apache's image, an unconfigured node serves the clients on the host.
+    draft.setDefault(ADVERTISED, `PLAINTEXT://localhost:${DEFAULT_PORT}`);
   }
 }
 

@@ -6,7 +6,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
-import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { createLogOutput, type LogOutput } from "../../lib/logging/log_output.ts";
 import { notifyServiceManager } from "../../lib/os/service_manager.ts";
 import {
   isSingleNodeDirectory,
@@ -20,7 +20,8 @@ import { ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";
 import { configValues, type RawConfig } from "../config/sources.ts";
-import { nodeLog } from "./node_log.ts";
+import { isContainer } from "../container/image.ts";
+import { type NodeLog, nodeLog } from "./node_log.ts";
 import { printNodeError } from "./node_output.ts";
 import { onReloadRequested } from "./signals.ts";
 import { VERSION } from "../../lib/version.ts";
@@ -39,6 +40,14 @@ function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void
     listeners: broker.boundAddresses,
     ...broker.httpUrl === null ? {} : { http: broker.httpUrl },
   });
+}
+
+/** Testcontainers waits for one of these messages of Kafka, so the log level does not apply (ADR 54). */
+function announceAsKafka(nodeId: number, { format, write }: NodeLog): void {
+  createLogOutput({ level: "info", format, write }).info(
+    "for tools that wait for Kafka's log: Transitioning from RECOVERY to RUNNING; " +
+      `Kafka Server started; [KafkaServer id=${nodeId}] started`,
+  );
 }
 
 /** Starts the node. Returns null if a stop is requested during log recovery. */
@@ -98,13 +107,17 @@ export async function runNode(
   try {
     const config = validateNodeConfig(rawConfig);
     requireNoCluster(config);
-    const { logger } = nodeLog(config);
+    const log = nodeLog(config);
+    const { logger } = log;
     const broker = await startUnlessStopped(stop, {
       config: configValues(rawConfig),
       logger,
       httpAddress: HTTP_ADDRESS,
     }, () => warnIfChanged(rawConfig, reread, logger));
-    if (broker !== null) announce(broker, config, logger);
+    if (broker !== null) {
+      announce(broker, config, logger);
+      if (isContainer(Deno.env.toObject())) announceAsKafka(broker.nodeId, log);
+    }
     notifyServiceManager("READY=1");
     code = ExitCode.FAILED;
     const cause = await Promise.race(broker === null ? [stop] : [stop, broker.ended]);

@@ -5,6 +5,7 @@ import { ArgumentError, type Arguments, type Options } from "../../lib/text/args
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";
 import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
 import { configValues, type RawConfig, type RawConfigValue } from "../config/sources.ts";
+import { CONTAINER_VARIABLE } from "../container/image.ts";
 
 export const START_OPTIONS = {
   ...CONFIG_OPTIONS,
@@ -49,5 +50,11 @@ export function startConfig(args: Arguments): RawConfig {
   const [first, ...rest] = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))))
     .list("listeners");
   set("listeners", [withPort(first, port), ...rest].join(","), "--port");
+  const advertised = rawConfig.get("advertised.listeners");
+  // The address that the image advertises by default follows the listener.
+  if (advertised?.origin.name === CONTAINER_VARIABLE) {
+    if (port === 0) rawConfig.delete("advertised.listeners");
+    else set("advertised.listeners", withPort(advertised.value, port), "--port");
+  }
   return rawConfig;
 }

@@ -5,21 +5,33 @@
 import { type Command, ExitCode } from "../../command.ts";
 import { printError } from "../../format/output.ts";
 import { runProgram } from "../../run_program.ts";
+import { withLongOptions } from "./arguments.ts";
+import { kafkaConfigs } from "./configs.ts";
+import { consoleProducer } from "./console_producer.ts";
+import { metadataQuorum } from "./metadata_quorum.ts";
 import { brokerApiVersions, clusterId, kafkaReady } from "./probes.ts";
+import { kafkaStorage } from "./storage.ts";
 import { kafkaTopics } from "./topics.ts";
+import { zookeeperPort } from "./zookeeper.ts";
 
-const TOOLS: readonly Command[] = [kafkaTopics, brokerApiVersions, clusterId, kafkaReady];
+export const TOOLS: readonly Command[] = [
+  kafkaTopics,
+  brokerApiVersions,
+  clusterId,
+  kafkaReady,
+  consoleProducer,
+  metadataQuorum,
+  kafkaStorage,
+  kafkaConfigs,
+  zookeeperPort,
+];
 
 /** The other tools that the image has names for, each with what replaces it. */
 export const REPLACEMENTS: Readonly<Record<string, string>> = {
   "kafka-acls": "use `takhin acl`",
-  "kafka-configs": "use `takhin topic alter` or `takhin user add`",
   "kafka-console-consumer": "use `takhin consume`",
-  "kafka-console-producer": "use `takhin produce`",
   "kafka-consumer-groups": "use `takhin group`",
-  "kafka-metadata-quorum": "use `takhin cluster status`",
   "kafka-server-start": "use `takhin start --config FILE`",
-  "kafka-storage": "Takhin formats its data directory at startup, so remove this call",
 };
 
 /** `args` start with `--kafka-tool`. Returns the exit code. */
@@ -29,5 +41,6 @@ export function main([, name, ...args]: readonly string[]): Promise<number> {
     return Promise.resolve(ExitCode.USAGE);
   }
   const entries = TOOLS.map((tool) => ({ ...tool, load: () => Promise.resolve(tool) }));
-  return runProgram(entries, [name, ...args]);
+  const options = TOOLS.find((tool) => tool.name.split(" ")[0] === name)?.options ?? {};
+  return runProgram(entries, [name, ...withLongOptions(args, options)]);
 }

@@ -2,7 +2,7 @@ import { ClusterClient, ConnectionError } from "../../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { type Run, runWith } from "../../testing/run.ts";
-import { main, REPLACEMENTS } from "./mod.ts";
+import { main, REPLACEMENTS, TOOLS } from "./mod.ts";
 import { waitForBrokers } from "./wait.ts";
 
 const tool = (line: string): Promise<Run> => runWith({ main }, "--kafka-tool", ...line.split(" "));
@@ -10,6 +10,7 @@ const tool = (line: string): Promise<Run> => runWith({ main }, "--kafka-tool", .
 Deno.test("Kafka tools: health checks and init scripts get Kafka's output and exit codes", async () => {
   await using node = await TestBroker.start({ "cluster.id": "q1Sh-9_ISia_zwGINzRvyQ" });
   const create = "kafka-topics --create --topic orders --partitions 2 --config retention.ms=5";
+  const addUser = "kafka-configs --alter --entity-type users --entity-name ann --add-config";
   const cases: [line: string, code: number, output: RegExp][] = [
     [`${create} --replication-factor 1`, 0, /^Created topic orders\.\n$/],
     [`${create} --if-not-exists`, 0, /^$/],
@@ -28,13 +29,30 @@ Deno.test("Kafka tools: health checks and init scripts get Kafka's output and ex
     ["kafka-topics --list --create", 2, /exactly one of/],
     ["kafka-topics --delete --topic orders", 2, /use `takhin topic delete`/],
     ["kafka-topics --list --zookeeper z:2181", 2, /use --bootstrap-server/],
-    ["kafka-topics --describe --under-replicated-partitions", 2, /unknown option/],
+    ["kafka-topics --describe --under-replicated-partitions", 0, /^$/],
+    ["kafka-topics --describe --unavailable-partitions --under-min-isr-partitions", 0, /^$/],
+    ["kafka-topics --describe --at-min-isr-partitions -topic audit", 0, /^\tTopic: audit\t.*\n$/],
+    ["kafka-topics --create --topic a --topic b", 0, /^Created topic a\.\nCreated topic b\.\n$/],
+    ["kafka-topics --list --topic a --topic b", 0, /^a\nb\n$/],
+    ["kafka-topics --describe --topic missing --topic a", 1, /'missing' does not exist/],
+    ["kafka-topics --list --partitions 3", 2, /--partitions does not apply to --list/],
+    ["kafka-topics --describe --config a=b", 2, /--config does not apply/],
+    ["kafka-topics --list --under-replicated-partitions", 2, /does not apply/],
+    ["kafka-cluster cluster-id --config a --command-config b", 2, /only one of/],
+    ["kafka-metadata-quorum describe --status", 0, /^ClusterId: +q1Sh.*\nLeaderId: +1\n/],
+    ["kafka-metadata-quorum describe --replication", 0, /^NodeId\t.*\n1\t.*\tLeader\n$/],
+    ["kafka-metadata-quorum describe", 2, /--status/],
+    [`${addUser} SCRAM-SHA-512=[password=secret]`, 0, /^Completed updating config for user ann/],
+    [`${addUser} SCRAM-SHA-512=[password=secret,salt=a]`, 2, /expected SCRAM/],
+    [`${addUser} SCRAM-SHA-512=[password=secret] --zookeeper other:2181`, 2, /--bootstrap-server/],
     ["kafka-broker-api-versions", 0, /\(id: 1 rack: null\) -> \(\n\tProduce\(0\): \d+ to \d+,\n/],
     ["kafka-cluster cluster-id", 0, /^Cluster ID: q1Sh-9_ISia_zwGINzRvyQ\n$/],
     ["cub kafka-ready 1 10", 0, /^$/],
     ["cub kafka-ready 2 0", 1, /only 1 of 2 brokers/],
     ["cub kafka-ready -c /missing.properties 1 10", 2, /cannot read \/missing\.properties/],
-    ["kafka-console-producer --topic orders", 2, /use `takhin produce`/],
+    ["kafka-console-producer --topic a --property parse.headers=true", 2, /not supported/],
+    ["kafka-console-producer --topic a --property key.separator=:", 2, /requires parse\.key/],
+    ["kafka-console-consumer --topic orders", 2, /use `takhin consume`/],
   ];
   for (const [line, expectedCode, output] of cases) {
     const { code, out, err } = await tool(`${line} --bootstrap-server 127.0.0.1:${node.port}`);
@@ -60,7 +78,7 @@ Deno.test("Kafka tools: the image links exactly the names that have an implement
   const linked = /for tool in ([^;]*);/.exec(script)![1].match(/[\w-]+/g)!;
   assertEquals(
     linked.map((name) => `kafka-${name}`).sort(),
-    ["kafka-topics", "kafka-broker-api-versions", "kafka-cluster", ...Object.keys(REPLACEMENTS)]
+    [...TOOLS.flatMap(({ name }) => name.match(/^kafka-\S+/) ?? []), ...Object.keys(REPLACEMENTS)]
       .sort(),
   );
 });

@@ -1,10 +1,11 @@
 /** The tools that health checks call to find out whether a broker is ready. */
 import { supportedApis } from "../../../client/admin/api_versions.ts";
 import { type ClusterClient, isRetriableError, type Node } from "../../../client/cluster.ts";
-import { ArgumentError, Arguments } from "../../../lib/text/args.ts";
+import { ArgumentError, type Arguments, readArguments } from "../../../lib/text/args.ts";
 import { type Command, ExitCode, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printLine } from "../../format/output.ts";
+import { connectArguments } from "./arguments.ts";
 import { waitForBrokers } from "./wait.ts";
 
 export const brokerApiVersions: Command = {
@@ -75,11 +76,5 @@ export const kafkaReady: Command = {
 
 /** These tools call the client properties file `--config`. */
 function withConfigAlias(args: Arguments): Arguments {
-  const values = Object.fromEntries(
-    Object.keys(CONNECT_OPTIONS).map((name) => [name, args.text(name)]),
-  );
-  return new Arguments([], {
-    ...values,
-    "command-config": args.text("config") ?? args.text("command-config"),
-  });
+  return readArguments(connectArguments(args, { "command-config": "config" }), CONNECT_OPTIONS);
 }
