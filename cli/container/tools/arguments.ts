@@ -2,10 +2,13 @@
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
 import { CONNECT_OPTIONS } from "../../connection/connect.ts";
 
-/** Kafka's tools also accept a long option with one dash, such as `-topic`. */
+/** Normalizes the long options that Kafka's tools accept with one dash or a dot: `-topic`, `--producer.config`. */
 export function withLongOptions(args: readonly string[], options: Options): string[] {
   return args.map((argument) =>
-    Object.hasOwn(options, /^-(\w[^=]+)/.exec(argument)?.[1] ?? "") ? `-${argument}` : argument
+    argument.replace(/^--?(\w[^=]+)/, (original, spelling: string) => {
+      const name = spelling.replaceAll(".", "-");
+      return Object.hasOwn(options, name) ? `--${name}` : original;
+    })
   );
 }
 

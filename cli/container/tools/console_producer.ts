@@ -5,7 +5,7 @@ import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { connectArguments } from "./arguments.ts";
 import { waitForBrokers } from "./wait.ts";
 
-const ALIASES = { "bootstrap-server": "broker-list", "command-config": "producer.config" };
+const ALIASES = { "bootstrap-server": "broker-list", "command-config": "producer-config" };
 const PROPERTY = {
   value: "KEY=VALUE",
   repeated: true,
@@ -19,7 +19,7 @@ export const consoleProducer: Command = {
   options: {
     ...CONNECT_OPTIONS,
     "broker-list": { value: "HOST:PORT", summary: "Same as --bootstrap-server" },
-    "producer.config": { value: "FILE", summary: "Same as --command-config" },
+    "producer-config": { value: "FILE", summary: "Same as --command-config and --producer.config" },
     topic: { value: "NAME", repeated: true, summary: "Topic to write to; specify exactly one" },
     "compression-codec": { value: "CODEC", summary: "Compression codec (default: none)" },
     property: PROPERTY,

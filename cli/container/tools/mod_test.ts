@@ -38,7 +38,7 @@ Deno.test("Kafka tools: health checks and init scripts get Kafka's output and ex
     ["kafka-topics --list --partitions 3", 2, /--partitions does not apply to --list/],
     ["kafka-topics --describe --config a=b", 2, /--config does not apply/],
     ["kafka-topics --list --under-replicated-partitions", 2, /does not apply/],
-    ["kafka-cluster cluster-id --config a --command-config b", 2, /only one of/],
+    ["kafka-console-producer --topic a --broker-list localhost:1", 2, /only one of/],
     ["kafka-metadata-quorum describe --status", 0, /^ClusterId: +q1Sh.*\nLeaderId: +1\n/],
     ["kafka-metadata-quorum describe --replication", 0, /^NodeId\t.*\n1\t.*\tLeader\n$/],
     ["kafka-metadata-quorum describe", 2, /--status/],
@@ -52,6 +52,7 @@ Deno.test("Kafka tools: health checks and init scripts get Kafka's output and ex
     ["cub kafka-ready -c /missing.properties 1 10", 2, /cannot read \/missing\.properties/],
     ["kafka-console-producer --topic a --property parse.headers=true", 2, /not supported/],
     ["kafka-console-producer --topic a --property key.separator=:", 2, /requires parse\.key/],
+    ["kafka-console-producer --topic a --producer.config /missing", 2, /cannot read \/missing/],
     ["kafka-console-consumer --topic orders", 2, /use `takhin consume`/],
   ];
   for (const [line, expectedCode, output] of cases) {
