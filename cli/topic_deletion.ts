@@ -1,6 +1,6 @@
 /** The checks that precede the deletion of topics (ADR 53). */
 import { brokerResource, configValues, readConfigs } from "../client/admin/configs.ts";
-import { nullOn, viaBroker } from "../client/admin/requests.ts";
+import { viaBroker } from "../client/admin/requests.ts";
 import { ifAvailable, type MonitoredCluster } from "../client/availability.ts";
 import {
   AUDIT,
@@ -31,7 +31,11 @@ export async function readDeletionRules(
   for (const node of await cluster.nodes()) {
     const read = async () =>
       await readConfigs(viaBroker(cluster, node), brokerResource(node.id), { keys })
-        .catch(nullOn("CLUSTER_AUTHORIZATION_FAILED")) ?? [];
+        .catch((error) => {
+          // A caller may delete topics without being allowed to read broker configs.
+          if (error instanceof KafkaError) return [];
+          throw error;
+        });
     const configs = await ifAvailable(monitor.read(node, read));
     if (configs === null) continue;
     values = configValues(configs);

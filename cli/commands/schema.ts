@@ -84,6 +84,9 @@ function findSchema(state: RegistryState, name: string, version: number): Stored
   if (schema !== null) return schema;
   if (state.has(name, true)) throw versionNotFound(version);
   const byId = /^\d+$/.test(name) ? state.byId(Number(name)) : null;
+  if (byId !== null && version !== LATEST) {
+    throw new ArgumentError(`--version requires a subject, but ${name} is a schema ID`);
+  }
   if (byId !== null) return byId;
   throw /^\d+$/.test(name) ? schemaNotFound(name) : subjectNotFound(name);
 }

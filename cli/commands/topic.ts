@@ -9,7 +9,7 @@ import {
 } from "../../client/admin/configs.ts";
 import { createTopics } from "../../client/admin/create_topic.ts";
 import { createPartitions, deleteTopics } from "../../client/admin/topics.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -38,6 +38,13 @@ import {
   type DeletionRules,
   readDeletionRules,
 } from "../topic_deletion.ts";
+import { type ConfigsByBroker, readReplicaConfigs } from "../../client/admin/config_differences.ts";
+import {
+  type ConfigWarning,
+  replicaWarnings,
+  topicResetWarnings,
+} from "../../client/admin/config_warnings.ts";
+import { nullOn } from "../../client/admin/requests.ts";
 
 const CONFIG_OPTION = {
   value: "KEY=VALUE",
@@ -160,6 +167,23 @@ async function forEach<T extends { readonly name: string | null }>(
   return exitCode;
 }
 
+/** Each broker applies its own defaults, so the replicas of a topic can have different configs. */
+async function warnOfDifferences(
+  monitored: MonitoredCluster,
+  { name, partitions }: TopicMetadata,
+  warningsOf: (replicas: ConfigsByBroker) => ConfigWarning[],
+): Promise<void> {
+  const ids = new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes));
+  if (ids.size < 2) return;
+  const replicas = await readReplicaConfigs(monitored, name!, ids).catch(
+    nullOn("TOPIC_AUTHORIZATION_FAILED"),
+  );
+  if (replicas === null) return;
+  for (const { message, remedy } of warningsOf(replicas)) {
+    printError(`Warning: ${message} ${remedy}`);
+  }
+}
+
 export const topicDescribe: Command = {
   name: "topic describe",
   summary: "Show the partitions, offsets, sizes and configs of topics",
@@ -192,6 +216,7 @@ export const topicDescribe: Command = {
         }
         for (const warning of warnings) printError(`${PROGRAM}: ${warning}`);
         if (error !== null) throw error;
+        await warnOfDifferences(monitored, topic, replicaWarnings);
       });
     }),
 };
@@ -360,6 +385,11 @@ export const topicAlter: Command = {
         throw new ArgumentError(
           "nothing to alter; specify --partitions, --config or --delete-config",
         );
+      }
+      const resetKeys = args.texts("delete-config");
+      if (resetKeys.length > 0) {
+        const { topics: [topic] } = await cluster.metadata([name]);
+        await warnOfDifferences(monitored, topic, (each) => topicResetWarnings(each, resetKeys));
       }
       if (args.has("dry-run")) return await previewAlteration(monitored, args, name, count);
       if (Deno.stderr.isTerminal()) await warnOfDataLoss(monitored, args, name);

@@ -24,6 +24,8 @@ import { findBroker, KnownKeys } from "./known_keys.ts";
 import { LossPreview } from "../../../client/admin/data_loss/preview.ts";
 import type { DataLoss } from "../../../client/admin/data_loss/summary.ts";
 import { dataLossLines } from "../../format/data_loss.ts";
+import { brokerChangeWarnings } from "../../../client/admin/config_warnings.ts";
+import { isTopicDefault } from "../../../client/admin/config_differences.ts";
 
 /** A null value deletes the key. */
 type BrokerConfigChanges = ReadonlyMap<string, string | null>;
@@ -202,6 +204,8 @@ export const brokerAlter: Command = {
       const { cluster } = monitored;
       const state = await readState(cluster, id);
       if (!args.has("allow-unknown")) requireKnownKeys(changes, state);
+      const topicDefaults = [...changes].filter(([name]) => isTopicDefault(name));
+      const differences = await brokerChangeWarnings(monitored, id, topicDefaults);
       try {
         const { broker } = state;
         await writeConfigs(viaBroker(cluster, broker), brokerResource(broker?.id), changes, {
@@ -215,6 +219,10 @@ export const brokerAlter: Command = {
         ? await new LossPreview(monitored).ofConfigs(change, Date.now())
         : [];
       printChanges(changes, state, args, dataLoss.length > 0 ? dataLoss : undefined);
+      for (const { code, message, remedy } of differences) {
+        // For a cluster-wide change, overrides and unavailable brokers have been reported already.
+        if (id !== null || code === "brokersDiffer") printError(`Warning: ${message} ${remedy}`);
+      }
       return ExitCode.OK;
     });
   },

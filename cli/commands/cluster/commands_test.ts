@@ -311,3 +311,12 @@ Deno.test("cluster elect-leaders --unclean: elects only offline partitions, and 
     [[1, [0]]],
   );
 });
+
+Deno.test("cluster remove-voter, unregister: a dry run sends no change", async () => {
+  await using fixture = fakeCluster(3, [], [3]);
+  assertStringIncludes((await fixture.cluster("remove-voter", "2", "--dry-run")).out, "leaving 1");
+  assertStringIncludes((await fixture.cluster("unregister", "3", "--dry-run")).out, "0 replicas");
+  assertEquals((await fixture.cluster("unregister", "9", "--dry-run")).code, 1);
+  assertEquals(fixture.broker.requestsOf(RemoveRaftVoter), []);
+  assertEquals(fixture.broker.requestsOf(UnregisterBroker), []);
+});

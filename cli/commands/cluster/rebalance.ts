@@ -27,7 +27,7 @@ import {
 import { ProgressMeter } from "../../../client/admin/reassignment/progress.ts";
 import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { Arguments } from "../../../lib/text/args.ts";
+import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../../command.ts";
@@ -266,7 +266,7 @@ export const clusterElectLeaders: Command = {
       return withCluster(args, (cluster) => electUncleanLeaders(cluster, args));
     }
     if (args.has("topic") || args.has("partition")) {
-      throw new InputError("--topic and --partition require --unclean");
+      throw new ArgumentError("--topic and --partition require --unclean");
     }
     const dryRun = args.has("dry-run");
     return withCluster(args, async (cluster) => {

@@ -82,6 +82,9 @@ async function apply(api: ConnectApi, definition: Definition): Promise<Change> {
   const stored = await storedConfig(api, name);
   if (stored === null) return await create(api, definition);
   await requireValid(api, definition);
+  if (definition.initialState !== undefined) {
+    printError(`Warning: connector ${name} exists, so the initial state does not apply.`);
+  }
   // An unchanged config is written too, because that makes the caller its owner.
   await api.send("PUT", `${connectorPath(name)}/config`, config);
   const changedKeys = differingKeys(stored, config);

@@ -1,14 +1,14 @@
-import { brokerResource, topicResource, writeConfigs } from "../../client/admin/configs.ts";
-import { createTopics } from "../../client/admin/create_topic.ts";
-import { deleteRecords, deleteTopics } from "../../client/admin/topics.ts";
-import { ClusterClient } from "../../client/cluster.ts";
-import { BrokerConfig } from "../../config/broker_config.ts";
-import { internalTopicNames, SHARE_GROUP_STATE_TOPIC } from "../../config/internal_topics.ts";
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { waitFor } from "../../lib/testing/wait.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { TestBroker } from "../../tests/support/test_broker.ts";
+import { brokerResource, topicResource, writeConfigs } from "../../../client/admin/configs.ts";
+import { createTopics } from "../../../client/admin/create_topic.ts";
+import { deleteRecords, deleteTopics } from "../../../client/admin/topics.ts";
+import { ClusterClient } from "../../../client/cluster.ts";
+import { BrokerConfig } from "../../../config/broker_config.ts";
+import { internalTopicNames, SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
+import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { TestBroker } from "../../support/test_broker.ts";
 
 const KEY = "takhin.internal.topics.protect";
 
