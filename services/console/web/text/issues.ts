@@ -38,17 +38,17 @@ const WAL_WARNING = "PostgreSQL 源连接器恢复运行之前，WAL 会一直�
 
 /** The example in parentheses is an error message, which has no translation. */
 function connectIssue(problem: string, remedy: string): Translation {
-  return ({ tasks }, english) => ({
+  return ({ tasks, slots }, english) => ({
     message: `${tasks} 个连接器任务${problem}（${/\((.*)\)\.$/s.exec(english)?.[1] ?? english}）。`,
-    remedy,
+    remedy: slots ? remedy + WAL_WARNING : remedy,
   });
 }
 
 export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
-  connectTaskFailed: connectIssue("已失败", `请排除原因后重启任务。${WAL_WARNING}`),
+  connectTaskFailed: connectIssue("已失败", "请排除原因后重启任务。"),
   connectTaskRestarting: connectIssue(
     "失败后正在重启",
-    `任务会自动重启，请检查原因。${WAL_WARNING}`,
+    "任务会自动重启，请检查原因。",
   ),
   connectTaskUnassigned: connectIssue(
     "没有 Worker 进程",

@@ -172,6 +172,10 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "此分区未分配给任何成员。",
     remedy: "请检查成员是否订阅了该主题。如果不再消费该主题，可以删除其位移。",
   }),
+  connectorNotRunning: ({ connector }) => ({
+    message: `该消费组属于 Sink 连接器 ${connector}，该连接器目前没有消费。`,
+    remedy: "请检查连接器的状态，然后重启或恢复它。删除该消费组会重置连接器的消费位置。",
+  }),
   noMembers: () => ({
     message: "消费组有积压，但没有活跃成员。",
     remedy:
