@@ -179,3 +179,18 @@ Deno.test("lock files: only known packages have install scripts, and no registry
     assertEquals(read(file).match(/"(?:resolved|tarball)":.*/g), null, file);
   }
 });
+
+Deno.test("deno.json denies every install script, so that the first run prints no warning", () => {
+  assertEquals(
+    JSON.parse(read("deno.json")).allowScripts?.deny,
+    Object.keys(LOCKED).filter((id) => LOCKED[id].scripts).map((id) =>
+      `npm:${id.replace(/\b@.*/, "")}`
+    ),
+  );
+});
+
+Deno.test("the documented alias does not print Deno's command line", () => {
+  for (const page of ["README.md", "README.zh-CN.md", "docs/start/install.md"]) {
+    assertEquals(/^alias takhin=.* task (.*)'$/m.exec(read(page))?.[1], "-q takhin", page);
+  }
+});
