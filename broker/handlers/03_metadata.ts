@@ -1,6 +1,7 @@
 /**
  * API 3, Metadata: returns brokers, topics and partitions, and auto-creates topics if that is
- * enabled.
+ * enabled. Unlike Kafka, it waits briefly for their creation, because KafkaJS consumers do not retry
+ * UNKNOWN_TOPIC_OR_PARTITION.
  */
 import {
   type MetadataImage,
@@ -108,22 +109,26 @@ function failedTopic(name: string | null, topicId: string, errorCode: number): T
   return { errorCode, name, topicId, isInternal, partitions: [] };
 }
 
-/** Starts auto-creation of missing topics, if allowed. The client finds them when it retries. */
+/** Auto-creates missing topics and waits briefly for them. Returns null if it creates none. */
 function createMissing(
   names: readonly string[],
   request: MetadataRequest,
   context: RequestContext,
-): void {
+): Promise<void> | null {
   const { services } = context;
   const mayCreate = request.allowAutoTopicCreation &&
     autoCreatesTopics(services.config);
-  if (!mayCreate || names.length === 0) return;
-  if (names.length <= AUTO_CREATED_TOPICS_MAX) {
-    services.autoTopics.create(names, onBehalfOfClient(context));
-  } else {
+  if (!mayCreate || names.length === 0) return null;
+  if (names.length > AUTO_CREATED_TOPICS_MAX) {
     const fields = { topics: names.length };
     services.logger.warn("too many topics to auto-create in one request", fields);
+    return null;
   }
+  services.autoTopics.create(names, onBehalfOfClient(context));
+  return services.autoTopics.waitForCreation(
+    names,
+    (name) => services.image.topicsByName.has(name),
+  );
 }
 
 /** Collects the topics of a response, with existing topics first. */
@@ -171,10 +176,10 @@ class TopicResponses {
 function* buildTopicResponses(
   request: MetadataRequest,
   image: MetadataImage,
-  context: RequestContext,
+  version: number,
+  responses: TopicResponses,
 ): Steps<TopicResponse[]> {
-  const responses = new TopicResponses(image, request.includeTopicAuthorizedOperations, context);
-  if (isAllTopics(request, context.version)) {
+  if (isAllTopics(request, version)) {
     for (const topic of image.topicsByName.values()) {
       yield* responses.add(topic);
       yield;
@@ -193,7 +198,6 @@ function* buildTopicResponses(
     }
     yield;
   }
-  createMissing(responses.missing, request, context);
   return responses.all;
 }
 
@@ -220,25 +224,32 @@ function* topicsById(
   return unknown.concat(responses.all);
 }
 
+interface BuiltResponse {
+  readonly response: MetadataResponse;
+  readonly missing: readonly string[];
+}
+
 function* buildResponse(
   request: MetadataRequest,
   context: RequestContext,
-): Steps<MetadataResponse> {
+): Steps<BuiltResponse> {
   const { services: { image, clusterId }, version, client } = context;
-  const topics = yield* buildTopicResponses(request, image, context);
+  const responses = new TopicResponses(image, request.includeTopicAuthorizedOperations, context);
+  const topics = yield* buildTopicResponses(request, image, version, responses);
   const brokers = [...image.brokers.keys()].flatMap((id) =>
     nodeEndpoint(image, id, client.listener) ?? []
   );
   const alive = [...image.brokers.values()].find(({ fenced }) => !fenced);
   const withCluster = request.includeClusterAuthorizedOperations &&
     version <= CLUSTER_OPERATIONS_VERSION_MAX;
-  return {
+  const response = {
     brokers,
     clusterId,
     controllerId: alive?.id ?? -1,
     topics,
     clusterAuthorizedOperations: withCluster ? CLUSTER_OPERATIONS : AUTHORIZED_OPERATIONS_OMITTED,
   };
+  return { response, missing: responses.missing };
 }
 
 function hasLargeResponse(
@@ -264,7 +275,15 @@ export const metadata = apiHandler({
   handle(request, context) {
     checkRequest(request, context.version);
     const { services, throttle } = context;
-    const respond = () => inSteps(context, buildResponse(request, context));
+    const build = () => inSteps(context, buildResponse(request, context));
+    const rebuild = async () =>
+      (await (throttle === null ? build() : throttle.measure(build))).response;
+    const complete = ({ response, missing }: BuiltResponse) =>
+      createMissing(missing, request, context)?.then(rebuild) ?? response;
+    const respond = () => {
+      const built = build();
+      return built instanceof Promise ? built.then(complete) : complete(built);
+    };
     // In a rebalance, all members ask at once, and each response alone is too short to be interrupted.
     const delay = hasLargeResponse(request, context) ? services.metadataBursts.wait() : null;
     if (delay === null) return respond();

@@ -102,11 +102,7 @@ Deno.test("Metadata: auto-creates an unknown topic if both client and broker all
     return (await client.request(Metadata, VERSION, request)).topics[0].errorCode;
   };
   assertEquals(await errorCodeOf("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assertEquals(
-    await errorCodeOf("wanted", true),
-    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    "not created yet",
-  );
+  assertEquals(await errorCodeOf("wanted", true), ErrorCode.NONE);
   assertEquals((await untilCreated(client, "wanted")).partitions.length, 2);
   assertEquals(await errorCodeOf("unwanted", false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 

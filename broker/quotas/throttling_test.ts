@@ -281,7 +281,10 @@ Deno.test("throttling: a topic is not auto-created for a client over its mutatio
   const metadata = await client.request(Metadata, 12, { topics, allowAutoTopicCreation: true });
   assertEquals(metadata.throttleTimeMs, 0);
   assertEquals(metadata.topics[0].errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  const { topics: [still] } = await throttling.admin.request(Metadata, 12, { topics });
+  const { topics: [still] } = await throttling.admin.request(Metadata, 12, {
+    topics,
+    allowAutoTopicCreation: false,
+  });
   assertEquals(still.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 

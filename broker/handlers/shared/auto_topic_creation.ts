@@ -2,7 +2,7 @@
 import { RECORDS_PER_REQUEST_MAX } from "../../../cluster/controller/operation.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
-import type { Clock } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import {
@@ -22,6 +22,20 @@ const FAILURES_MAX = 1_000;
 const FAILURE_CHARS_MAX = 1_000;
 /** The number of failed topics that are logged per request. */
 const LOGGED_FAILURES_MAX = 10;
+
+/**
+ * How long after the start of a creation requests may wait for it. Later requests do not wait, so an
+ * unavailable controller cannot keep blocking their connections.
+ */
+const CREATION_WAIT_MS_MAX = 2_000;
+const VISIBILITY_POLL_MS = 5;
+
+/** A CreateTopics request in flight. */
+interface Creation {
+  readonly waitUntilMs: number;
+  /** Resolves to the topics that the controller did not create. */
+  readonly failed: Promise<ReadonlySet<string>>;
+}
 
 /** As in Kafka, an internal topic uses this broker's configs, not the controller's. */
 export function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
@@ -66,14 +80,14 @@ export interface AutoTopicCreatorOptions {
  */
 export class AutoTopicCreator {
   /** Topics with a CreateTopics request in flight. Clients keep retrying in the meantime. */
-  private readonly inFlight = new Set<string>();
+  private readonly inFlight = new Map<string, Creation>();
   /** The last logged failure, so that it is not repeated for every request. */
   private lastFailure = "";
   private readonly failures = new Map<string, { error: string; retryAtMs: number }>();
 
   constructor(private readonly options: AutoTopicCreatorOptions) {}
 
-  /** Sends the request as this node, unless `send` is given. The caller never waits for the result. */
+  /** Sends the request as this node, unless `send` is given. Does not wait for the result. */
   create(names: readonly string[], send?: SendCreateTopics): void {
     const { controllerChannel, config } = this.options;
     this.start(
@@ -110,6 +124,25 @@ export class AutoTopicCreator {
     return errors;
   }
 
+  /** Waits briefly until each of the topics that is being created is visible or has failed. */
+  async waitForCreation(
+    names: readonly string[],
+    isVisible: (name: string) => boolean,
+  ): Promise<void> {
+    const { clock } = this.options;
+    for (const [creation, topics] of Map.groupBy(names, (name) => this.inFlight.get(name))) {
+      if (creation === undefined) continue;
+      const remainingMs = () => creation.waitUntilMs - clock.monotonic();
+      if (remainingMs() <= 0) continue;
+      const failed = await awaitWithTimeout(clock, remainingMs(), creation.failed);
+      if (!failed) continue;
+      // The controller can respond before this broker has replayed the topic's records.
+      while (remainingMs() > 0 && !topics.every((name) => failed.has(name) || isVisible(name))) {
+        await sleep(clock, VISIBILITY_POLL_MS);
+      }
+    }
+  }
+
   private start(
     topics: CreatableTopic[],
     send: SendCreateTopics,
@@ -119,8 +152,7 @@ export class AutoTopicCreator {
     const timeoutMs = this.options.config.number("request.timeout.ms");
     const pending = send({ topics, timeoutMs, validateOnly: false });
     const names = topics.map(({ name }) => name);
-    for (const name of names) this.inFlight.add(name);
-    pending.then((response) => {
+    const outcome = pending.then((response) => {
       const failed = response.topics.filter(({ errorCode }) =>
         errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS
       );
@@ -129,12 +161,17 @@ export class AutoTopicCreator {
         if (i < LOGGED_FAILURES_MAX) this.logFailure(name, error);
         onFailure?.(name, error);
       });
+      return new Set(failed.map(({ name }) => name));
     }, (error) => {
       this.logFailure(names.slice(0, LOGGED_FAILURES_MAX).join(), String(error));
       for (const name of names) onFailure?.(name, String(error));
+      return new Set(names);
     }).finally(() => {
       for (const name of names) this.inFlight.delete(name);
     });
+    const waitUntilMs = this.options.clock.monotonic() + CREATION_WAIT_MS_MAX;
+    const creation = { waitUntilMs, failed: outcome };
+    for (const name of names) this.inFlight.set(name, creation);
   }
 
   private logFailure(topic: string, error: string): void {

@@ -5,6 +5,7 @@ import { AutoTopicCreator, type SendCreateTopics } from "./auto_topic_creation.t
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { inNextIteration } from "../../../lib/async/clock.ts";
 
 Deno.test("auto topic creation: has one request in flight per topic, and logs a repeated failure once", async () => {
   const requests: PromiseWithResolvers<unknown>[] = [];
@@ -81,4 +82,25 @@ Deno.test("auto topic creation: defined topics that exceed the controller's limi
   ) => ({ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }));
   for (let i = 0; i < 4; i++) topics.createWithBackoff(defined, send, 1_000);
   assertEquals(sent, [["huge"], ["a"], ["b", "c"]]);
+});
+
+Deno.test("auto topic creation: only the first requests wait for a controller that does not respond", async () => {
+  const clock = new ManualClock();
+  const topics = new AutoTopicCreator({
+    controllerChannel: {} as ControllerChannel,
+    config: new BrokerConfig(new Map()),
+    clock,
+    logger: new LogRecorder(),
+  });
+  topics.create(["a"], () => new Promise(() => {}));
+  const hasEnded = (wait: Promise<void>) =>
+    Promise.race([
+      wait.then(() => true),
+      new Promise((resolve) => inNextIteration(() => resolve(false))),
+    ]);
+  const first = topics.waitForCreation(["a"], () => false);
+  assertEquals(await hasEnded(first), false);
+  clock.advance(2_000);
+  assertEquals(await hasEnded(first), true);
+  assertEquals(await hasEnded(topics.waitForCreation(["a"], () => false)), true);
 });

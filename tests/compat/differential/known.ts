@@ -24,6 +24,11 @@ const DIFFERENT_DEFAULTS = [
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   ...SHARE_DIFFERENCES,
   {
+    label: /^Metadata (v\d+ creates|v0 unknown, no creation)$/,
+    path: /topics\[.*\]\.(errorCode|topicId|partitions)/,
+    reason: "Takhin waits for an auto-created topic; Kafka reports it as unknown until a retry",
+  },
+  {
     label: /^FindCoordinator v[123] over the request quota$/,
     path: /^$/,
     reason:
