@@ -53,24 +53,3 @@ export function parsePath(text: string): JsonPath {
 export function isContainer(value: unknown): value is { [name: string]: unknown } {
   return typeof value === "object" && value !== null && !isExactNumber(value);
 }
-
-/**
- * Calls `visit` for each value that matches the path, with its container and key so that it can be
- * replaced.
- */
-export function visitPath(
-  container: { [name: string]: unknown },
-  name: string,
-  path: JsonPath,
-  visit: (value: unknown, container: { [name: string]: unknown }, name: string) => void,
-  at = 0,
-): void {
-  const value = container[name];
-  if (at === path.length) return visit(value, container, name);
-  if (!isContainer(value)) return;
-  const step = path[at];
-  if (step === null || (typeof step === "string" && Array.isArray(value))) {
-    const next = step === null ? at + 1 : at;
-    for (const each of Object.keys(value)) visitPath(value, each, path, visit, next);
-  } else if (Object.hasOwn(value, step)) visitPath(value, String(step), path, visit, at + 1);
-}

@@ -6,6 +6,7 @@ import type { Mask } from "../../config/mask_fields.ts";
 import { isContainer, type JsonPath } from "../../lib/text/json_path.ts";
 import { type JsonShape, PLAIN_MEMBER } from "../registry/schemas/json_shape.ts";
 import { countKeys, startsLikeJson, tryParseJson } from "./json_text.ts";
+import { hasMatch, type Pending, stepIntoItem, stepIntoMember } from "./field_paths.ts";
 
 /** The replacement for a masked value. */
 export const MASK = "***";
@@ -18,9 +19,6 @@ const EMBEDDED_DEPTH = 25;
 
 /** Failed parses are slow. After this many in a document, strings that start like JSON are masked. */
 const FAILED_PARSES_MAX = 1_000;
-
-/** The remaining steps of each rule. A rule with none left has matched. */
-type Pending = readonly JsonPath[];
 
 /** The state of the walk over one document. */
 interface Walk {
@@ -36,8 +34,6 @@ export interface MaskedText {
 }
 
 const ALL_MASKED: MaskedText = { text: MASK, masked: "all" };
-
-const hasMatch = (pending: Pending): boolean => pending.some(({ length }) => length === 0);
 
 export class JsonMasker {
   /** Rules that start at the top of the document. */
@@ -139,7 +135,7 @@ export class JsonMasker {
       for (const key of Object.keys(value)) {
         walk.keysSeen++;
         const member = shape?.member(key, value) ?? PLAIN_MEMBER;
-        const next = this.stepInto(pending, key, member.aliases);
+        const next = stepIntoMember(pending, key, member.aliases, this.names);
         value[key] = this.visit(value[key], member.shape, next, depth + 1, walk);
       }
     }
@@ -154,38 +150,4 @@ export class JsonMasker {
     if (text !== value) walk.isMasked = true;
     return text;
   }
-
-  private stepInto(
-    pending: Pending,
-    key: string,
-    aliases: readonly (readonly string[])[],
-  ): Pending {
-    const next = this.step(pending, key);
-    if (aliases.length === 0) return next;
-    const byAlias = aliases.flatMap((names) =>
-      names.reduce((left, name) => hasMatch(left) ? left : this.step(left, name), pending)
-    );
-    // Without this, the number of pending rules could multiply at every level.
-    return [
-      ...new Map([...next, ...byAlias].map((steps) => [JSON.stringify(steps), steps])).values(),
-    ];
-  }
-
-  private step(pending: Pending, name: string): Pending {
-    const next: JsonPath[] = [];
-    for (const steps of pending) {
-      if (steps[0] === null || String(steps[0]) === name) next.push(steps.slice(1));
-    }
-    for (const steps of this.names) if (steps[0] === name) next.push(steps.slice(1));
-    return next;
-  }
-}
-
-/** A name that meets an array applies to each of its items. */
-function stepIntoItem(pending: Pending, index: number): Pending {
-  return pending.flatMap((steps) => {
-    const [step] = steps;
-    const consumed = step === null || String(step) === String(index) ? [steps.slice(1)] : [];
-    return typeof step === "string" ? [steps, ...consumed] : consumed;
-  });
 }

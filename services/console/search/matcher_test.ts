@@ -8,6 +8,7 @@ import type { StoredRecord } from "../../../client/consumer/stored_records.ts";
 import { ConditionError, parseCondition } from "../../records/scan/conditions.ts";
 import { type Filter, type Formats, Matcher } from "../../records/scan/matcher.ts";
 import { SearchWorker } from "./search_worker.ts";
+import { parserOf, withParsers } from "../../registry/schemas/parsers.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const batch = new BatchView(buildBatch([{ timestamp: 1 }]));
@@ -172,5 +173,64 @@ Deno.test("Matcher: patterns that could block the event loop run in the worker",
     }
   } finally {
     worker.close();
+  }
+});
+
+Deno.test("Matcher: a path finds the optional Avro field that the same path masks", async () => {
+  const optional = (name: string, type: unknown) => ({ name, type: ["null", type] });
+  const fields = [
+    { name: "id", type: "int", aliases: ["number"] },
+    optional("note", "string"),
+    optional("tags", { type: "array", items: ["null", "string"] }),
+    optional("map", { type: "map", values: "int" }),
+  ];
+  const text = JSON.stringify({
+    type: "record",
+    name: "E",
+    fields: [optional("after", { type: "record", name: "a.V", fields })],
+  });
+  const schema = await withParsers(() => parserOf("AVRO")({ text, references: [] }));
+  const row = {
+    id: 4,
+    note: { string: "gift" },
+    tags: { array: [{ string: "x" }] },
+    map: { map: { int: 1 } },
+  };
+  const json = JSON.stringify({ after: { "a.V": row } });
+  const value = {
+    id: 1,
+    type: "AVRO" as const,
+    subject: "s",
+    json,
+    shape: schema.jsonShape!(new Uint8Array()),
+  };
+  const finds = (condition: string, ...masks: string[]) =>
+    new Matcher({ fields: [condition] }, new Masks(masks.map(parseMask), "t")).matches({
+      record: record("bytes"),
+      key: null,
+      value,
+    });
+  const found = [
+    "$.after.id == 4",
+    "$.after.number > 3",
+    "$.after['a.V'].id == 4",
+    "$.*.id == 4",
+    "$.after.note == gift",
+    "$.after.note.string == gift",
+    "$.after.note matches ^g",
+    "$.after.tags contains x",
+    "$.after.tags[0] == x",
+    "$.after.map.int == 1",
+  ];
+  for (const condition of found) {
+    const [path] = condition.split(" ");
+    assertEquals([finds(condition), finds(condition, "other"), finds(condition, path)], [
+      true,
+      true,
+      false,
+    ], condition);
+  }
+  for (const condition of ["$.after.note != gift", "$.after == 4", "$.id", "$.after.map == 1"]) {
+    assertEquals(finds(condition), false, condition);
   }
 });

@@ -7,9 +7,10 @@ import {
   type JsonPath,
   PathError,
   readPath,
-  visitPath,
 } from "../../../lib/text/json_path.ts";
 import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
+import type { JsonShape } from "../../registry/schemas/json_shape.ts";
+import { valuesAt } from "../field_paths.ts";
 
 /** Matching time grows with the size of a pattern, and a filter runs on every record. */
 const PATTERN_INSTRUCTIONS_MAX = 500;
@@ -148,9 +149,9 @@ export function passesAll(tests: readonly PatternTest[]): boolean {
 export function evaluateCondition(
   { path, operator, operand, pattern }: Condition,
   json: unknown,
+  shape: JsonShape | null = null,
 ): boolean | PatternTest {
-  const values: unknown[] = [];
-  visitPath({ json }, "json", path, (value) => void values.push(value));
+  const values = valuesAt(json, shape, path);
   if (operator === "matches") {
     const texts = values.flat().map((each) => numberText(each) ?? each)
       .filter((text) => typeof text === "string");

@@ -16,6 +16,7 @@ import {
   passesAll,
   type PatternTest,
 } from "./conditions.ts";
+import type { JsonShape } from "../../registry/schemas/json_shape.ts";
 
 /** Control records never match a filter. */
 export type Filter = Omit<RecordFilter, "isolation">;
@@ -147,7 +148,7 @@ export class Matcher {
     const key = partOf(visible.record.key, visible.key, this.formats.keyFormat);
     const value = partOf(visible.record.value, visible.value, this.formats.valueFormat);
     if (!this.hasKey(key) || !this.hasHeaders(headers)) return null;
-    const fieldTests = this.fieldTests(value);
+    const fieldTests = this.fieldTests(value, decoded.value?.shape ?? null);
     if (fieldTests === null) return null;
     const parts = [key, value, ...headers.flat().map((bytes) => partOf(bytes, null))]
       .filter((part) => part !== null);
@@ -176,7 +177,7 @@ export class Matcher {
   }
 
   /** Like `remainingTests`, for the conditions on JSON fields. */
-  private fieldTests(value: Part | null): PatternTest[] | null {
+  private fieldTests(value: Part | null, shape: JsonShape | null): PatternTest[] | null {
     if (this.conditions.length === 0) return [];
     if (value === null) return null;
     const text = value.text ?? decodeText(value.bytes);
@@ -184,7 +185,7 @@ export class Matcher {
     if (json === undefined) return null;
     const tests: PatternTest[] = [];
     for (const condition of this.conditions) {
-      const outcome = evaluateCondition(condition, json);
+      const outcome = evaluateCondition(condition, json, shape);
       if (outcome === false) return null;
       if (outcome !== true) tests.push(outcome);
     }
