@@ -35,8 +35,14 @@ function positionFrom(args: Arguments): StartPosition {
     throw new ArgumentError("--offset and --time are mutually exclusive");
   }
   if (time !== undefined) return { timestamp: timestamp(time, "time") };
-  if (offset === undefined || offset === "beginning" || offset === "end") {
-    return offset ?? "beginning";
+  if (offset === undefined || ["beginning", "start", "earliest"].includes(offset)) {
+    return "beginning";
+  }
+  if (offset === "end" || offset === "latest") return "end";
+  if (!Number.isSafeInteger(Number(offset))) {
+    throw new ArgumentError(
+      `--offset: expected beginning, end, an offset, or -N for the last N records, got "${offset}"`,
+    );
   }
   return { offset: args.integer("offset")! };
 }
@@ -88,6 +94,9 @@ function formatFrom(args: Arguments, topic: string): RecordFormat {
     throw new ArgumentError(`--format and --${other} are mutually exclusive`);
   }
   if (args.has("json")) {
+    if (separatorFrom(args) !== undefined) {
+      printError("Warning: --key-separator has no effect with --json.");
+    }
     return (partition, record) => [encoder.encode(`${formatCompact(topic, partition, record)}\n`)];
   }
   const customSeparator = separatorFrom(args);
@@ -194,6 +203,7 @@ async function readPartitions(cluster: ClusterClient, options: ReadOptions): Pro
     },
   });
   try {
+    await reader.checkPosition(partitions, position);
     if (options.follows) await reader.follow(partitions, position);
     else for (const partition of partitions) await reader.read(partition, position);
   } finally {

@@ -56,7 +56,7 @@ function readOptionsFrom(args: Arguments): ReadOptions {
       table: tableOptions(table, OPTION_NAMES),
       dialect: choice(args, "dialect", ["export", "compact"]),
       discardTimestamps: args.has("discard-timestamps"),
-      discardPartitions: !args.has("keep-partitions"),
+      ignoreInvalidPartitions: !args.has("keep-partitions"),
       optionNames: OPTION_NAMES,
     };
   } catch (error) {
@@ -96,6 +96,15 @@ function printPlan({ detected, preview, records, tombstones, rejected }: ImportR
     `Dry run: ${pluralize(records, "record")} to write (${pluralize(tombstones, "tombstone")}), ` +
       `${rejected} rejected.`,
   );
+}
+
+function warnAboutUnusedOptions(args: Arguments, { detected }: ImportReport): void {
+  if (detected === null) return;
+  const isCsv = detected.format === "csv";
+  for (const name of isCsv ? ["dialect"] : ["separator", "columns"]) {
+    if (args.text(name) === undefined) continue;
+    printError(`Warning: --${name} has no effect on a ${isCsv ? "CSV" : "JSON"} file.`);
+  }
 }
 
 function exitCodeOf({ records, hasRejections, skipped, alreadyWritten }: ImportReport): number {
@@ -153,11 +162,13 @@ export const importCommand: Command = {
         read: (chunks: AsyncIterable<Uint8Array>) => readRecordFile(chunks, readOptions),
         keepPartitions: args.has("keep-partitions"),
         discardTimestampsName: OPTION_NAMES.discardTimestamps,
+        keepPartitionsName: "--keep-partitions",
       };
       if (args.has("dry-run")) {
         await requireWriteAccess(destination.cluster, topic);
         const dryRun = { ...options, dryRun: true, onRejected: printProblem };
         const { report, failure } = await runPass(dryRun, input);
+        warnAboutUnusedOptions(args, report);
         printNotes(report);
         if (args.has("json")) printPassJson({ report, failure }, topic, true);
         else printPlan(report);
@@ -174,6 +185,7 @@ export const importCommand: Command = {
         }
       }
       const pass = await runPass({ ...options, onRejected: printProblem }, input);
+      warnAboutUnusedOptions(args, pass.report);
       printOutcome(pass, topic);
       if (args.has("json")) printPassJson(pass, topic, false);
       const { report, failure } = pass;

@@ -18,6 +18,7 @@ import {
 import { InputFile } from "../format/input_file.ts";
 import { inputLines, LINE_BYTES_MAX } from "../format/input_lines.ts";
 import { separatorFrom } from "../format/record_text.ts";
+import { printError } from "../format/output.ts";
 
 const encoder = new TextEncoder();
 
@@ -29,18 +30,28 @@ type InputReader = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem
 /** Returns the line's record, the reason why it has none, or null for a line to skip. */
 type LineParser = (line: Uint8Array) => FileRecord | string | null;
 
-function lineParser(args: Arguments): LineParser {
+/** The key and headers that the options specify for all records. */
+function commonFields(
+  args: Arguments,
+): { fixedKey: Uint8Array | null; headers: FileRecord["headers"] } {
   const headers = args.texts("header").map((text) => {
     const [name, value] = keyValue(text, "header");
     return [encoder.encode(name), encoder.encode(value)] as const;
   });
   const key = args.text("key");
-  const fixedKey = key === undefined ? null : encoder.encode(key);
+  return { fixedKey: key === undefined ? null : encoder.encode(key), headers };
+}
+
+function lineParser(args: Arguments): LineParser {
+  const { fixedKey, headers } = commonFields(args);
   const createRecord = (key: Uint8Array | null, value: Uint8Array) => (
     { key, value, headers, timestamp: undefined, partition: undefined }
   );
   const separator = separatorFrom(args);
   if (separator === undefined) return (value) => createRecord(fixedKey, value);
+  if (fixedKey !== null) {
+    printError("Warning: --key has no effect with --key-separator.");
+  }
   const separatorBytes = encoder.encode(separator);
   return (line) => {
     if (line.length === 0) return null;
@@ -76,8 +87,11 @@ function textReader(args: Arguments): InputReader {
 }
 
 function jsonReader(args: Arguments): InputReader {
+  if (separatorFrom(args) !== undefined) {
+    printError("Warning: --key-separator has no effect with --json.");
+  }
   const encoding = encodingFrom(args);
-  return (chunks) =>
+  const read: InputReader = (chunks) =>
     readRecordFile(chunks, {
       encoding,
       format: "json",
@@ -90,6 +104,19 @@ function jsonReader(args: Arguments): InputReader {
         discardTimestamps: "takhin import --discard-timestamps",
       },
     });
+  const { fixedKey, headers } = commonFields(args);
+  if (fixedKey === null && headers.length === 0) return read;
+  const keyFields = fixedKey === null ? {} : { key: fixedKey, keySource: undefined };
+  const apply = (record: FileRecord): FileRecord => ({
+    ...record,
+    ...keyFields,
+    headers: [...record.headers, ...headers],
+  });
+  return async function* (chunks) {
+    for await (const item of read(chunks)) {
+      yield item.type === "record" ? { ...item, record: apply(item.record) } : item;
+    }
+  };
 }
 
 /** Creates the topic if the cluster creates topics automatically. */
@@ -137,6 +164,7 @@ export const produce: Command = {
     "`consume --json`. A key or value is a string, or any other JSON, which is written verbatim.",
     'Use keyBase64 and valueBase64 for binary data, and "value": null for a tombstone.',
     "Exports and the JSON output of kcat and rpk are also accepted.",
+    "--key and --partition override a record's fields, and --header adds to its headers.",
   ].join("\n"),
   async run(args) {
     const topic = onlyArgument(args, "topic name");

@@ -16,6 +16,7 @@ import {
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { lines, run, type RunOptions, runWith } from "../testing/run.ts";
+import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 
 /** A node with a topic `t`, and runners for `produce` and `consume`. */
 class Fixture implements AsyncDisposable {
@@ -54,7 +55,7 @@ class Fixture implements AsyncDisposable {
   /** Runs `consume`, asserts that it succeeds, and returns its output. */
   async consumed(...args: string[]): Promise<string> {
     const { code, out, err } = await this.consume(...args);
-    assertEquals([code, err], [0, ""]);
+    assertEquals([code, err.replace(/^--[\w-]+: using .*\n/gm, "")], [0, ""]);
     return out;
   }
 
@@ -301,4 +302,73 @@ Deno.test("consume: prints the record count on a terminal", async () => {
   await produceBatch(fixture.client, "t", batchOf(["a", "b"]));
   const { out, err } = await fixture.consumeWith({ isTerminal: true });
   assertEquals([out, err], ["a\nb\n", "2 records read.\n"]);
+});
+
+Deno.test("produce --json applies --key and --header, and overridden options cause a warning", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.produce(
+    '{"value":"v"}\n{"key":"own","value":"w","headers":{"a":"1"}}',
+    "--json",
+    "-k",
+    "k",
+    "-H",
+    "b=2",
+  );
+  assertEquals(await fixture.consumed("-k", "-H"), "b=2\tk\tv\na=1,b=2\tk\tw\n");
+  for (const option of ["--json", "--key=k"]) {
+    const { err } = await fixture.produce('{"value":"v"}', option, "-K", ":");
+    assert(err.includes("has no effect"), err);
+  }
+});
+
+Deno.test("consume --offset accepts common names, and skips partitions that are too short", async () => {
+  await using fixture = await Fixture.open(2);
+  await fixture.produce("a\nb\nc\n", "-p", "1");
+  for (const mode of [[], ["-f", "-n", "1"]]) {
+    const { code, out, err } = await fixture.consume("-o", "2", ...mode);
+    assertEquals([code, out], [0, "c\n"]);
+    assert(err.includes("past the end of t-0"), err);
+  }
+  assertEquals(await fixture.consumed("-o", "start"), "a\nb\nc\n");
+  assert((await fixture.consume("-o", "first")).err.includes("expected beginning, end"));
+});
+
+Deno.test("import warns once if keys leave their partitions in the file", async () => {
+  await using fixture = await Fixture.open(3);
+  await using directory = await TemporaryDirectory.create();
+  const path = `${directory.path}/records.jsonl`;
+  const warnings = async (text: string, ...args: string[]) => {
+    await Deno.writeTextFile(path, text);
+    const { code, err } = await run(
+      "import",
+      "t",
+      path,
+      "-b",
+      `127.0.0.1:${fixture.node.port}`,
+      ...args,
+    );
+    assertEquals(code, 0, err);
+    return err.split("--keep-partitions").length - 1;
+  };
+  const moved = [0, 1, 2].map((partition) => JSON.stringify({ key: "k", value: "v", partition }))
+    .join("\n");
+  assertEquals([await warnings(moved, "--dry-run"), await warnings(moved)], [1, 1]);
+  assertEquals(await warnings(await fixture.consumed("--json")), 0);
+  assertEquals(await warnings(moved, "--keep-partitions"), 0);
+});
+
+Deno.test("--bootstrap-server accepts a listener name, but never uses plaintext for SSL://", async () => {
+  await using fixture = await Fixture.open();
+  for (
+    const [name, expected] of Object.entries({
+      PLAINTEXT: 0,
+      PLAINTEXT_HOST: 0,
+      SSL: 2,
+      sasl_ssl: 2,
+      http: 2,
+    })
+  ) {
+    const { code } = await run("consume", "t", "-b", `${name}://127.0.0.1:${fixture.node.port}`);
+    assertEquals(code, expected, name);
+  }
 });

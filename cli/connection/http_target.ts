@@ -7,7 +7,7 @@ import { BOOTSTRAP_VARIABLE, variable } from "./variables.ts";
 
 const DEFAULT_ADDRESS = "127.0.0.1:8080";
 
-const LOOPBACK_ADDRESS = /^(?:localhost|127(?:\.\d+){3}|\[::1\]):\d+$/;
+const LOOPBACK_ADDRESS = /^(?:[\w.-]+:\/\/)?(?:localhost|127(?:\.\d+){3}|\[::1\]):\d+$/;
 
 export const HTTP_OPTION = {
   value: "HOST:PORT",

@@ -115,6 +115,16 @@ async function findTarget(
   return target(servers, BOOTSTRAP_VARIABLE, true);
 }
 
+/** Throws `ArgumentError` if an address names TLS, but the connection would be plaintext. */
+function requireNamedTls({ bootstrapServers, origin, config }: Target): void {
+  const named = /(?:^|,)\s*((?:SASL_)?SSL):\/\//i.exec(bootstrapServers)?.[1].toUpperCase();
+  const protocol = config.security?.entries.get("security.protocol")?.value ?? "";
+  if (named === undefined || /SSL/i.test(protocol)) return;
+  throw new ArgumentError(
+    `${origin}: ${named}:// does not enable TLS; set security.protocol=${named} in the client properties`,
+  );
+}
+
 /** A command may open several clients, which must agree even if a profile changes meanwhile. */
 const targets = new WeakMap<Arguments, Target>();
 
@@ -127,6 +137,7 @@ export async function resolveTarget(args: Arguments, options: TargetOptions = {}
     if (!(error instanceof AddressError)) throw error;
     throw new ArgumentError(`${target.origin}: ${error.message}`);
   }
+  requireNamedTls(target);
   targets.set(args, target);
   return target;
 }

@@ -1,6 +1,6 @@
 /**
- * Splits a stream into lines as kafka-console-producer does: a line ends with LF, CR or CRLF, and a
- * leading byte-order mark is removed. Lines stay bytes, so binary data is preserved.
+ * Splits a stream into lines. A line ends with LF or CRLF, or with CR if the input has no LF. A leading
+ * byte-order mark is removed. Lines stay bytes, so binary data is preserved.
  */
 import { concatenate } from "../../lib/bytes.ts";
 import { chunkDecoder } from "../../lib/text/text_chunk_decoders.ts";
@@ -33,23 +33,44 @@ class PartialLine {
 
   add(chunk: Uint8Array): void {
     this.length += chunk.length;
-    if (this.length > this.bytesMax) this.chunks = [];
+    // The extra byte may be the CR of a CRLF.
+    if (this.length > this.bytesMax + 1) this.chunks = [];
     else if (chunk.length > 0) this.chunks.push(chunk);
   }
 
   /** Returns the line, or null if it is too long, and starts the next one. */
   take(): Uint8Array | null {
-    const bytes = this.length > this.bytesMax ? null : concatenate(this.chunks);
+    const line = concatenate(this.chunks);
+    const content = line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
+    const bytes = line.length < this.length || content.length > this.bytesMax ? null : content;
     this.chunks = [];
     this.length = 0;
     return bytes;
   }
 }
 
-/** Returns the index of `byte` at or after `from`, or the length if it is not found. */
-function find(bytes: Uint8Array, byte: number, from: number): number {
-  const at = bytes.indexOf(byte, from);
-  return at < 0 ? bytes.length : at;
+/** Converts CR to LF if the input has CRs, but no LF within the maximum length of a line. */
+async function* withLineFeeds(
+  stream: AsyncIterable<Uint8Array>,
+  bytesMax: number,
+): AsyncGenerator<Uint8Array> {
+  const convert = (chunk: Uint8Array) =>
+    chunk.map((byte) => byte === CARRIAGE_RETURN ? LINE_FEED : byte);
+  const held: Uint8Array[] = [];
+  let heldBytes = 0;
+  let usesReturns: boolean | undefined;
+  for await (const chunk of stream) {
+    held.push(chunk);
+    if (usesReturns === undefined) {
+      heldBytes += chunk.length;
+      if (chunk.includes(LINE_FEED)) usesReturns = false;
+      else if (heldBytes <= bytesMax + 1) continue;
+      // A final CR may be the start of a CRLF.
+      else usesReturns = concatenate(held).subarray(0, -1).includes(CARRIAGE_RETURN);
+    }
+    for (const each of held.splice(0)) yield usesReturns ? convert(each) : each;
+  }
+  for (const each of held) yield convert(each);
 }
 
 export async function* inputLines(
@@ -58,27 +79,14 @@ export async function* inputLines(
 ): AsyncGenerator<InputLine> {
   const line = new PartialLine(bytesMax);
   let number = 0;
-  /** An LF after a CR is part of the same terminator, even if it arrives in the next chunk. */
-  let endsWithReturn = false;
-  for await (const bytes of stripByteOrderMark(stream)) {
+  for await (const bytes of withLineFeeds(stripByteOrderMark(stream), bytesMax)) {
     let start = 0;
-    let feed = find(bytes, LINE_FEED, 0);
-    let carriage = find(bytes, CARRIAGE_RETURN, 0);
-    while (start < bytes.length) {
-      if (endsWithReturn && feed === start) {
-        feed = find(bytes, LINE_FEED, ++start);
-        endsWithReturn = false;
-        continue;
-      }
-      const end = Math.min(feed, carriage);
+    for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
       line.add(bytes.subarray(start, end));
       start = end + 1;
-      endsWithReturn = end === carriage && end < bytes.length;
-      if (end === bytes.length) break;
       yield { number: ++number, bytes: line.take() };
-      if (end === feed) feed = find(bytes, LINE_FEED, start);
-      else carriage = find(bytes, CARRIAGE_RETURN, start);
     }
+    line.add(bytes.subarray(start));
   }
   if (!line.isEmpty) yield { number: ++number, bytes: line.take() };
 }

@@ -19,14 +19,14 @@ async function linesOf(input: string | Uint8Array, size: number, bytesMax?: numb
 
 const SIZES = [1, 2, 3, 1000];
 
-Deno.test("inputLines: splits at LF, CR and CRLF for any chunk size", async () => {
+Deno.test("inputLines: splits at LF and CRLF, or at CR if there is no LF, for any chunk size", async () => {
   const cases: [string, string[]][] = [
     ["a\nb\n", ["a", "b"]],
     ["a\r\nb\r\n", ["a", "b"]],
     ["a\rb\r", ["a", "b"]],
     ["a\r\n\r\nb", ["a", "", "b"]],
-    ["a\r\rb\n\nc", ["a", "", "b", "", "c"]],
-    ["a\n\rb", ["a", "", "b"]],
+    ["a\r\rb\n\nc", ["a\r\rb", "", "c"]],
+    ["a\n\rb", ["a", "\rb"]],
     ["\n", [""]],
     ["", []],
   ];
@@ -64,5 +64,12 @@ Deno.test("inputLines: yields null for an oversized line and continues", async (
       "1234",
       null,
     ]);
+  }
+});
+
+Deno.test("inputLines: the maximum length excludes the terminator", async () => {
+  for (const end of ["\n", "\r\n", "\r"]) {
+    const lines = ["1234", "a", "1234"];
+    for (const size of SIZES) assertEquals(await linesOf(lines.join(end), size, 4), lines);
   }
 });

@@ -40,7 +40,23 @@ export class TopicReader {
     return this.count >= this.options.max;
   }
 
-  /** Throws OFFSET_OUT_OF_RANGE if the position is past the end of the partition. */
+  /** Throws OFFSET_OUT_OF_RANGE if the position is past the end of every partition. */
+  async checkPosition(partitions: readonly number[], position: StartPosition): Promise<void> {
+    if (typeof position === "string" || !("offset" in position)) return;
+    const { cluster, topic } = this;
+    let longest = { partition: -1, end: -1 };
+    for (const partition of partitions) {
+      const end = await resolvePosition(cluster, topic, partition, "end");
+      if (position.offset <= end) return;
+      if (end > longest.end) longest = { partition, end };
+    }
+    throw new KafkaError(
+      "OFFSET_OUT_OF_RANGE",
+      `offset ${position.offset} is past the end offset ${longest.end} of ${topic}-${longest.partition}`,
+    );
+  }
+
+  /** Returns the end of a partition that is too short for the position. */
   private async startOffset(partition: number, position: StartPosition): Promise<number> {
     const { cluster, topic } = this;
     const start = await resolvePosition(
@@ -52,10 +68,10 @@ export class TopicReader {
     );
     const end = await resolvePosition(cluster, topic, partition, "end");
     if (start <= end) return start;
-    throw new KafkaError(
-      "OFFSET_OUT_OF_RANGE",
-      `offset ${start} is past the end offset ${end} of ${topic}-${partition}`,
+    this.options.warn(
+      `offset ${start} is past the end of ${topic}-${partition}; starting at its end offset ${end}`,
     );
+    return end;
   }
 
   /** Emits the records before `end`. Returns the next offset to fetch, and whether the partition has ended. */

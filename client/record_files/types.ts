@@ -78,8 +78,8 @@ export interface ReadOptions {
   readonly defaultDialect?: JsonDialect;
   /** Do not parse timestamps, so that invalid ones do not reject their records. */
   readonly discardTimestamps?: boolean;
-  /** Do not parse partitions, so that invalid ones do not reject their records. */
-  readonly discardPartitions?: boolean;
+  /** Set if partitions only serve for warnings, so that an invalid one does not reject its record. */
+  readonly ignoreInvalidPartitions?: boolean;
   /** Lowers the size limit of one row or JSON object. */
   readonly recordCharactersMax?: number;
   /** How messages spell each option for the user, such as `--table` or `table=true`. */

@@ -54,6 +54,8 @@ export interface ImportOptions {
   readonly compression?: CompressionId;
   /** How messages spell the option that discards timestamps. */
   readonly discardTimestampsName?: string;
+  /** How messages spell the option that keeps partitions. */
+  readonly keepPartitionsName?: string;
   readonly clock: Clock;
   readonly yielder: Pick<EventLoopYielder, "yieldIfDue">;
   readonly onRejected?: (problem: ImportProblem) => void;
@@ -89,6 +91,7 @@ export class RecordImport {
   private checkedAgeMs = UNCHECKED_AGE_MS_MAX;
   private schemas: ImportSchemas | null = null;
   private lastOrdinal = 0;
+  private hasMovedKey = false;
 
   /** Throws `ResumeError`. */
   constructor(private readonly options: ImportOptions) {
@@ -267,6 +270,7 @@ export class RecordImport {
     if (timestamp >= 0 && nowMs - timestamp > this.checkedAgeMs) {
       await this.checkRetention(line, nowMs - timestamp);
     }
+    if (key !== null) this.checkPartition(line, source.partition, partition);
     report.records++;
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
@@ -297,6 +301,20 @@ export class RecordImport {
       "the broker may delete such records right after the import. Increase retention.ms, or use " +
       discardTimestampsName;
     this.report.warn("retention", line, message);
+  }
+
+  /** Warns about the first key that the partitioner moves away from its partition in the file. */
+  private checkPartition(line: number, original: number | undefined, chosen: number): void {
+    if (this.hasMovedKey || original === undefined || original === chosen) return;
+    const { partition, keepPartitionsName = "takhin import --keep-partitions" } = this.options;
+    if (partition !== undefined) return;
+    this.hasMovedKey = true;
+    const message =
+      `The key moves from partition ${original} in the file to partition ${chosen}, and others may move too. ` +
+      "Either the partition count differs, or the original producer does not use murmur2 " +
+      "(librdkafka's default is CRC32), and its later updates and tombstones would miss these " +
+      `records. To keep the file's partitions, use ${keepPartitionsName}`;
+    this.report.warn("partitions", line, message);
   }
 
   /** Predicts the broker's verdict in a dry run. */

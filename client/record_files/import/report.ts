@@ -14,7 +14,13 @@ export interface ImportProblem extends Position {
 }
 
 export interface ImportWarning {
-  readonly code: "file" | "schema" | "retention" | "configsUnknown" | "untrackedRejections";
+  readonly code:
+    | "file"
+    | "schema"
+    | "retention"
+    | "partitions"
+    | "configsUnknown"
+    | "untrackedRejections";
   /** Null if the warning is not about one place in the file. */
   readonly line: number | null;
   readonly message: string;

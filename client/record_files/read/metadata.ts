@@ -93,9 +93,10 @@ export function parseTimestamp(cell: string, context: ReadContext): number | und
 
 export function parsePartition(cell: string, context: ReadContext): number | undefined {
   const text = cell.trim();
-  if (text === "" || context.options.discardPartitions) return undefined;
+  if (text === "") return undefined;
   const partition = Number(INTEGER.exec(text)?.[1]);
   if (partition >= 0 && partition <= PARTITION_MAX) return partition;
+  if (context.options.ignoreInvalidPartitions) return undefined;
   throw new RecordProblem(
     `The partition ${excerpt(text)} is invalid. Use an integer from 0, or omit it.`,
   );

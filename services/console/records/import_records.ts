@@ -63,7 +63,7 @@ function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
       formatHint: inferFormatHint(contentType.split(";")[0]),
       table: tableOptions(query, OPTION_NAMES),
       discardTimestamps: query.keepTimestamps === false,
-      discardPartitions: query.keepPartitions !== true,
+      ignoreInvalidPartitions: query.keepPartitions !== true,
     };
   } catch (error) {
     if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
@@ -123,6 +123,7 @@ export async function createImport(
       read: (chunks) => readRecordFile(chunks, readOptions),
       openSchemas: () => openSchemas(serviceHost, topic, query),
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
+      keepPartitionsName: "keepPartitions=true",
       clock: serviceHost.clock,
       yielder: new EventLoopYielder(serviceHost),
     });

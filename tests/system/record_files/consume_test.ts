@@ -24,7 +24,8 @@ const records = (...values: number[]) =>
 async function consume(fixture: RecordFilesFixture, command: string): Promise<string> {
   const { code, out, err } = await fixture.cli("consume", ...command.split(" "));
   assertEquals(code, 0, err);
-  return lines(out).join(" ") + (err.includes("open transaction") ? " (blocked)" : err);
+  const warnings = err.replace(/^--[\w-]+: using .*\n/gm, "");
+  return lines(out).join(" ") + (err.includes("open transaction") ? " (blocked)" : warnings);
 }
 
 /** Returns a group's committed offsets by partition, and its number of members. */
