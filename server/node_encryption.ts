@@ -11,6 +11,7 @@ import { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
 import type { MissingKeyError } from "../storage/encryption/missing_key.ts";
 import type { Environment } from "./environment.ts";
+import { decodeTextLeniently } from "../lib/text/text_encoding.ts";
 
 const KEYS = "takhin.encryption.keys";
 const KEYS_FILE = "takhin.encryption.keys.file";
@@ -75,7 +76,7 @@ export class NodeEncryption {
       if (files === systemFiles && isWorldReadable(path)) {
         throwConfigError(KEYS_FILE, `${path} is world-readable; restrict it with \`chmod 600\``);
       }
-      return new TextDecoder().decode(files.readFile(path)).split("\n");
+      return decodeTextLeniently(files.readFile(path)).split("\n");
     } catch (error) {
       if (error instanceof ConfigError) throw error;
       return throwConfigError(KEYS_FILE, `cannot read ${path}: ${(error as Error).message}`);

@@ -54,7 +54,7 @@ export function readConfigFile(path: string, option: string): ConfigFile {
 }
 
 /** Decodes the file. Invalid bytes are tolerated in comments, which have no effect. */
-function decodeConfigText(bytes: Uint8Array): string {
+export function decodeConfigText(bytes: Uint8Array): string {
   let text: string;
   try {
     text = decodeText(bytes);

@@ -9,6 +9,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting, mentionsSecureProtocol } from "../../config/security_keys.ts";
 import { decodeVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
 import { ENVIRONMENT_PREFIX, environmentName } from "./keys.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const KAFKA_PREFIX = /^KAFKA_(?:CFG_)?/;
 const JAAS_FILE = "java.security.auth.login.config";
@@ -136,7 +137,7 @@ function ignoredJaasFile(options: string, config: BrokerConfig): "server" | "unr
   try {
     const { isFile, size } = Deno.statSync(path);
     if (!isFile || size > JAAS_BYTES_MAX) return "unreadable";
-    return Deno.readTextFileSync(path).includes("KafkaServer") ? "server" : null;
+    return decodeTextLeniently(Deno.readFileSync(path)).includes("KafkaServer") ? "server" : null;
   } catch {
     // Kafka could not secure a listener with this file either, so the caller only warns.
     return "unreadable";

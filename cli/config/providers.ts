@@ -7,12 +7,13 @@ import { ConfigError } from "../../config/parse.ts";
 import { replaceReferences } from "../../config/provider_references.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const PREFIX = "config.providers.";
 
 /**
  * Returns the value, or undefined if it does not exist. Propagates errors of
- * `Deno.readTextFileSync`.
+ * `Deno.readFileSync`.
  */
 type Provider = (
   path: string,
@@ -44,7 +45,7 @@ export function referenceResolver(
 ): (key: string, value: string) => string {
   const read = (path: string) => {
     onFileRead?.(path);
-    return Deno.readTextFileSync(path);
+    return decodeTextLeniently(Deno.readFileSync(path));
   };
   const names = (valueOf("config.providers") ?? "").split(",").map((name) => name.trim());
   const providers = new Map(

@@ -2,6 +2,7 @@
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import type { HttpRequest } from "../../lib/net/http_client.ts";
 import type { Profile } from "../profiles/profile.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 /** Enough for the metrics of a node with very many partitions. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
@@ -24,7 +25,7 @@ export const httpUrl = (address: string) =>
 /** Reads a small text file. Throws `ArgumentError`, prefixed with the option or key that names it. */
 export function readOptionFile(option: string, path: string): string {
   try {
-    return Deno.readTextFileSync(path).trim();
+    return decodeTextLeniently(Deno.readFileSync(path)).trim();
   } catch (error) {
     throw new ArgumentError(`${option}: ${(error as Error).message}`);
   }

@@ -1,7 +1,8 @@
 /**
  * The offset file format of kafka-consumer-groups: CSV lines of topic, partition and offset,
  * preceded by the group if the file covers several groups. The parser also accepts spreadsheet
- * output: a header row, semicolons or tabs, quotes, spaces and trailing empty cells.
+ * output: a header row, semicolons or tabs, quotes, spaces and trailing empty cells. It also accepts
+ * the space-separated lines of `rpk group seek --to-file`.
  */
 import { partitionName, type PartitionOffset } from "../../client/admin/group_offsets.ts";
 import { InputError } from "../command.ts";
@@ -25,8 +26,11 @@ const COLUMN_NAMES = {
   group: ["group", "group id", "groupid", "consumer group"],
   topic: ["topic", "topic name"],
   partition: ["partition"],
-  offset: ["offset", "new-offset", "current-offset", "committed offset"],
+  offset: ["offset", "current offset", "committed offset"],
 };
+
+/** The offset to commit, in a file that may also list the current one. */
+const NEW_OFFSET_NAMES = ["new offset", "target offset"];
 
 type Columns = { readonly [name in keyof typeof COLUMN_NAMES]: number | undefined };
 
@@ -50,25 +54,41 @@ function splitFields(line: string, field: RegExp): string[] | null {
   return fields.slice(0, fields.findLastIndex((field) => field !== "") + 1);
 }
 
+/** Spaces cannot mark an empty field, so the line must have exactly a topic, a partition and an offset. */
+function splitAtSpaces(line: string): string[] | null {
+  return /^([\w.-]+) +([\w.-]+) +([\w.-]+)$/.exec(line.trim())?.slice(1) ?? null;
+}
+
 function parseInteger(text: string | undefined): number | null {
   return /^\d+$/.test(text ?? "") && Number.isSafeInteger(Number(text)) ? Number(text) : null;
 }
 
-/** Returns the column positions from a header row, or null if the line is not a header. */
+/** Returns the column positions from a header row, or null if the line is not a header. Throws `InputError`. */
 function parseHeader(fields: readonly string[]): Columns | null {
-  const names = fields.map((field) => field.toLowerCase());
+  const names = fields.map((field) =>
+    field.replace(/(?<=[a-z])(?=[A-Z])|[\s_-]+/g, " ").toLowerCase()
+  );
   const findColumn = (accepted: readonly string[]) => {
     const at = names.findIndex((name) => accepted.includes(name));
+    const last = names.findLastIndex((name) => accepted.includes(name));
+    if (last !== at) {
+      throw new InputError(
+        `the columns "${fields[at]}" and "${fields[last]}" are ambiguous; remove one of them`,
+      );
+    }
     return at < 0 ? undefined : at;
   };
+  const isHeader = [COLUMN_NAMES.topic, COLUMN_NAMES.partition].every((accepted) =>
+    names.some((name) => accepted.includes(name))
+  );
+  if (!isHeader) return null;
   const columns = {
     group: findColumn(COLUMN_NAMES.group),
     topic: findColumn(COLUMN_NAMES.topic),
     partition: findColumn(COLUMN_NAMES.partition),
-    offset: findColumn(COLUMN_NAMES.offset),
+    offset: findColumn(NEW_OFFSET_NAMES) ?? findColumn(COLUMN_NAMES.offset),
   };
-  const { topic, partition, offset } = columns;
-  return topic === undefined || partition === undefined || offset === undefined ? null : columns;
+  return columns.offset === undefined ? null : columns;
 }
 
 /** The layout without a header: an optional group, then topic, partition and offset. */
@@ -105,7 +125,7 @@ export function parseOffsets(text: string, groupId: string): PartitionOffset[] {
   const rows = new Map<string, PartitionOffset>();
   let header: Columns | null = null;
   for (const [i, line] of text.split(/\r\n|\n|\r/).entries()) {
-    const candidates = FIELDS.map((field) => splitFields(line, field));
+    const candidates = [...FIELDS.map((field) => splitFields(line, field)), splitAtSpaces(line)];
     if (candidates.some((fields) => fields?.length === 0) || SEPARATOR_LINE.test(line.trim())) {
       continue;
     }

@@ -32,7 +32,7 @@ Deno.test("offset file: reports an invalid line with its number", () => {
     ",0,1",
     '"t,0,1',
     '"t"x,0,1',
-    "topic 0 1",
+    "topic 0 1 234",
     "Total",
   ];
   for (const line of invalid) {
@@ -75,4 +75,23 @@ Deno.test("offset file: formats lines like Kafka's tool", () => {
   assertEquals(line("orders"), "orders,3,12");
   assertEquals(line("x".repeat(24)), `${"x".repeat(24)},3,12`);
   assertEquals(line("x".repeat(25)), `"${"x".repeat(25)}",3,12`);
+});
+
+Deno.test("offset file: prefers the new offset, and rejects ambiguous columns", () => {
+  const expected = [{ topic: "t", partition: 0, offset: 2 }];
+  for (const name of ["new-offset", "NEW_OFFSET", "New offset", "newOffset"]) {
+    assertEquals(parseOffsets(`topic,partition,current-offset,${name}\nt,0,1,2`, "g"), expected);
+    assertEquals(parseOffsets(`topic,partition,${name},offset\nt,0,2,1`, "g"), expected);
+  }
+  for (const name of ["offset", "current-offset", "topic", "partition"]) {
+    assertThrows(
+      () => parseOffsets(`topic,partition,offset,${name}\nt,0,1,2`, "g"),
+      InputError,
+      "ambiguous",
+    );
+  }
+});
+
+Deno.test("offset file: parses rpk's space-separated format", () => {
+  assertEquals(parseOffsets("a 0 1\r\n b.c  1  2 \n", "g"), parseOffsets("a,0,1\nb.c,1,2", "g"));
 });

@@ -1,8 +1,11 @@
 /** Reads a password from a file, a pipe or the terminal, so that it is never on the command line. */
 import { ArgumentError } from "../../lib/text/args.ts";
 import { InputError } from "../command.ts";
+import { StreamDecoder, TextEncodingError } from "../../lib/text/text_encoding.ts";
 
 const PASSWORD_LENGTH_MAX = 4096;
+
+const INVALID_TEXT = "the password is not valid Unicode text; save it as UTF-8";
 
 export const PASSWORD_FILE_OPTION = {
   value: "FILE",
@@ -13,11 +16,18 @@ const Key = { INTERRUPT: "\x03", END: "\x04", BACKSPACE: "\b", KILL: "\x15", DEL
 
 async function firstLine(source: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<string> {
   let text = "";
-  for await (const chunk of source.pipeThrough(new TextDecoderStream())) {
-    text += chunk;
-    if (text.includes("\n") || text.length > PASSWORD_LENGTH_MAX) break;
+  try {
+    for await (const chunk of new StreamDecoder().decode(source)) {
+      text += chunk;
+      if (text.includes("\n") || text.length > PASSWORD_LENGTH_MAX) break;
+    }
+  } catch (error) {
+    // The decoder's message quotes the text.
+    throw error instanceof TextEncodingError ? new ArgumentError(INVALID_TEXT) : error;
   }
-  return text.split(/\r?\n/)[0];
+  const [line] = text.split(/\r*\n|\r+$/);
+  if (line.includes("\0")) throw new ArgumentError(INVALID_TEXT);
+  return line;
 }
 
 /** Reads a line from the terminal without echoing it. */

@@ -7,6 +7,7 @@ import { ArgumentError } from "../../lib/text/args.ts";
 import { closestMatch } from "../../lib/text/spelling.ts";
 import { InputError } from "../command.ts";
 import { variable } from "../connection/variables.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const NAME_LENGTH_MAX = 64;
 const NAME = new RegExp(`^[A-Za-z0-9][\\w.-]{0,${NAME_LENGTH_MAX - 1}}$`);
@@ -71,7 +72,8 @@ export function currentProfileName(): string | undefined {
   if (configDirectory() === null) return undefined;
   const path = pathOf(CURRENT_FILE);
   if (isHidden(path)) return undefined;
-  return ifExists("read the current profile", () => Deno.readTextFileSync(path))?.trim() ||
+  return ifExists("read the current profile", () => decodeTextLeniently(Deno.readFileSync(path)))
+    ?.trim() ||
     undefined;
 }
 

@@ -237,6 +237,18 @@ export function decodeText(bytes: Uint8Array, encoding?: string): string {
   return new StreamDecoder(encoding).decodeAll(bytes);
 }
 
+/**
+ * Like `decodeText`, but reads invalid text as UTF-8 with replacement characters. Use it for credentials, which
+ * an error must not quote, and for files that may be binary.
+ */
+export function decodeTextLeniently(bytes: Uint8Array): string {
+  const { encoding, length } = detect(bytes, undefined);
+  const decoded = encoding === "utf-8"
+    ? null
+    : chunkDecoder(encoding).decode(bytes.subarray(length), true);
+  return decoded?.invalid === null ? decoded.text : new TextDecoder().decode(bytes);
+}
+
 /** Returns the `charset` parameter of a Content-Type header. */
 export function charsetOf(contentType: string | null | undefined): string | undefined {
   return /;\s*charset\s*=\s*"?([^";\s]+)/i.exec(contentType ?? "")?.[1];

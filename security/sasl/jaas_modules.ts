@@ -3,6 +3,7 @@ import type { ListenerConfig } from "../../config/listener_config.ts";
 import { LOGIN_MODULES } from "../../config/sasl_classes.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { type JaasModule, parseJaasFile, parseJaasModule } from "../jaas_config.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const FILE = "java.security.auth.login.config";
 
@@ -21,7 +22,7 @@ function moduleInFile(
   const reject = (problem: string): never => config.reject(FILE, `cannot use ${path}: ${problem}`);
   let sections: Map<string, JaasModule[]>;
   try {
-    sections = parseJaasFile(new TextDecoder().decode(files.readFile(path)));
+    sections = parseJaasFile(decodeTextLeniently(files.readFile(path)));
   } catch (error) {
     return reject((error as Error).message);
   }

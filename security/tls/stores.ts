@@ -10,6 +10,7 @@ import { isPkcs12, type Pkcs12Content, readPkcs12 } from "../../lib/crypto/pkcs1
 import { isSignedBy, parseCertificate } from "../../lib/tls/tls_certificate.ts";
 import { isJks, readJks } from "./jks.ts";
 import { pemCertificates, pemPrivateKey, usableKey } from "./pem.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 /** A private key and its certificate chain, leaf first, as PEM. */
 export interface TlsIdentity {
@@ -27,21 +28,14 @@ export interface Store {
 }
 
 const JCEKS_MAGIC = "cececece";
-const UTF16_MARK = "fffe";
 
 const certificatePem = (der: Uint8Array) => toPem("CERTIFICATE", der);
-
-/** Windows tools may write UTF-16. */
-const decodeText = (content: Uint8Array) =>
-  new TextDecoder(content.subarray(0, 2).toHex() === UTF16_MARK ? "utf-16le" : "utf-8").decode(
-    content,
-  );
 
 /** Throws `SyntaxError` for an unsupported format. */
 function detectFormat(content: Uint8Array): StoreType {
   if (isJks(content)) return "JKS";
   if (isPkcs12(content)) return "PKCS12";
-  if (decodeText(content).includes("-----BEGIN ")) return "PEM";
+  if (decodeTextLeniently(content).includes("-----BEGIN ")) return "PEM";
   const start = content.subarray(0, 4).toHex();
   if (start === "") throw new SyntaxError("it is empty");
   if (start === JCEKS_MAGIC) {
@@ -140,7 +134,11 @@ export async function readIdentity(
 ): Promise<TlsIdentity> {
   const format = detectFormat(content);
   if (format === "PEM") {
-    return await identityFromPem(decodeText(content), decodeText(content), keyPassword);
+    return await identityFromPem(
+      decodeTextLeniently(content),
+      decodeTextLeniently(content),
+      keyPassword,
+    );
   }
   return await withSyntaxError(format, password, async () => {
     if (format === "JKS") {
@@ -165,7 +163,7 @@ export async function readIdentity(
 export async function readTrusted({ content, password }: Store): Promise<string[]> {
   const format = detectFormat(content);
   const trusted = await withSyntaxError(format, password, async () => {
-    if (format === "PEM") return pemCertificates(decodeText(content));
+    if (format === "PEM") return pemCertificates(decodeTextLeniently(content));
     if (format === "PKCS12") {
       return (await readPkcs12(content, password)).certificates.map(({ der }) => der);
     }

@@ -9,6 +9,7 @@ import { remoteStoreOf } from "../../config/remote_store.ts";
 import type { FileAccess } from "../../connect/config/file_access.ts";
 import { jaasOptions } from "../../security/jaas_config.ts";
 import { isNodeVariable } from "./node_variables.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const FILES_KEY = "takhin.connect.file.dirs";
 const SECRETS_KEY = "takhin.connect.secret.dirs";
@@ -51,7 +52,7 @@ function pathOfUrl(text: string): string[] {
 /** A file that the node cannot read names no credentials that it uses. */
 async function readIfPossible(path: string): Promise<string> {
   const info = await Deno.stat(path).catch(() => null);
-  return info?.isFile ? await Deno.readTextFile(path).catch(() => "") : "";
+  return info?.isFile ? await Deno.readFile(path).then(decodeTextLeniently).catch(() => "") : "";
 }
 
 function jaasPaths(text: string): string[] {

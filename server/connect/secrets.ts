@@ -18,6 +18,7 @@ import { ConfigError } from "../../connect/data/errors.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
 import { isNodeSecret, isNodeVariable } from "./node_variables.ts";
 import { secretFileAccess } from "./protected_paths.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 const SECRET_KEY =
   /(?:password|passphrase|secret|token|authorization|user\.info|(?:access|api|secret|private|ssl|keystore)[._]?key)$/i;
@@ -46,7 +47,9 @@ async function readFile(path: string, config: BrokerConfig): Promise<string> {
   if (real !== null && await accessTo(real, await secretFileAccess(config)) === "allowed") {
     const info = await Deno.stat(real).catch(() => null);
     const isReadable = info !== null && info.isFile && info.size <= FILE_BYTES_MAX;
-    const text = isReadable ? await Deno.readTextFile(real).catch(() => null) : null;
+    const text = isReadable
+      ? await Deno.readFile(real).then(decodeTextLeniently).catch(() => null)
+      : null;
     if (text !== null) return text;
   }
   throw new UnresolvedError(

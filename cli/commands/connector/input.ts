@@ -1,10 +1,13 @@
-/** Reads connector configs and offsets from a JSON file or standard input. */
+/** Reads connector configs and offsets from a file or standard input. */
 import { Buffer } from "node:buffer";
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
 import { isExactNumber, parseExactJson } from "../../../lib/text/exact_json.ts";
 import { isContainer } from "../../../lib/text/json_path.ts";
 import { keyValue } from "../../command.ts";
 import { InputFile } from "../../format/input_file.ts";
+import { decodeConfigText } from "../../config/file.ts";
+import { parseProperties } from "../../../lib/text/properties.ts";
+import { TextEncodingError } from "../../../lib/text/text_encoding.ts";
 
 const INPUT_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -26,8 +29,8 @@ export const STATE_OPTION = {
 } as const;
 
 export const DEFINITION_HELP =
-  'FILE is JSON: either {"name": NAME, "config": {KEY: VALUE, ...}}, or only the config. Use - for\n' +
-  "standard input.";
+  'FILE is JSON: either {"name": NAME, "config": {KEY: VALUE, ...}}, or only the config. It can\n' +
+  "also be a .properties file. Use - for standard input.";
 
 export interface Definition {
   readonly name: string;
@@ -42,8 +45,8 @@ export const inputName = (path: string): string => path === "-" ? "standard inpu
 
 const isObject = (value: unknown): value is Fields => isContainer(value) && !Array.isArray(value);
 
-/** Reads a JSON object, from standard input if the path is `-`. Throws `ArgumentError`. */
-export async function readJsonObject(args: Arguments, path: string): Promise<Fields> {
+/** Reads a file, or standard input if the path is `-`. Throws `ArgumentError`. */
+async function readText(args: Arguments, path: string): Promise<string> {
   if (path === "-" && args.text("user") !== undefined && args.text("password-file") === undefined) {
     throw new ArgumentError("standard input cannot also provide the password; use --password-file");
   }
@@ -56,16 +59,59 @@ export async function readJsonObject(args: Arguments, path: string): Promise<Fie
     }
     chunks.push(chunk);
   }
+  try {
+    return decodeConfigText(Buffer.concat(chunks));
+  } catch (error) {
+    if (!(error instanceof TextEncodingError)) throw error;
+    // The decoder's message may quote a password.
+    const position = error.line === null ? "" : ` (line ${error.line})`;
+    throw new ArgumentError(
+      `${inputName(path)} is not valid Unicode text${position}; save it as UTF-8`,
+    );
+  }
+}
+
+/** Replaces comments that start a line with spaces, which preserves positions. No JSON string spans lines. */
+function blankComments(text: string): string {
+  return text.replace(
+    /(?<![^\r\n])[ \t]*(?:(?:[#!]|\/\/)[^\r\n]*|\/\*[^]*?\*\/)/g,
+    (comment) => comment.replace(/[^\r\n]/g, " "),
+  );
+}
+
+function parseJsonObject(text: string, path: string): Fields {
   let value: unknown;
   try {
-    value = parseExactJson(new TextDecoder("utf-8", { fatal: true }).decode(Buffer.concat(chunks)));
+    value = parseExactJson(blankComments(text));
   } catch (error) {
     // The parser's message may quote a password, so only the position is reported.
     const position = / \(line \d+ column \d+\)$/.exec(String(error))?.[0] ?? "";
-    throw new ArgumentError(`${inputName(path)} is not valid JSON in UTF-8${position}`);
+    throw new ArgumentError(
+      `${inputName(path)} is not valid JSON${position}; expected one object with double-quoted ` +
+        "strings, no trailing commas, and comments only on separate lines",
+    );
   }
   if (isObject(value)) return value;
   throw new ArgumentError(`${inputName(path)} must contain a JSON object`);
+}
+
+/** Reads a JSON object, from standard input if the path is `-`. Throws `ArgumentError`. */
+export async function readJsonObject(args: Arguments, path: string): Promise<Fields> {
+  return parseJsonObject(await readText(args, path), path);
+}
+
+/** Almost any text, including YAML, is a valid properties file, so the name or first line must indicate one. */
+function parseConfig(text: string, path: string): Fields {
+  const start = blankComments(text).trimStart();
+  const isProperties = /^[\w.-]+[ \t]*=/.test(start) ||
+    (/\.properties$/i.test(path) && !start.startsWith("{"));
+  if (!isProperties) return parseJsonObject(text, path);
+  try {
+    return Object.fromEntries(parseProperties(text));
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new ArgumentError(`${inputName(path)}, ${error.message}`);
+  }
 }
 
 function toText(value: unknown, key: string): string {
@@ -96,9 +142,11 @@ export async function readDefinition(args: Arguments): Promise<Definition> {
   if (surplus !== undefined) throw new ArgumentError(`unexpected argument ${surplus}`);
   const overrides = new Map(args.texts("set").map((text) => keyValue(text, "set")));
   if (path === undefined && overrides.size === 0) {
-    throw new ArgumentError("missing argument: a JSON file, or - for standard input");
+    throw new ArgumentError(
+      "missing argument: a JSON or .properties file, or - for standard input",
+    );
   }
-  const file = unwrap(path === undefined ? {} : await readJsonObject(args, path));
+  const file = unwrap(path === undefined ? {} : parseConfig(await readText(args, path), path));
   const entries = Object.entries({ ...file.config, ...Object.fromEntries(overrides) });
   const config = new Map(entries.map(([key, value]) => [key, toText(value, key)]));
   const chosen = args.text("name") ?? overrides.get("name");

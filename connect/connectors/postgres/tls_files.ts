@@ -6,6 +6,7 @@ import type { FileAccess } from "../../config/file_access.ts";
 import { ConfigError } from "../../data/errors.ts";
 import { openAllowedFile } from "../file/allowed_file.ts";
 import type { ServerAddress, SslMode } from "./transport.ts";
+import { decodeTextLeniently } from "../../../lib/text/text_encoding.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 const PEM_START = "-----BEGIN ";
@@ -38,7 +39,7 @@ async function readFile(path: string, access: FileAccess): Promise<Uint8Array> {
 async function readPem(value: string, derLabel: string, access: FileAccess) {
   if (value.includes(PEM_START)) return value;
   const bytes = await readFile(value, access);
-  const text = new TextDecoder().decode(bytes);
+  const text = decodeTextLeniently(bytes);
   return text.includes(PEM_START) ? text : toPem(derLabel, bytes);
 }
 

@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { type BucketOptions, StoreError } from "../object_store.ts";
 import { endpointProblem, regionProblem } from "../store_url.ts";
+import { decodeTextLeniently } from "../../text/text_encoding.ts";
 
 /** Returns the value of an environment variable. */
 export type Environment = (name: string) => string | undefined;
@@ -88,7 +89,7 @@ export async function readAuthorities(env: Environment): Promise<string | null> 
   const path = env("AWS_CA_BUNDLE");
   if (!path) return null;
   try {
-    const pem = await Deno.readTextFile(path);
+    const pem = decodeTextLeniently(await Deno.readFile(path));
     if (pem.includes("-----BEGIN CERTIFICATE-----")) return pem;
     throw new Error("it contains no PEM certificate");
   } catch (error) {

@@ -9,6 +9,7 @@ import { type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
 import type { TlsClientSettings } from "../../../lib/tls/tls_client.ts";
 import { readClientTls } from "../../tls/settings.ts";
 import type { OAuthOptions } from "./options.ts";
+import { decodeTextLeniently } from "../../../lib/text/text_encoding.ts";
 
 /** The maximum size of a JWKS, a token response or a token file. */
 export const DOCUMENT_BYTES_MAX = 1024 * 1024;
@@ -27,7 +28,7 @@ export function readDocument(path: string, files: FileSystem): string {
   if (size > DOCUMENT_BYTES_MAX) {
     throw new Error(`${path} has ${size} bytes; the maximum is ${DOCUMENT_BYTES_MAX}`);
   }
-  return new TextDecoder().decode(files.readFile(path));
+  return decodeTextLeniently(files.readFile(path));
 }
 
 /** Calls `reject` if `text` is not a supported URL. */
