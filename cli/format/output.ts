@@ -1,6 +1,6 @@
 /** Writes to standard output and standard error, handling partial writes and closed pipes. */
 import { printableLines } from "../../lib/text/printable.ts";
-import { InputError } from "../command.ts";
+import { InputError } from "./input_error.ts";
 import { type Transfer, transferText } from "./transfer.ts";
 
 const encoder = new TextEncoder();
