@@ -6,6 +6,7 @@
 import { AddressError, parseAddress } from "../../client/address.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { ConnectionClosedError, ConnectionError } from "../../peers/connection_error.ts";
+import { CONTAINER_VARIABLE } from "../container/image.ts";
 import { printError } from "../format/output.ts";
 import type { Profile } from "../profiles/profile.ts";
 import { currentProfileName } from "../profiles/store.ts";
@@ -111,8 +112,14 @@ async function findTarget(
   if (file?.bootstrapServers !== undefined) return target(file.bootstrapServers, path!);
   if (localServers !== undefined) return target(localServers, "the local node's settings");
   const servers = variable(BOOTSTRAP_VARIABLE);
-  if (servers === undefined) return target(DEFAULT_BOOTSTRAP_SERVERS, null);
-  return target(servers, BOOTSTRAP_VARIABLE, true);
+  if (servers !== undefined) return target(servers, BOOTSTRAP_VARIABLE, true);
+  if (variable(CONTAINER_VARIABLE) === "true") {
+    const { localAddress } = await import("../container/local_address.ts");
+    const protocol = config.security?.entries.get("security.protocol")?.value ?? "PLAINTEXT";
+    const address = localAddress(Deno.env.toObject(), protocol, warn);
+    if (address !== undefined) return target(address, "the container's listeners");
+  }
+  return target(DEFAULT_BOOTSTRAP_SERVERS, null);
 }
 
 /** Throws `ArgumentError` if an address names TLS, but the connection would be plaintext. */
