@@ -1,5 +1,6 @@
 /** Schemas for groups of all types: `/groups`. */
 import { z } from "zod";
+import { isUnixSeconds } from "../../../lib/text/date_time.ts";
 import {
   Count,
   dryRunQuery,
@@ -251,7 +252,9 @@ export const OffsetTarget = z.discriminatedUnion("to", [
   z.strictObject({
     to: z.literal("time"),
     ...partitionScope,
-    timestamp: Timestamp.min(0).meta({
+    timestamp: Timestamp.min(0).refine((value) => !isUnixSeconds(value), {
+      error: "This looks like Unix time in seconds. Use milliseconds, or reset to an offset",
+    }).meta({
       description: "Reset to the first record at or after this time",
     }),
   }),

@@ -71,6 +71,7 @@ Deno.test("groups: an offset reset commits the offsets that its dry run reported
   assertEquals(await afterOf({ to: "earliest", topic: "orders", partitions: [1] }), ["0"]);
   assertEquals(await afterOf({ to: "shift", by: "-3" }), ["7", "0"]);
   assertEquals(await afterOf({ to: "time", timestamp: startMs + 4 * MINUTE }), ["4", "4"]);
+  assertEquals((await set([{ to: "time", timestamp: Math.floor(startMs / 1000) }])).status, 400);
   const one = { to: "offset", topic: "orders", partitions: [0], offset: "2", ifCommitted: "4" };
   assertEquals(await afterOf(one), ["2"]);
   const moved = await set([one]);
