@@ -2,16 +2,11 @@
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import {
   type Caller,
-  isInternalTopic,
   type PartitionImage,
   type ServiceHost,
   type TopicImage,
 } from "../../../host.ts";
-import {
-  CLEANUP_POLICY,
-  CONNECT_TOPICS,
-  SCHEMAS_TOPIC,
-} from "../../../../config/internal_topics.ts";
+import { CLEANUP_POLICY, SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -21,6 +16,7 @@ import { defaultCleanupPolicies } from "../config_comparison.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
 import { oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
+import { holdsInternalState } from "./internal_state.ts";
 import { topicTiering } from "./tiered_sizes.ts";
 import { topicOverrides } from "./topic_configs.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
@@ -265,10 +261,6 @@ export interface TopicListOptions {
   readonly order?: SortOrder;
   readonly limit: number;
   readonly after?: string;
-}
-
-function holdsInternalState(topic: string): boolean {
-  return isInternalTopic(topic) || CONNECT_TOPICS.includes(topic);
 }
 
 function* visibleTopics(
