@@ -40,6 +40,6 @@ Deno.test("timestamp() rejects ambiguous and impossible dates, and other units",
     ["1700000000000000", "1700000000000000000", "2026-01-01 10:00 Europe/Paris"],
   ];
   for (const text of texts.flat()) {
-    assertThrows(() => timestamp(text, "time", NOW_MS), ArgumentError, "not a valid time", text);
+    assertThrows(() => timestamp(text, "time", NOW_MS), ArgumentError, `"${text}" is not`);
   }
 });
