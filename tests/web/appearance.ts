@@ -17,6 +17,7 @@ const VIEWS = {
   "topics/looks/groups": "consumer group",
   "groups": "Consumer groups",
   "configuration": "log.retention.ms",
+  "configuration/1": "log.dirs",
   "clients": "Clients",
   "clients/transactions": "transactions",
   "access": "ACLs",

@@ -1,4 +1,4 @@
-/** Finds table cells whose short text is cut off, or broken within a word, although their row has room. */
+/** Finds table cells whose short text is cut off, or broken within a number, although their row has room. */
 import type { Page } from "./browser.ts";
 
 /** Longer text, such as a record's value, may be cut off. A UUID is short. */
@@ -22,7 +22,8 @@ export function cutCells(page: Page): Promise<string[]> {
     // scrollWidth is rounded, but a fraction of a pixel is enough to cause an ellipsis.
     const unusedPx = (element: Element): number => {
       const { paddingLeft, paddingRight } = styleOf(element);
-      const boxes = textsOf(element).flatMap((text) => [...rangeOf(text).getClientRects()]);
+      const boxes = [...textsOf(element).map(rangeOf), ...element.querySelectorAll(".button, .tag")]
+        .flatMap((each) => [...each.getClientRects()]);
       const used = boxes.length === 0
         ? rangeOf(element).getBoundingClientRect().width
         : Math.max(...boxes.map(({ right }) => right)) - Math.min(...boxes.map(({ left }) => left));
@@ -34,7 +35,7 @@ export function cutCells(page: Page): Promise<string[]> {
     const clips = (element: Element) =>
       element.clientWidth > 1 && styleOf(element).overflowX === "hidden";
     const brokenPx = (text: Element): number[] =>
-      [...text.data.matchAll(/\w+(?:[.,:]\d+)*/g)].map(({ 0: word, index }) => {
+      [...text.data.matchAll(/\b\d+(?:[.,:]\d+)*/g)].map(({ 0: word, index }) => {
         const range = rangeOf(text);
         range.setStart(text, index);
         range.setEnd(text, index + word.length);

@@ -88,7 +88,12 @@ export const LAYERS: readonly Layer[] = [
     path: "services/console/web",
     imports: [],
     typeImports: ["services/console/api"],
-    fileImports: ["config/units.ts", "lib/text/binary_numbers.ts", "lib/text/units.ts"],
+    fileImports: [
+      "config/units.ts",
+      "lib/text/binary_numbers.ts",
+      "lib/text/date_time.ts",
+      "lib/text/units.ts",
+    ],
   },
   {
     path: "server",

@@ -1,4 +1,5 @@
 /** Formats and parses times in the selected time zone. Times are absolute, never "3 hours ago". */
+import { parseDateTime } from "../../../lib/text/date_time.ts";
 import { useSettings } from "./settings.ts";
 
 const formatters = new Map<string, Intl.DateTimeFormat>();
@@ -65,15 +66,15 @@ export function parseTime(text: string, zone: string): number | null {
   const match = LOCAL_TIME.exec(trimmed);
   if (match === null) {
     const hasZone = /^\d{4}-.*(?:Z|[+-]\d\d:?\d\d)$/i.test(trimmed);
-    const parsed = hasZone ? Date.parse(trimmed) : NaN;
-    return Number.isNaN(parsed) ? null : parsed;
+    return hasZone ? parseDateTime(trimmed)?.timeMs ?? null : null;
   }
   const [year, month, day, hour, minute, second] = match.slice(1, 7)
     .map((part) => Number(part ?? 0));
   const asUtc = Date.UTC(year, month - 1, day, hour, minute, second) +
     Number((match[7] ?? "0").padEnd(3, "0"));
   const date = new Date(asUtc);
-  if (date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day || hour > 23) return null;
+  if (date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day) return null;
+  if (hour > 23 || minute > 59 || second > 59) return null;
   // The offset depends on the instant, and the first guess may be on the wrong side of a DST
   // change.
   const guess = asUtc - offsetOf(asUtc, zone);

@@ -1,12 +1,9 @@
 /** Measures grid columns in the browser, so that no code has to know the fonts or the padding. */
 import { type RefObject, useLayoutEffect, useState } from "react";
-
-/** Pixels by column ID, including the padding. */
-export type ContentWidths = Readonly<Record<string, number>>;
+import type { ContentWidths } from "./column_tracks.ts";
 
 function measure(grid: HTMLElement, known: ContentWidths): ContentWidths {
   const cells = grid.querySelectorAll<HTMLElement>("[data-measured]");
-  if (cells.length === 0) return known;
   let widths = known;
   grid.toggleAttribute("data-measuring", true);
   for (const cell of cells) {

@@ -18,7 +18,8 @@ import {
 } from "react";
 import type { SortOrder } from "../../api/common.ts";
 import { texts } from "../text.ts";
-import { type ContentWidths, useContentWidths } from "./content_widths.ts";
+import { columnTracks, fitContent, type SizedColumn } from "./column_tracks.ts";
+import { useContentWidths } from "./content_widths.ts";
 import { Icon } from "./icon.tsx";
 
 /** The height of a row with one line. */
@@ -29,27 +30,21 @@ const HEIGHTS = { "--row": `${ROW_PX}px`, "--head": `${HEAD_PX}px` } as CSSPrope
 /** The number of rows rendered beyond each edge of the viewport. */
 const OVERSCAN = 12;
 
+const CHECKBOXES: SizedColumn = { id: "checkboxes", width: fitContent };
+
 const useText = texts(
   { selectAll: "Select all loaded rows", select: (name: string) => `Select ${name}` },
   { selectAll: "选择全部已加载的行", select: (name: string) => `选择 ${name}` },
 );
 
-export interface Column<T> {
-  readonly id: string;
+export interface Column<T> extends SizedColumn {
   readonly title: ReactNode;
-  /** As in `grid-template-columns`. A function receives the pixels that the widest cell needs. */
-  readonly width: string | ((contentPx: number, all: ContentWidths) => string);
   readonly isNumber?: boolean;
   /** The sort key, if the column is sortable. */
   readonly sort?: string;
   /** The column is hidden if the grid is narrower than this, in pixels. */
   readonly minGridWidth?: number;
   readonly cell: (row: T, index: number) => ReactNode;
-}
-
-/** The width of a column that is exactly as wide as its widest cell. */
-export function fitContent(contentPx: number): string {
-  return `${contentPx}px`;
 }
 
 export interface Sort {
@@ -82,10 +77,6 @@ export interface GridProps<T> {
   readonly onSelect?: (selected: ReadonlySet<string>) => void;
   /** Reports the rows in view, and whether the user has jumped to the end. */
   readonly onVisibleRange?: (first: number, last: number, toTheEnd: boolean) => void;
-}
-
-function measuredId<T>({ id, width }: Column<T>): string | undefined {
-  return typeof width === "string" ? undefined : id;
 }
 
 function useWidth(element: React.RefObject<HTMLElement | null>): number {
@@ -186,10 +177,11 @@ export function Grid<T>(props: GridProps<T>) {
   const width = useWidth(scroller);
   const visibleColumns = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
   const widths = useContentWidths(scroller, [rows, columns, width, items[0]?.index, items.length]);
-  const tracks = visibleColumns.map(({ id, width }) =>
-    typeof width === "string" ? width : width(widths[id] ?? 0, widths)
-  );
-  const template = [...onSelect ? ["42px"] : [], ...tracks].join(" ");
+  const template = columnTracks(
+    onSelect ? [CHECKBOXES, ...visibleColumns] : visibleColumns,
+    widths,
+    width,
+  ).join(" ");
   return (
     <div
       ref={scroller}
@@ -249,7 +241,7 @@ function HeaderRow<T>({ grid, columns, template }: RowLayout<T>) {
       style={{ gridTemplateColumns: template }}
     >
       {onSelect && (
-        <div className="cell" role="columnheader">
+        <div className="cell" role="columnheader" data-measured={CHECKBOXES.id}>
           <input
             type="checkbox"
             aria-label={text.selectAll}
@@ -329,7 +321,7 @@ function Row<T>(props: RowProps<T>) {
           key={column.id}
           className="cell"
           role="gridcell"
-          data-measured={measuredId(column)}
+          data-measured={column.id}
           data-first={column === columns[0] || undefined}
           data-end={column.isNumber || undefined}
         >
@@ -357,7 +349,7 @@ function Head<T>({ column, sort, onSort }: HeadProps<T>) {
     <div
       className="cell"
       role="columnheader"
-      data-measured={measuredId(column)}
+      data-measured={column.id}
       data-end={isNumber || undefined}
       aria-sort={isSorted ? direction : undefined}
     >

@@ -9,6 +9,9 @@ import { Button } from "../../ui/button.tsx";
 import { nodeName, NodeState } from "../overview/nodes.tsx";
 import { Table, type TableColumn } from "./table.tsx";
 
+/** The length of the longest IPv4 address. */
+const UNBROKEN_HOST_LENGTH_MAX = 15;
+
 const useText = texts({
   brokers: "Brokers",
   broker: "Broker",
@@ -125,7 +128,11 @@ export function BrokerTable({ brokers, hasController }: BrokerTableProps) {
     {
       title: text.address,
       isWide: true,
-      cell: ({ host, port }) => <span className="mono wraps">{host}:{port}</span>,
+      cell: ({ host, port }) => (
+        <span className={host.length > UNBROKEN_HOST_LENGTH_MAX ? "mono wraps" : "mono"}>
+          {host}:{port}
+        </span>
+      ),
     },
     ...brokers.some(({ rack }) => rack !== null) ? [rack] : [],
     ...countColumns(text),

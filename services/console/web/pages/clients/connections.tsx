@@ -48,7 +48,7 @@ function Flow({ flow: { bytes: amount, topics } }: { readonly flow: Client["prod
   if (amount === 0) return <span className="muted">–</span>;
   const names = topics.join(", ");
   return (
-    <span className="clipped" title={names}>
+    <span title={names}>
       <span className="number">{bytes(amount)}</span> <span className="muted">{names}</span>
     </span>
   );

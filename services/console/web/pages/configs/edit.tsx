@@ -1,6 +1,11 @@
 import { useState } from "react";
-import { convertConfigValue } from "../../../../../config/units.ts";
-import type { Config, ConfigKind, ConfigPlan } from "../../../api/configs.ts";
+import {
+  configUnit,
+  convertConfigValue,
+  isTimeUnit,
+  TIME_UNIT_MS,
+} from "../../../../../config/units.ts";
+import type { Config, ConfigChange, ConfigKind, ConfigPlan } from "../../../api/configs.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { formatConfigValue } from "../../format_config.ts";
@@ -48,6 +53,19 @@ function Scope({ kind, entity }: Pick<EditConfigProps, "kind" | "entity">) {
   if (kind !== "broker" && kind !== "topic" && kind !== "group") return null;
   const isCluster = kind === "broker" && entity === "default";
   return <strong>{isCluster ? text.allBrokers : text[kind](entity)}</strong>;
+}
+
+/** An unset config has the value that it inherits, but only if all brokers agree on it. */
+function withCurrent(change: ConfigChange, config: Config): ConfigChange {
+  const { name, value, inherited, isSet, brokerValues } = config;
+  if (isSet) return change;
+  if (brokerValues !== undefined) return { ...change, before: null };
+  const [from, to] = [configUnit(inherited?.name ?? name), configUnit(name)];
+  const amount = Number(inherited?.value);
+  const fallback = isTimeUnit(from) && isTimeUnit(to) && from !== to && amount > 0
+    ? String(amount * TIME_UNIT_MS[from] / TIME_UNIT_MS[to])
+    : inherited?.value ?? null;
+  return { ...change, before: change.before ?? value ?? fallback };
 }
 
 export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfigProps) {
@@ -101,7 +119,7 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
     >
       {(plans) => (
         <>
-          <ChangesTable changes={plans[0].changes} />
+          <ChangesTable changes={plans[0].changes.map((change) => withCurrent(change, config))} />
           <DataLossPreview plans={plans} namesTopics={kind !== "topic"} />
         </>
       )}

@@ -1,5 +1,6 @@
 /** The filters, formats and selection of the record list. They are stored in the URL, so that a view can be shared. */
 import { NUMBER_TYPES } from "../../../../../lib/text/binary_numbers.ts";
+import { isCompactDate } from "../../../../../lib/text/date_time.ts";
 import type { Encoding, Record } from "../../../api/records.ts";
 import type { RecordFilter, RecordRange, SELECTED_RECORDS_MAX } from "../../../api/searches.ts";
 import { changeQuery, type Query } from "../../router.ts";
@@ -103,6 +104,7 @@ export function selectedRange(keys: ReadonlySet<string>): RecordRange {
 
 /** Parses a time as `parseTime` does, or Unix time in milliseconds. Returns null if it is invalid. */
 export function parseInstant(text: string, zone: string): number | null {
+  if (isCompactDate(text.trim())) return null;
   const time = /^\s*\d{12,14}\s*$/.test(text) ? Number(text) : parseTime(text, zone);
   return time === null || time < 0 ? null : time;
 }

@@ -4,11 +4,9 @@ import type { Record } from "../../../api/records.ts";
 import { useSettings } from "../../settings.ts";
 import { useRecordsText } from "../../text/records.ts";
 import { formatTime, zoneLabel } from "../../time.ts";
-import { type Column, fitContent } from "../../ui/grid.tsx";
+import { fitContent, SHORT_CONTENT_PX_MAX } from "../../ui/column_tracks.ts";
+import type { Column } from "../../ui/grid.tsx";
 import { ContentLine } from "./content.tsx";
-
-/** Keys up to this width, such as UUIDs, take priority over values. Longer ones share the row. */
-const SHORT_KEY_PX_MAX = 340;
 
 const NARROW = matchMedia("(max-width: 1100px)");
 const PHONE = matchMedia("(max-width: 520px)");
@@ -102,8 +100,9 @@ export function useRecordColumns(isPaneOpen: boolean): Column<Record>[] {
   }, {
     id: "value",
     title: text.value,
+    // A short key takes priority over the value.
     width: (px, { key }) =>
-      `minmax(min(${px}px, ${key > SHORT_KEY_PX_MAX ? "40%" : "110px"}), 1fr)`,
+      `minmax(min(${px}px, ${key > SHORT_CONTENT_PX_MAX ? "40%" : "110px"}), 1fr)`,
     cell: (record) => <Value record={record} />,
   }];
 }

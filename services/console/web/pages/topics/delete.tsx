@@ -34,13 +34,17 @@ export interface TopicsDialogProps {
   readonly onDone: () => void;
 }
 
+export function isInternal({ warnings }: Pick<TopicDeleted, "warnings">): boolean {
+  return warnings.some(({ code }) => code === "internalTopic");
+}
+
 export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
   const text = useText();
   const changes = names.map((name): Change => ({ method: "DELETE", path: path("topics", name) }));
   const plan = usePlan<TopicDeleted>(changes);
   const inUse = names.filter((_, i) => {
-    const usage = plan.outcomes?.[i].response?.usedBy;
-    return usage !== undefined && isInUse(usage);
+    const topic = plan.outcomes?.[i].response;
+    return topic != null && (isInUse(topic.usedBy) || isInternal(topic));
   });
   return (
     <ChangeDialog

@@ -4,7 +4,7 @@ import { path } from "../../data/request.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { showToast } from "../../ui/toast.tsx";
-import type { TopicsDialogProps } from "./delete.tsx";
+import { isInternal, type TopicsDialogProps } from "./delete.tsx";
 import { DeletionPreview } from "./deletion_preview.tsx";
 
 const useText = texts({
@@ -32,6 +32,10 @@ export function PurgeTopics({ names, onClose, onDone }: TopicsDialogProps) {
     path: path("topics", name, "records"),
   }));
   const plan = usePlan<TopicEmptied>(changes);
+  const internal = names.find((_, i) => {
+    const topic = plan.outcomes?.[i].response;
+    return topic != null && isInternal(topic);
+  });
   return (
     <ChangeDialog
       title={text.title(names)}
@@ -40,6 +44,7 @@ export function PurgeTopics({ names, onClose, onDone }: TopicsDialogProps) {
       plan={plan}
       action={text.purge}
       isDangerous
+      confirmation={internal}
       onClose={onClose}
       onDone={() => {
         showToast(text.done(names));
