@@ -13,8 +13,8 @@ import { parserOf, withParsers } from "../schemas/parsers.ts";
 const TOPIC = "_schemas";
 const CLIENT_MACHINE = 102;
 
-/** In virtual milliseconds. */
-const RESUME_MS_MAX = 5_000;
+/** In virtual milliseconds. Each client of an external registry needs 1.5 s to detect the hang. */
+const RESUME_MS_MAX = 6_500;
 
 // Load the parser up front: an import takes real time, during which the virtual clock would
 // advance.
