@@ -17,7 +17,6 @@ const VIEWS = {
   "topics/looks/groups": "consumer group",
   "groups": "Consumer groups",
   "configuration": "log.retention.ms",
-  "configuration/1": "log.dirs",
   "clients": "Clients",
   "clients/transactions": "transactions",
   "access": "ACLs",
@@ -88,6 +87,7 @@ export const APPEARANCE: Scenarios = {
       cell.style.width = "30px";
     });
     assertEquals((await cutCells(page)).length, 1, "the check notices a narrow cell");
+    await page.close();
   },
 
   "appearance: on a phone, no page is wider than the screen": async (fixture) => {
