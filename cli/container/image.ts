@@ -1,6 +1,7 @@
 /** The container image's switch, paths and files (ADR 31). */
 import { ConfigError } from "../../config/parse.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
+import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
 export type Environment = Readonly<Record<string, string>>;
 
@@ -50,7 +51,7 @@ export class ImageFiles {
       const { isFile, size } = Deno.statSync(this.resolve(path));
       if (isFile && size <= FILE_BYTES_MAX) {
         this.onFileRead?.(this.resolve(path));
-        return Deno.readTextFileSync(this.resolve(path)).replace(/\n+$/, "");
+        return decodeTextLeniently(Deno.readFileSync(this.resolve(path))).replace(/[\r\n]+$/, "");
       }
     } catch (error) {
       if (error instanceof Deno.errors.NotFound) reason = "no such file; mount it there";

@@ -1,7 +1,7 @@
 /** Finds the listener through which a command inside the container reaches the container's node. */
 import { ConfigError } from "../../config/parse.ts";
-import { collectContainerConfig } from "./config.ts";
-import { Draft, type Listener } from "./draft.ts";
+import { collectDraft } from "./collect_draft.ts";
+import type { Draft, Listener } from "./draft.ts";
 import { type Environment, ImageFiles } from "./image.ts";
 
 const WILDCARDS = ["", "0.0.0.0", "[::]"];
@@ -22,14 +22,7 @@ export function localAddress(
   try {
     // The node has already logged the warnings about its configuration.
     const sources = { file: undefined, settings: [], environment, warn: () => {} };
-    const entries = [...collectContainerConfig(sources, files)]
-      .map(([key, value]) => [key, { key, ...value }] as const);
-    const draft = new Draft(new Map(entries), {
-      environment,
-      files,
-      kafkaEntries: new Set(),
-      warn,
-    });
+    const { draft } = collectDraft(sources, files);
     const listener = chooseListener(draft, protocol.trim().toUpperCase());
     if (listener === undefined || isDefault(listener)) return undefined;
     return `${WILDCARDS.includes(listener.host) ? "127.0.0.1" : listener.host}:${listener.port}`;
@@ -41,8 +34,9 @@ export function localAddress(
 }
 
 function chooseListener(draft: Draft, protocol: string): Listener | undefined {
-  const usable = draft.listeners().filter(({ name, port }) =>
-    port !== "0" && !draft.controllerListeners.includes(name) &&
+  // Only the node knows a random port, or a host from a config provider.
+  const usable = draft.listeners().filter(({ name, host, port }) =>
+    port !== "0" && !host.includes("${") && !draft.controllerListeners.includes(name) &&
     draft.protocols.get(name) === protocol
   );
   const standard = usable.find(isDefault);
