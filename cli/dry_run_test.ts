@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
-import { waitFor } from "../lib/testing/wait.ts";
+import { until } from "../lib/testing/wait.ts";
 import { ConnectNode, fileSink } from "../tests/support/connect/connect_node.ts";
 import { COMMAND_TABLE } from "./command_table.ts";
 import { type Run, run, runWith } from "./testing/run.ts";
@@ -104,7 +104,7 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
     assertEquals(JSON.parse((await succeed(`${line} --dry-run --json`)).out).dryRun, true, line);
     assertEquals((await succeed(observer)).out, before, line);
     await succeed(line);
-    await waitFor(async () => (await takhin(observer)).out !== before, `the effect of ${line}`);
+    await until(async () => (await takhin(observer)).out !== before, `the effect of ${line}`);
   }
   for (const line of ["topic delete t", "group delete h", "user remove u", "connector delete c"]) {
     assertEquals((await takhin(`${line} --dry-run`)).code, 1, line);

@@ -96,11 +96,16 @@ export function* deleteTopics(
     }
   }
   checkRecordLimit(records);
-  if (incarnationOf(image) !== null) {
-    const deleted = results.filter(({ errorCode }) => errorCode === NO_ERROR.errorCode);
-    records.push(
-      ...tombstoneRecords(image, deleted.map(({ name, topicId }) => topicPrefix(name!, topicId!))),
-    );
-  }
+  records.push(...remoteTombstones(context, results));
   return { records, response: { responses: results } };
+}
+
+/** Marks the remote data of the deleted topics for removal. */
+function remoteTombstones(
+  { image }: ControllerContext,
+  results: readonly DeletedTopic[],
+): MetadataRecord[] {
+  if (incarnationOf(image) === null) return [];
+  const deleted = results.filter(({ errorCode }) => errorCode === NO_ERROR.errorCode);
+  return tombstoneRecords(image, deleted.map(({ name, topicId }) => topicPrefix(name!, topicId!)));
 }

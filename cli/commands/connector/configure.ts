@@ -19,6 +19,8 @@ import { API_OPTIONS, openApi, openApiForChange } from "./target.ts";
 import { type Change, reportChange, WAIT_OPTIONS, waitSeconds } from "./wait.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
 
+type Stored = Readonly<Record<string, string | null>>;
+
 interface Problem {
   readonly key: string;
   readonly message: string;
@@ -73,7 +75,7 @@ async function createNew(api: ConnectApi, definition: Definition): Promise<Chang
   );
 }
 
-function differingKeys(a: Definition["config"], b: Definition["config"]): string[] {
+function differingKeys(a: Stored, b: Stored): string[] {
   return Object.keys({ ...a, ...b }).filter((key) => a[key] !== b[key]).sort();
 }
 
@@ -99,7 +101,7 @@ async function previewWrite(
   api: ConnectApi,
   args: Arguments,
   definition: Definition,
-  stored: Definition["config"] | null,
+  stored: Stored | null,
 ): Promise<number> {
   const { name, config } = definition;
   await requireValid(api, definition);
@@ -180,13 +182,12 @@ export const connectorAlter: Command = {
     const api = await openApiForChange(args);
     if (args.has("dry-run")) {
       const stored = await api.get(`${connectorPath(name)}/config`, StoredConfig);
-      const config = { ...stored };
-      for (const [key, value] of patch) {
-        if (value === null) delete config[key];
-        else config[key] = value;
+      const config: Record<string, string> = {};
+      for (const [key, value] of new Map([...Object.entries(stored), ...patch])) {
+        if (value !== null) config[key] = value;
       }
       if (!(CLASS_KEY in config)) throw new InputError(`${CLASS_KEY} is required; do not unset it`);
-      return await previewWrite(api, args, { name, config }, stored);
+      return await previewWrite(api, args, { name, config, initialState: undefined }, stored);
     }
     await api.send("PATCH", `${connectorPath(name)}/config`, Object.fromEntries(patch));
     const change = { name, text: `Updated connector ${name}.`, fields: { altered: true } };

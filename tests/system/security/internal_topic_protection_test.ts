@@ -5,7 +5,7 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { internalTopicNames, SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { waitFor } from "../../../lib/testing/wait.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { TestBroker } from "../../support/test_broker.ts";
@@ -47,7 +47,7 @@ Deno.test("protected internal topics cannot be deleted or emptied until the prot
   }
 
   await writeConfigs(cluster, brokerResource(), [[KEY, "false"]]);
-  await waitFor(
+  await until(
     async () => (await deleteTopics(cluster, ["_schemas"]))[0].error === null,
     "the deletion to be allowed",
   );
