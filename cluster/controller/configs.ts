@@ -25,9 +25,8 @@ import {
   NO_ERROR,
 } from "./operation.ts";
 import { checkReadOnlyTopic } from "./imported_topics.ts";
-import { internalConfigValue } from "./internal_topics.ts";
+import { internalConfigValue, usedIdsChangeRecord } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
-import { usedIdsChangeRecord } from "./schema_ids.ts";
 import { checkDefaultPolicy, checkInternalTiering, isRetainedIfOmitted } from "./topic_tiering.ts";
 
 /** An operation on one config key. */

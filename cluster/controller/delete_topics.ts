@@ -23,8 +23,7 @@ import {
 } from "./operation.ts";
 import { requireNotImported } from "./imported_topics.ts";
 import { countNames } from "./topics.ts";
-import { requireUnprotected } from "./internal_topics.ts";
-import { schemasDeletionRecord } from "./schema_ids.ts";
+import { requireUnprotected, schemasDeletionRecord } from "./internal_topics.ts";
 
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];
 

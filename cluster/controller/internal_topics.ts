@@ -7,9 +7,19 @@ import {
   protectionReason,
   SHARE_GROUP_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
+import {
+  NO_USED_IDS,
+  parseUsedIds,
+  raiseUsedIds,
+  USED_SCHEMA_IDS,
+  usedIdsAfterDeletion,
+} from "../../config/used_schema_ids.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
+import { firstSchemaIdOf, usedSchemaIdsOf, usedSchemaIdsRecord } from "../image/used_schema_ids.ts";
 import type { ControllerContext } from "./operation.ts";
 
 type CreatableTopic = CreateTopicsRequest["topics"][number];
@@ -94,4 +104,17 @@ export function internalConfigValue(
 function unsafePolicyMessage(topic: string, { cleanupPolicy }: InternalTopic, value: string) {
   return `The internal topic ${topic} requires ${CLEANUP_POLICY}=${cleanupPolicy}, ` +
     `not "${value}". Omit the config or use that value.`;
+}
+
+/** A value only raises the IDs, because registries write concurrently. Null resets them. */
+export function usedIdsChangeRecord(value: string | null, image: MetadataImage): MetadataRecord {
+  if (value === null) return usedSchemaIdsRecord(NO_USED_IDS);
+  const ids = parseUsedIds(value);
+  if (ids !== null) return usedSchemaIdsRecord(raiseUsedIds(usedSchemaIdsOf(image), ids));
+  throw new KafkaError("INVALID_CONFIG", `Only the schema registry sets ${USED_SCHEMA_IDS}.`);
+}
+
+/** Must be in the batch that deletes `_schemas`. */
+export function schemasDeletionRecord(image: MetadataImage): MetadataRecord {
+  return usedSchemaIdsRecord(usedIdsAfterDeletion(usedSchemaIdsOf(image), firstSchemaIdOf(image)));
 }
