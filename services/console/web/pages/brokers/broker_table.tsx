@@ -129,7 +129,7 @@ export function BrokerTable({ brokers, hasController }: BrokerTableProps) {
       title: text.address,
       isWide: true,
       cell: ({ host, port }) => (
-        <span className={host.length > UNBROKEN_HOST_LENGTH_MAX ? "mono wraps" : "mono"}>
+        <span className={host && host.length > UNBROKEN_HOST_LENGTH_MAX ? "mono wraps" : "mono"}>
           {host}:{port}
         </span>
       ),
