@@ -1,6 +1,6 @@
 /** A client outside Kubernetes, and a stand-in for kube-proxy that routes the node ports of Services. */
 import { once } from "node:events";
-import { connect, createServer, type Server } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import type { ControlPlane } from "./control_plane.ts";
 import { tlsFiles, USERS } from "./fixtures.ts";
@@ -16,25 +16,31 @@ interface Service {
   };
 }
 
-async function route({ spec }: Service, kubelet: Kubelet): Promise<Server> {
+async function route({ spec }: Service, kubelet: Kubelet): Promise<Disposable> {
   const [{ nodePort, targetPort }] = spec.ports;
   const name = spec.selector["statefulset.kubernetes.io/pod-name"];
   const pod = [...kubelet.pods.values()].find((each) => each.name === name)!;
   const port = pod.pod.spec.containers[0].ports.find(({ name }) => name === targetPort)!;
+  const sockets: Socket[] = [];
   const server = createServer((client) => {
     const broker = connect(port.containerPort, pod.address);
+    sockets.push(client, broker);
     client.on("error", () => broker.destroy()).pipe(broker);
     broker.on("error", () => client.destroy()).pipe(client);
   });
   await once(server.listen(nodePort, GATEWAY), "listening");
-  return server;
+  const close = () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  };
+  return { [Symbol.dispose]: close };
 }
 
 /** kcat runs without the cluster's hosts file, so it cannot resolve the pods' names. */
 export async function checkExternalClient(api: ControlPlane, kubelet: Kubelet): Promise<void> {
   const all: Service[] = JSON.parse(await api.kubectl("get", "services", "-ojson")).items;
   const services = all.filter(({ spec }) => spec.type === "NodePort");
-  await using servers = new AsyncDisposableStack();
+  using servers = new DisposableStack();
   for (const service of services) servers.use(await route(service, kubelet));
   const addresses = services.map(({ spec }) => `${GATEWAY}:${spec.ports[0].nodePort}`);
   const plain = ["kcat", "-b", addresses[0], "-t", "outside"];
