@@ -3,6 +3,7 @@
  * same format.
  */
 import { z } from "zod";
+import { isUnixSeconds } from "../../../lib/text/date_time.ts";
 import { ENCODINGS } from "../../records/encodings.ts";
 import {
   Count,
@@ -109,7 +110,8 @@ export const INVALID_TIME =
 
 /** A timestamp in a query parameter. */
 const QueryTime = z.union([
-  z.string().regex(/^\d{1,15}$/, { error: "Expected Unix time in milliseconds" }).transform(Number),
+  z.string().regex(/^\d{1,15}$/, { error: "Expected Unix time in milliseconds" })
+    .refine((text) => !isUnixSeconds(Number(text)), { error: INVALID_TIME }).transform(Number),
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
 ], { error: INVALID_TIME }).meta({ example: "2026-01-01T00:00:00Z" });
 

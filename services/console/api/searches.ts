@@ -1,5 +1,6 @@
 /** Schemas for topic searches and exports: `/topics/{topic}/searches`, `/searches/{id}`. */
 import { z } from "zod";
+import { isUnixSeconds } from "../../../lib/text/date_time.ts";
 import { Count, Offset, PartitionIndex, QueryFlag, queryInteger, Timestamp } from "./common.ts";
 import { Encoding, INVALID_TIME, Record, Unreadable } from "./records.ts";
 
@@ -11,7 +12,7 @@ export const MATCHES_LIMIT_MAX = 10_000;
 export const SELECTED_RECORDS_MAX = 1_000;
 
 export const Time = z.union([
-  Timestamp,
+  Timestamp.refine((value) => !isUnixSeconds(value), { error: INVALID_TIME }),
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
 ], { error: INVALID_TIME }).meta({
   description: "ISO 8601 with a time zone, or Unix time in milliseconds",
