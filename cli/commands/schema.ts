@@ -16,7 +16,7 @@ import { ALL_CONTEXTS } from "../../services/registry/core/subjects.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { print, printLine } from "../format/output.ts";
+import { print, printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "../format/schema_file.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
@@ -85,7 +85,7 @@ function findSchema(state: RegistryState, name: string, version: number): Stored
   if (state.has(name, true)) throw versionNotFound(version);
   const byId = /^\d+$/.test(name) ? state.byId(Number(name)) : null;
   if (byId !== null && version !== LATEST) {
-    throw new ArgumentError(`--version requires a subject, but ${name} is a schema ID`);
+    printError(`Warning: --version has no effect, because ${name} is a schema ID.`);
   }
   if (byId !== null) return byId;
   throw /^\d+$/.test(name) ? schemaNotFound(name) : subjectNotFound(name);

@@ -42,6 +42,9 @@ Deno.test("schema: registers, lists, shows, checks and deletes schemas", async (
   assertMatch(lines((await schema("list")).out)[1], /^orders-value {2}AVRO +2 +2 +2$/);
   assertEquals((await schema("show", "orders-value", "--version", "1")).out, `${order(ID)}\n`);
   assertEquals((await schema("show", "1")).out, `${order(ID)}\n`);
+  const versioned = await schema("show", "1", "--version", "1");
+  assertEquals([versioned.code, versioned.out], [0, `${order(ID)}\n`]);
+  assertStringIncludes(versioned.err, "--version has no effect");
 
   assertEquals((await schema("delete", "orders-value", "--permanent")).code, 1);
   assertEquals(
