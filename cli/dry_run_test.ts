@@ -42,7 +42,7 @@ const SETUP: readonly string[] = [
   "schema register s $/s.avsc",
   "acl add u read --topic t",
   "api-key create k --role view",
-  "connector create $/c.json --state stopped",
+  "connector create $/c.json --state stopped --set errors.tolerance=none",
   "profile create p -b 127.0.0.1:1",
 ];
 
@@ -101,6 +101,9 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
     const before = (await succeed(observer)).out;
     const { out, err } = await succeed(`${line} --dry-run`);
     assertMatch(out + err, preview);
+    assertEquals((await succeed(observer)).out, before, line);
+    // Each of these runs validates the connector, which is slow. Their real runs are in commands/connector/.
+    if (/^connector (alter|apply)/.test(line)) continue;
     assertEquals(JSON.parse((await succeed(`${line} --dry-run --json`)).out).dryRun, true, line);
     assertEquals((await succeed(observer)).out, before, line);
     await succeed(line);
@@ -109,4 +112,25 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
   for (const line of ["topic delete t", "group delete h", "user remove u", "connector delete c"]) {
     assertEquals((await takhin(`${line} --dry-run`)).code, 1, line);
   }
+});
+
+Deno.test("--dry-run: reports a missing Delete permission", async () => {
+  await using connect = await ConnectNode.start({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+  });
+  const takhin = (line: string): Promise<Run> =>
+    run(...line.split(" "), "-b", `127.0.0.1:${connect.node.port}`);
+  await takhin("topic create t");
+  await takhin("group reset-offsets g -t t --to-earliest --execute");
+  assertEquals(JSON.parse((await takhin("topic delete t --dry-run --json")).out).warnings, []);
+  await takhin("acl add ANONYMOUS describe --topic t --group g");
+  await until(async () => (await takhin("acl list")).out.match(/ANONYMOUS/g)?.length === 2);
+  assertStringIncludes(
+    (await takhin("topic delete t --dry-run")).out,
+    "lack the Delete permission",
+  );
+  const preview = await takhin("group delete g --dry-run --json");
+  assertEquals(preview.code, 1);
+  assertEquals(preview, await takhin("group delete g --json"));
 });

@@ -42,6 +42,7 @@ import { printJson, printResult, UNKNOWN } from "../format/result.ts";
 import { type Cell, table } from "../format/table.ts";
 import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
 import { DRY_RUN_OPTION, NOTHING_CHANGED } from "../dry_run.ts";
+import { requireGroupDeletable } from "../../client/admin/data_loss/permissions.ts";
 
 /**
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
@@ -396,6 +397,7 @@ async function previewDeletion(
   group: string,
 ): Promise<void> {
   const description = await describe(monitored, group);
+  await requireGroupDeletable(monitored.cluster, description);
   if (description.members.length > 0) throw new KafkaError("NON_EMPTY_GROUP");
   const read = description.type === "Share" ? shareStatus : partitionRows;
   const status = await read(monitored, description);

@@ -8,7 +8,7 @@ import {
   writeConfigs,
 } from "../../client/admin/configs.ts";
 import { createTopics } from "../../client/admin/create_topic.ts";
-import { createPartitions, deleteTopics } from "../../client/admin/topics.ts";
+import { createPartitions, deleteTopics, topicMetadata } from "../../client/admin/topics.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
@@ -28,6 +28,7 @@ import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
 import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
 import { DRY_RUN_OPTION, NOTHING_CHANGED, reportDryRun } from "../dry_run.ts";
+import { topicPermissionWarnings } from "../../client/admin/data_loss/permissions.ts";
 import { LossPreview } from "../../client/admin/data_loss/preview.ts";
 import type { MonitoredCluster } from "../../client/availability.ts";
 import { deletionWarning, isSystemTopic } from "../../config/internal_topics.ts";
@@ -227,15 +228,18 @@ async function previewDeletions(
   rules: DeletionRules,
 ): Promise<number> {
   const preview = new LossPreview(monitored);
-  const { topics } = await monitored.cluster.metadata(args.positional);
-  const exitCode = await forEach(topics, async ({ name, errorCode, partitions }) => {
+  const topics = await topicMetadata(monitored.cluster, args.positional, {
+    includeOperations: true,
+  });
+  const exitCode = await forEach(topics, async (topic) => {
+    const { name, errorCode, partitions } = topic;
     const result = { name, deleted: false, dryRun: true };
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && args.has("if-exists")) {
       if (args.has("json")) printJson(result);
       return;
     }
     requireNoError(errorCode);
-    const warnings = checkDeletion(name!, rules);
+    const warnings = [...topicPermissionWarnings(topic), ...checkDeletion(name!, rules)];
     const dataLoss = [await preview.ofDeletion(name!)];
     const headline = `Would delete topic ${name} with ${
       pluralize(partitions.length, "partition")
