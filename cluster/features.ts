@@ -16,13 +16,15 @@ const IBP_3_6_IV1 = 13;
 const IBP_3_7_IV2 = 17;
 const IBP_4_0_IV1 = 23;
 export const IBP_4_3_IV0 = 30;
+const IBP_4_4_IV1 = 32;
+const IBP_4_4_IV2 = 33;
 
-/** The ranges advertised in ApiVersions and in registrations, the same as Kafka 4.3.1's. */
+/** The ranges advertised in ApiVersions and in registrations, the same as Kafka 4.4.0's. */
 export const SUPPORTED_FEATURES: readonly FeatureRange[] = [
   { name: "group.version", min: 0, max: 1 },
   { name: KRAFT_VERSION, min: 0, max: 1 },
-  { name: METADATA_VERSION, min: 7, max: IBP_4_3_IV0 },
-  { name: "share.version", min: 0, max: 1 },
+  { name: METADATA_VERSION, min: 7, max: IBP_4_4_IV2 },
+  { name: "share.version", min: 0, max: 2 },
   { name: "streams.version", min: 0, max: 1 },
   { name: "transaction.version", min: 0, max: 2 },
   { name: ELR_VERSION, min: 0, max: 1 },
@@ -30,10 +32,10 @@ export const SUPPORTED_FEATURES: readonly FeatureRange[] = [
 
 /** The levels that a new cluster is formatted with, in the order in which Kafka writes them. */
 export const BOOTSTRAP_FEATURES: readonly (readonly [name: string, level: number])[] = [
-  [METADATA_VERSION, IBP_4_3_IV0],
+  [METADATA_VERSION, IBP_4_4_IV2],
   [ELR_VERSION, 1],
   ["group.version", 1],
-  ["share.version", 1],
+  ["share.version", 2],
   ["streams.version", 1],
   ["transaction.version", 2],
 ];
@@ -61,7 +63,7 @@ export function requireSupportedLevels(image: MetadataImage): void {
 }
 
 /** Metadata versions that added records or fields (`MetadataVersion.didMetadataChange`). */
-const METADATA_CHANGES: readonly number[] = [7, 8, 11, 13, 14, 15, 17, 23, 30];
+const METADATA_CHANGES: readonly number[] = [7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33];
 
 /** Whether version `high` may write records that version `low` cannot read. */
 export function isMetadataChangedBetween(low: number, high: number): boolean {
@@ -96,6 +98,16 @@ export function areDirectoriesAssigned(image: MetadataImage): boolean {
 /** Whether directories can be cordoned, so that they get no new replicas (KIP-1066). */
 export function isCordoningSupported(image: MetadataImage): boolean {
   return metadataVersion(image) >= IBP_4_3_IV0;
+}
+
+/** Whether every node matches ACL hosts that are CIDR ranges (KIP-1276). */
+export function areCidrAclsSupported(image: MetadataImage): boolean {
+  return metadataVersion(image) >= IBP_4_4_IV1;
+}
+
+/** Whether the metadata log may hold UnregisterControllerRecord. */
+export function isControllerUnregistrationSupported(image: MetadataImage): boolean {
+  return metadataVersion(image) >= IBP_4_4_IV2;
 }
 
 /** The version in which RegisterBrokerRecord is written. */

@@ -118,7 +118,7 @@ Deno.test("controller: only the first activation bootstraps the cluster", async 
     "End",
     "NoOp",
   ]);
-  assertEquals(first.loader.image.features.get("metadata.version"), 30);
+  assertEquals(first.loader.image.features.get("metadata.version"), 33);
   await first.voter.node.close();
   const second = await ControllerFixture.started(first.files);
   assertEquals(second.types.slice(-2), ["NoOp", "NoOp"]);

@@ -243,7 +243,7 @@ Deno.test("Kafka directory: compaction resumes from Kafka's checkpoint", async (
 });
 
 Deno.test("Kafka directory: an unsupported feature level is rejected by name", async () => {
-  for (const [name, featureLevel] of [["metadata.version", 31], ["group.version", 2]] as const) {
+  for (const [name, featureLevel] of [["metadata.version", 34], ["group.version", 2]] as const) {
     await using directory = await TemporaryDirectory.create();
     const levels = { ...FEATURE_LEVELS, [name]: featureLevel };
     const records = Object.entries(levels).map(([name, featureLevel]) =>
