@@ -8,6 +8,7 @@ import { GROUP_RECORDS } from "./group_records/mod.ts";
 import { SHARE_RECORDS } from "./share_records/mod.ts";
 import { TRANSACTION_RECORDS } from "./transaction_records/mod.ts";
 import { CONTROL_RECORDS } from "./control_records/mod.ts";
+import { AbortedTxn } from "./data/aborted_txn.ts";
 import { ConsumerProtocolAssignment } from "./data/consumer_protocol_assignment.ts";
 import { ConsumerProtocolSubscription } from "./data/consumer_protocol_subscription.ts";
 import { DefaultPrincipalData } from "./data/default_principal.ts";
@@ -50,6 +51,7 @@ export const ALL_MESSAGES: readonly NamedMessage[] = [
   })),
   ...[
     ...CONTROL_RECORDS,
+    AbortedTxn,
     ConsumerProtocolAssignment,
     ConsumerProtocolSubscription,
     DefaultPrincipalData,

@@ -348,6 +348,12 @@ const ERRORS = {
   STREAMS_INVALID_TOPOLOGY_EPOCH: fatal(131, "The supplied topology epoch is invalid."),
   STREAMS_TOPOLOGY_FENCED: fatal(132, "The supplied topology epoch is outdated."),
   SHARE_SESSION_LIMIT_REACHED: retriable(133, "The limit of share sessions has been reached."),
+  GROUP_DELETION_FAILED: fatal(134, "The group could not be deleted."),
+  STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: fatal(
+    135,
+    "The broker could not process the topology description update.",
+  ),
+  CONTROLLER_ID_NOT_REGISTERED: fatal(136, "The given controller ID was not registered."),
 } as const satisfies Record<string, ErrorDefinition>;
 
 export type ErrorName = keyof typeof ERRORS;

@@ -34,6 +34,8 @@ export const StreamsGroupMetadataValue = message("StreamsGroupMetadataValue", {
     tag: 1,
     tagged: "0+",
   }),
+  storedDescriptionTopologyEpoch: int32("0+", { tag: 2, tagged: "0+", default: -1 }),
+  failedDescriptionTopologyEpoch: int32("0+", { tag: 3, tagged: "0+", default: -1 }),
 });
 
 export type StreamsGroupMetadataKey = Decoded<typeof StreamsGroupMetadataKey>;

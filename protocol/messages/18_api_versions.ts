@@ -15,15 +15,17 @@ import {
 
 export const ApiVersionsRequest = message(
   "ApiVersionsRequest",
-  { versions: "0-4", flexible: "3+" },
+  { versions: "0-5", flexible: "3+" },
   {
     clientSoftwareName: string("3+", { ignorable: true }),
     clientSoftwareVersion: string("3+", { ignorable: true }),
+    clusterId: string("5+", { nullable: "5+", default: null, ignorable: true }),
+    nodeId: int32("5+", { default: -1, ignorable: true }),
   },
 );
 
 export const ApiVersionsResponse = message("ApiVersionsResponse", {
-  versions: "0-4",
+  versions: "0-5",
   flexible: "3+",
 }, {
   errorCode: int16("0+"),

@@ -10,23 +10,25 @@ import {
   message,
   string,
   struct,
+  uuid,
 } from "../schema/schema.ts";
 
 export const TxnOffsetCommitRequest = message("TxnOffsetCommitRequest", {
-  versions: "0-5",
+  versions: "0-6",
   flexible: "3+",
 }, {
   transactionalId: string("0+"),
   groupId: string("0+"),
   producerId: int64("0+"),
   producerEpoch: int16("0+"),
-  generationId: int32("3+", { default: -1 }),
+  generationIdOrMemberEpoch: int32("3+", { default: -1 }),
   memberId: string("3+"),
   groupInstanceId: string("3+", { nullable: "3+", default: null }),
   topics: array(
     "0+",
     struct("TxnOffsetCommitRequestTopic", {
-      name: string("0+"),
+      name: string("0-5", { ignorable: true }),
+      topicId: uuid("6+", { ignorable: true }),
       partitions: array(
         "0+",
         struct("TxnOffsetCommitRequestPartition", {
@@ -41,14 +43,15 @@ export const TxnOffsetCommitRequest = message("TxnOffsetCommitRequest", {
 });
 
 export const TxnOffsetCommitResponse = message("TxnOffsetCommitResponse", {
-  versions: "0-5",
+  versions: "0-6",
   flexible: "3+",
 }, {
   throttleTimeMs: int32("0+"),
   topics: array(
     "0+",
     struct("TxnOffsetCommitResponseTopic", {
-      name: string("0+"),
+      name: string("0-5", { ignorable: true }),
+      topicId: uuid("6+", { ignorable: true }),
       partitions: array(
         "0+",
         struct("TxnOffsetCommitResponsePartition", {

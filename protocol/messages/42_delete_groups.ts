@@ -13,14 +13,14 @@ import {
 } from "../schema/schema.ts";
 
 export const DeleteGroupsRequest = message("DeleteGroupsRequest", {
-  versions: "0-2",
+  versions: "0-3",
   flexible: "2+",
 }, {
   groupsNames: list("0+", string),
 });
 
 export const DeleteGroupsResponse = message("DeleteGroupsResponse", {
-  versions: "0-2",
+  versions: "0-3",
   flexible: "2+",
 }, {
   throttleTimeMs: int32("0+"),
@@ -29,6 +29,7 @@ export const DeleteGroupsResponse = message("DeleteGroupsResponse", {
     struct("DeletableGroupResult", {
       groupId: string("0+"),
       errorCode: int16("0+"),
+      errorMessage: string("3+", { nullable: "3+", default: null, ignorable: true }),
     }),
   ),
 });

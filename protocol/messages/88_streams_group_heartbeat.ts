@@ -46,7 +46,7 @@ const TaskOffset = struct("TaskOffset", {
 });
 
 export const StreamsGroupHeartbeatRequest = message("StreamsGroupHeartbeatRequest", {
-  versions: "0",
+  versions: "0-1",
   flexible: "0+",
 }, {
   groupId: string("0+"),
@@ -104,7 +104,7 @@ const TopicPartition = struct("TopicPartition", {
 });
 
 export const StreamsGroupHeartbeatResponse = message("StreamsGroupHeartbeatResponse", {
-  versions: "0",
+  versions: "0-1",
   flexible: "0+",
 }, {
   throttleTimeMs: int32("0+"),
@@ -113,12 +113,14 @@ export const StreamsGroupHeartbeatResponse = message("StreamsGroupHeartbeatRespo
   memberId: string("0+"),
   memberEpoch: int32("0+"),
   heartbeatIntervalMs: int32("0+"),
-  acceptableRecoveryLag: int32("0+"),
+  acceptableRecoveryLagLegacy: int32("0"),
   taskOffsetIntervalMs: int32("0+"),
+  acceptableRecoveryLag: int64("1+", { default: -1, ignorable: true }),
   status: array("0+", Status, { nullable: "0+" }),
   activeTasks: array("0+", TaskIds, { nullable: "0+", default: null }),
   standbyTasks: array("0+", TaskIds, { nullable: "0+", default: null }),
   warmupTasks: array("0+", TaskIds, { nullable: "0+", default: null }),
+  topologyDescriptionRequired: bool("1+"),
   endpointInformationEpoch: int32("0+"),
   partitionsByUserEndpoint: array(
     "0+",

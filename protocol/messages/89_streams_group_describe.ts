@@ -8,6 +8,7 @@ import {
   int16,
   int32,
   int64,
+  int8,
   list,
   message,
   of,
@@ -17,11 +18,12 @@ import {
 } from "../schema/schema.ts";
 
 export const StreamsGroupDescribeRequest = message("StreamsGroupDescribeRequest", {
-  versions: "0",
+  versions: "0-1",
   flexible: "0+",
 }, {
   groupIds: list("0+", string),
   includeAuthorizedOperations: bool("0+"),
+  includeTopologyDescription: bool("1+"),
 });
 
 const KeyValue = struct("KeyValue", {
@@ -58,8 +60,34 @@ const Assignment = struct("Assignment", {
   warmupTasks: array("0+", TaskIds),
 });
 
+const TopologyDescriptionNode = struct("TopologyDescriptionNode", {
+  name: string("1+"),
+  nodeType: int8("1+"),
+  sourceTopics: list("1+", string),
+  sinkTopic: string("1+", { nullable: "1+", default: null }),
+  stores: list("1+", string),
+  successors: list("1+", string),
+});
+
+const TopologyDescription = struct("TopologyDescription", {
+  subtopologies: array(
+    "1+",
+    struct("TopologyDescriptionSubtopology", {
+      subtopologyId: string("1+"),
+      nodes: array("1+", TopologyDescriptionNode),
+    }),
+  ),
+  globalStores: array(
+    "1+",
+    struct("TopologyDescriptionGlobalStore", {
+      source: of("1+", TopologyDescriptionNode),
+      processor: of("1+", TopologyDescriptionNode),
+    }),
+  ),
+});
+
 export const StreamsGroupDescribeResponse = message("StreamsGroupDescribeResponse", {
-  versions: "0",
+  versions: "0-1",
   flexible: "0+",
 }, {
   throttleTimeMs: int32("0+"),
@@ -111,6 +139,9 @@ export const StreamsGroupDescribeResponse = message("StreamsGroupDescribeRespons
         }),
       ),
       authorizedOperations: int32("0+", { default: -2147483648 }),
+      topologyDescription: of("1+", TopologyDescription, { nullable: "1+", default: null }),
+      topologyDescriptionStatus: int8("1+"),
+      assignorName: string("1+", { nullable: "1+", default: null, ignorable: true }),
     }),
   ),
 });

@@ -95,6 +95,8 @@ import { StreamsGroupDescribe } from "./89_streams_group_describe.ts";
 import { DescribeShareGroupOffsets } from "./90_describe_share_group_offsets.ts";
 import { AlterShareGroupOffsets } from "./91_alter_share_group_offsets.ts";
 import { DeleteShareGroupOffsets } from "./92_delete_share_group_offsets.ts";
+import { StreamsGroupTopologyDescriptionUpdate } from "./93_streams_group_topology_description_update.ts";
+import { UnregisterController } from "./94_unregister_controller.ts";
 
 const ALL = [
   Produce,
@@ -190,6 +192,8 @@ const ALL = [
   DescribeShareGroupOffsets,
   AlterShareGroupOffsets,
   DeleteShareGroupOffsets,
+  StreamsGroupTopologyDescriptionUpdate,
+  UnregisterController,
 ];
 
 /** All APIs in ascending order of key. Removed APIs have no versions. */

@@ -36,6 +36,7 @@ import { AbortTransactionRecord } from "./25_abort_transaction.ts";
 import { RemoveDelegationTokenRecord } from "./26_remove_delegation_token.ts";
 import { RegisterControllerRecord } from "./27_register_controller.ts";
 import { ClearElrRecord } from "./28_clear_elr.ts";
+import { UnregisterControllerRecord } from "./29_unregister_controller.ts";
 
 const MESSAGES = {
   RegisterBrokerRecord,
@@ -64,6 +65,7 @@ const MESSAGES = {
   RemoveDelegationTokenRecord,
   RegisterControllerRecord,
   ClearElrRecord,
+  UnregisterControllerRecord,
 };
 
 /** The declaration of a record type. */
@@ -98,6 +100,7 @@ const KEYS: Record<MetadataRecordType, number> = {
   RemoveDelegationTokenRecord: 26,
   RegisterControllerRecord: 27,
   ClearElrRecord: 28,
+  UnregisterControllerRecord: 29,
 };
 
 export type MetadataRecordType = keyof typeof MESSAGES;
