@@ -1,7 +1,7 @@
 /** Runs a distributed Kafka Connect worker. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { formatProperties } from "../../../lib/text/properties.ts";
-import { javaCommand } from "../../support/processes/kafka.ts";
+import { PREVIOUS_KAFKA_VERSION, releaseJavaCommand } from "../../support/processes/kafka.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
 import { RestClient } from "./rest_client.ts";
@@ -60,7 +60,7 @@ export class JavaConnect extends RestClient implements AsyncDisposable {
     };
     await Deno.writeTextFile(config, formatProperties(Object.entries(properties)));
     this.program = await new RunningProgram("Kafka Connect", [
-      ...javaCommand(heapMiB, "info"),
+      ...releaseJavaCommand(PREVIOUS_KAFKA_VERSION, heapMiB, "info"),
       "ConnectWorker",
       config,
     ], { logPath: `${config}.log` }).ready(/^the worker has started$/);

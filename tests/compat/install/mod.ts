@@ -4,7 +4,11 @@
  * of the project itself. Installations are cached in `.cache/compat` until their version lists change.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { installJars, KAFKA_CLASS_PATH } from "../../support/processes/kafka.ts";
+import {
+  installJars,
+  KAFKA_CLASS_PATH,
+  PREVIOUS_KAFKA_VERSION,
+} from "../../support/processes/kafka.ts";
 import { mustDownload, mustRun, succeeds } from "../../support/processes/run.ts";
 import { cached, compatFile, emptyDirectory, filesBelow, PYTHON } from "../paths.ts";
 import { createClassArchive } from "./class_archive.ts";
@@ -39,6 +43,7 @@ async function installJava(log: (line: string) => void): Promise<void> {
     log,
     installTieredStorage,
   );
+  await installKafkaRelease(PREVIOUS_KAFKA_VERSION, log);
   await installConnectPlugins(log);
   const sources = (await filesBelow(compatFile("."))).filter((path) => path.endsWith(".java"));
   // This file is an input too, because it has the build options.
@@ -72,6 +77,13 @@ async function digestOf(paths: readonly string[]): Promise<string> {
 
 async function installKafka(directory: string): Promise<void> {
   await installJars("pom.xml", directory);
+}
+
+/** Installs the broker and tools of another release, for `releaseJavaCommand`. */
+export function installKafkaRelease(version: string, log: (line: string) => void): Promise<void> {
+  const pom = "kafka_release.xml";
+  const build = (directory: string) => installJars(pom, directory, `-Dkafka.version=${version}`);
+  return buildIfChanged(`kafka-${version}`, [compatFile(`install/${pom}`)], log, build);
 }
 
 /** Kafka's test JAR has the only RemoteStorageManager that it publishes. It is not on the class path. */

@@ -8,9 +8,11 @@ const CACHE = `${PROJECT}.cache/compat`;
 
 export const KAFKA_JARS = `${CACHE}/kafka`;
 
-/** The class path for Kafka, without and with the tests' Java programs. */
+/** The release before the one in `pom.xml`. It is always installed, and runs Kafka Connect. */
+export const PREVIOUS_KAFKA_VERSION = "4.3.1";
+
 export const KAFKA_CLASS_PATH = `${KAFKA_JARS}/*`;
-const CLASS_PATH = `${CACHE}/classes/own.jar:${KAFKA_CLASS_PATH}`;
+const TEST_CLASSES = `${CACHE}/classes/own.jar`;
 
 /** Java also starts if the archive is missing or from another Java version. */
 export const CLASS_ARCHIVE = `${CACHE}/archive/classes.jsa`;
@@ -24,9 +26,9 @@ export const KAFKA_READY = /Kafka Server started/;
 const FORMAT_HEAP_MIB = 256;
 
 /** Downloads the runtime dependencies of a POM file in `tests/compat/install/`. */
-export function installJars(pom: string, directory: string): Promise<void> {
+export function installJars(pom: string, directory: string, ...options: string[]): Promise<void> {
   return mustDownload([
-    ...["mvn", "--batch-mode", "--quiet", `--file=${INSTALL}/${pom}`],
+    ...["mvn", "--batch-mode", "--quiet", `--file=${INSTALL}/${pom}`, ...options],
     ...["dependency:copy-dependencies", "-DincludeScope=runtime", `-DoutputDirectory=${directory}`],
   ]);
 }
@@ -36,6 +38,7 @@ export function javaCommand(
   heapMiB: number,
   logLevel: string,
   sharing: readonly string[] = [`-XX:SharedArchiveFile=${CLASS_ARCHIVE}`],
+  kafkaClassPath: string = KAFKA_CLASS_PATH,
 ): string[] {
   return [
     "java",
@@ -48,8 +51,13 @@ export function javaCommand(
     `-Dcompat.log.level=${logLevel}`,
     `-Dlog4j2.configurationFile=${INSTALL}/log4j2.properties`,
     "-cp",
-    CLASS_PATH,
+    `${TEST_CLASSES}:${kafkaClassPath}`,
   ];
+}
+
+/** Like `javaCommand`, for a release that `installKafkaRelease` has installed. */
+export function releaseJavaCommand(version: string, heapMiB: number, logLevel: string): string[] {
+  return javaCommand(heapMiB, logLevel, [], `${KAFKA_JARS}-${version}/*`);
 }
 
 /** Runs `kafka-storage format` for a configuration file. */

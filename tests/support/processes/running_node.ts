@@ -1,7 +1,13 @@
 /** Starts Takhin or Apache Kafka from the same configuration file. */
 import { existsSync } from "node:fs";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { formatStorage, javaCommand, KAFKA_MAIN, KAFKA_READY } from "./kafka.ts";
+import {
+  formatStorage,
+  javaCommand,
+  KAFKA_MAIN,
+  KAFKA_READY,
+  releaseJavaCommand,
+} from "./kafka.ts";
 import type { NodeSite } from "./node_site.ts";
 import { HOST } from "./ports.ts";
 import { RunningProgram } from "./running_program.ts";
@@ -46,4 +52,18 @@ export async function startKafka(
   }
   const command = [...javaCommand(KAFKA_HEAP_MIB, "info", sharing), KAFKA_MAIN, site.config];
   return await new RunningNode("Apache Kafka", site, command).ready(KAFKA_READY);
+}
+
+/** Like `startKafka`, for a KRaft release that `installKafkaRelease` has installed. */
+export async function startKafkaRelease(
+  version: string,
+  site: NodeSite,
+  formatOptions: readonly string[] = [],
+): Promise<RunningNode> {
+  const java = releaseJavaCommand(version, KAFKA_HEAP_MIB, "info");
+  if (!existsSync(joinPath(site.logDirs[0], "meta.properties"))) {
+    await formatStorage(site.config, site.clusterId, formatOptions, java);
+  }
+  const command = [...java, KAFKA_MAIN, site.config];
+  return await new RunningNode(`Apache Kafka ${version}`, site, command).ready(KAFKA_READY);
 }

@@ -270,6 +270,7 @@ final class OracleTopology {
     };
   }
 
+  @SuppressWarnings("deprecation") // Our global table joiners match the overload that 4.4 deprecates.
   private Object join(Step step, KStream<Object, Object> stream) {
     ValueJoinerWithKey<Object, Object, Object, Object> joiner =
         (key, left, right) -> step.compute(left, right, key);
