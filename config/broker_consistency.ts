@@ -22,6 +22,8 @@ const AT_MOST: readonly Pair[] = [
     );
   }),
   ["group.streams.num.standby.replicas", "group.streams.max.standby.replicas"],
+  ["group.streams.num.warmup.replicas", "group.streams.max.warmup.replicas"],
+  ["group.streams.min.task.offset.interval.ms", "group.streams.task.offset.interval.ms"],
   ["replica.fetch.wait.max.ms", "replica.socket.timeout.ms"],
   ["replica.fetch.wait.max.ms", "replica.lag.time.max.ms"],
 ];
@@ -69,6 +71,16 @@ export function requireConsistentChange(config: BrokerConfig, altered: Iterable<
   requireLocalRetention(config, "log.local.retention.ms", "log.retention.ms", ms);
   const bytes = config.number("log.retention.bytes");
   requireLocalRetention(config, "log.local.retention.bytes", "log.retention.bytes", bytes);
+  requireCopyLag(config, "ms", ms);
+  requireCopyLag(config, "bytes", bytes);
+}
+
+function requireCopyLag(config: BrokerConfig, unit: "ms" | "bytes", retention: number): void {
+  const [key, localKey] = [`log.remote.copy.lag.${unit}`, `log.local.retention.${unit}`] as const;
+  const local = config.number(localKey);
+  const limit = local === SAME_AS_RETENTION ? retention : local;
+  if (limit < 0 || config.number(key) <= limit) return;
+  fail(key, `must not exceed ${localKey} (effective value: ${limit})`);
 }
 
 function requireOrder(config: BrokerConfig): void {

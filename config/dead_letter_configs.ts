@@ -22,12 +22,10 @@ export const DEAD_LETTER_GROUP_CONFIGS = {
   [DEAD_LETTER_TOPIC]: string("", {
     doc: "Topic that receives the records that the share group rejects, or fails to process " +
       "within the delivery count limit. If empty, these records are skipped.",
-    internal: true,
   }),
   [DEAD_LETTER_COPY]: boolean(false, {
     doc: "Whether a dead letter includes the key, value and headers of the original record, and " +
       "not only its topic, partition and offset.",
-    internal: true,
   }),
   [DEAD_LETTER_OWNER]: string("", {
     doc:
@@ -40,6 +38,5 @@ export const DEAD_LETTER_GROUP_CONFIGS = {
 export const DEAD_LETTER_TOPIC_CONFIGS = {
   [DEAD_LETTER_CONSENT]: boolean(false, {
     doc: "Whether share groups may use this topic as their dead-letter topic.",
-    internal: true,
   }),
 } as const satisfies ConfigKeys;

@@ -96,6 +96,12 @@ export function onlyBuiltIn(builtIn: readonly string[], fix: string): SecurityRu
     builtIn.includes(value) ? null : `Takhin cannot load the Java class ${value}; ${fix}`;
 }
 
+/** Rejects a list with a repeated entry. */
+export function checkDistinct(value: string): string | null {
+  const entries = value.split(",").map((entry) => entry.trim());
+  return new Set(entries).size === entries.length ? null : "must not contain duplicate entries";
+}
+
 /** The declaration of one key. */
 export interface ConfigKey<Type extends ConfigType = ConfigType> extends ConfigOptions {
   readonly type: Type;
@@ -164,5 +170,6 @@ export const UNUSED = {
   outgoing: "Connections to other nodes have a fixed setup timeout of 2 seconds.",
   purgatory: "Takhin has no request purgatory to purge.",
   socketBuffers: "Deno does not let a server set its socket buffer sizes.",
+  warmup: "The sticky assignor assigns no warm-up tasks.",
   kafkaTests: "Only Kafka's own tests use it.",
 } as const;

@@ -5,14 +5,13 @@
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "./broker_config.ts";
 import { ConfigSource } from "./broker_config.ts";
 import { BROKER_CONFIGS, type BrokerConfigName, type BrokerNumberName } from "./broker/mod.ts";
-import {
-  DEAD_LETTER_PREFIX,
-  DEAD_LETTER_TOPIC,
-  deadLetterNameProblem,
-} from "./dead_letter_configs.ts";
+import { DEAD_LETTER_TOPIC } from "./dead_letter_configs.ts";
 import { type ConfigKey, type ConfigKeys, declaredKey } from "./define.ts";
 import { GROUP_CONFIGS, type GroupConfigName } from "./group_configs.ts";
 import { canonicalValue, ConfigError, numberOf } from "./parse.ts";
+
+const ASSIGNOR_NAME = "streams.assignor.name";
+const STICKY_ASSIGNOR = "sticky";
 
 export const GROUP_CONFIG_NAMES = Object.keys(GROUP_CONFIGS) as GroupConfigName[];
 
@@ -35,7 +34,7 @@ function brokerName(name: string): BrokerConfigName | undefined {
  * `group.`.
  */
 function brokerSynonym(name: string): BrokerConfigName | undefined {
-  return brokerName(`group.${name}`);
+  return name === ASSIGNOR_NAME ? "group.streams.assignors" : brokerName(`group.${name}`);
 }
 
 /**
@@ -43,7 +42,7 @@ function brokerSynonym(name: string): BrokerConfigName | undefined {
  */
 function boundKey(name: string, bound: "min" | "max"): BrokerNumberName | undefined {
   const [kind, ...rest] = name.split(".");
-  const irregular = name === "streams.num.standby.replicas" ? ["standby", "replicas"] : rest;
+  const irregular = rest[0] === "num" ? rest.slice(1) : rest;
   return brokerName(["group", kind, bound, ...irregular].join(".")) as BrokerNumberName | undefined;
 }
 
@@ -72,6 +71,7 @@ export function storedGroupConfigText(
 ): string | null {
   const override = overrides.get(name);
   if (override !== undefined) return canonicalValue(name, GROUP_CONFIGS[name], override);
+  if (name === ASSIGNOR_NAME) return STICKY_ASSIGNOR;
   const synonym = brokerSynonym(name);
   if (synonym !== undefined) return broker.canonicalText(synonym);
   const { default: fallback } = GROUP_CONFIGS[name];
@@ -99,17 +99,9 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
   }
   const value = (name: GroupConfigName) =>
     numberOf(storedGroupConfigText(name, overrides, broker) ?? "");
-  for (const name of GROUP_CONFIG_NAMES) {
-    const min = boundKey(name, "min");
-    const max = boundKey(name, "max");
-    if (min !== undefined && value(name) < broker.number(min)) {
-      throw new ConfigError(name, `${name} must be greater than or equal to ${min}`);
-    }
-    if (max !== undefined && value(name) > broker.number(max)) {
-      throw new ConfigError(name, `${name} must be less than or equal to ${max}`);
-    }
-  }
-  checkDeadLetterTopic(overrides.get(DEAD_LETTER_TOPIC)?.trim() ?? "", broker);
+  for (const [name, text] of overrides) checkBounds(name, text.trim(), broker);
+  checkAssignor(overrides.get(ASSIGNOR_NAME)?.trim() ?? STICKY_ASSIGNOR);
+  checkDeadLetterTopic(overrides.get(DEAD_LETTER_TOPIC)?.trim() ?? "");
   for (const kind of ["consumer", "share", "streams"] as const) {
     const timeout = `${kind}.session.timeout.ms` as const;
     const interval = `${kind}.heartbeat.interval.ms` as const;
@@ -119,13 +111,35 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
   }
 }
 
-function checkDeadLetterTopic(name: string, broker: BrokerConfig): void {
-  const problem = name === ""
-    ? null
-    : deadLetterNameProblem(name, broker.string(DEAD_LETTER_PREFIX));
-  if (problem === null) return;
+function checkBounds(name: string, text: string, broker: BrokerConfig): void {
+  const [min, max] = [boundKey(name, "min"), boundKey(name, "max")]
+    .map((key) => key && broker.number(key));
+  if (min === undefined && max === undefined) return;
+  const value = numberOf(text);
+  if (value >= (min ?? -Infinity) && value <= (max ?? Infinity)) return;
+  if (min === undefined) {
+    throw new ConfigError(name, `${name} must be less than or equal to ${max}`);
+  }
+  if (max === undefined) {
+    throw new ConfigError(name, `${name} must be greater than or equal to ${min}`);
+  }
+  throw new ConfigError(name, `${name} must be in the range ${min} to ${max} inclusive.`);
+}
+
+function checkAssignor(name: string): void {
+  if (name === STICKY_ASSIGNOR) return;
+  throw new ConfigError(
+    ASSIGNOR_NAME,
+    `${ASSIGNOR_NAME} '${name}' is not a registered task assignor. ` +
+      `Registered assignors are: [${STICKY_ASSIGNOR}].`,
+  );
+}
+
+/** As in Kafka, the other rules for the name apply when a dead letter is written. */
+function checkDeadLetterTopic(name: string): void {
+  if (!name.startsWith("__")) return;
   throw new ConfigError(
     DEAD_LETTER_TOPIC,
-    `Invalid value ${name} for configuration ${DEAD_LETTER_TOPIC}: ${problem}`,
+    `${DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'`,
   );
 }

@@ -1,6 +1,16 @@
 /** Group-level configs for consumer, share and streams groups. */
 import { DEAD_LETTER_GROUP_CONFIGS } from "./dead_letter_configs.ts";
-import { boolean, type ConfigKeys, int, string } from "./define.ts";
+import {
+  boolean,
+  checkDistinct,
+  type ConfigKeys,
+  int,
+  list,
+  long,
+  safeToIgnore,
+  string,
+  UNUSED,
+} from "./define.ts";
 
 /**
  * The syntax of Java's `Duration.parse`: no months or years, and each component can have a sign.
@@ -121,6 +131,45 @@ export const GROUP_CONFIGS = {
   "streams.num.standby.replicas": int(0, {
     doc: "Number of standby replicas for each task.",
     min: 0,
+  }),
+  "consumer.assignor.offload.enable": boolean(true, {
+    doc: "Whether consumer group assignments are computed on a background thread.",
+    internal: true,
+    ...safeToIgnore(UNUSED.threads),
+  }),
+  "share.assignor.offload.enable": boolean(true, {
+    doc: "Whether share group assignments are computed on a background thread.",
+    internal: true,
+    ...safeToIgnore(UNUSED.threads),
+  }),
+  "streams.assignor.offload.enable": boolean(true, {
+    doc: "Whether streams group assignments are computed on a background thread.",
+    internal: true,
+    ...safeToIgnore(UNUSED.threads),
+  }),
+  "streams.acceptable.recovery.lag": long(10_000, {
+    doc: "Maximum changelog lag, in offsets, at which a task counts as caught up.",
+    min: 0,
+    internal: true,
+  }),
+  "streams.num.warmup.replicas": int(2, {
+    doc: "Maximum number of warm-up tasks in a streams group.",
+    min: 0,
+    internal: true,
+    ...safeToIgnore(UNUSED.warmup),
+  }),
+  "streams.rack.aware.assignment.tags": list("", {
+    doc: "Client tags that the members of a streams group must send for rack-aware assignment.",
+    check: checkDistinct,
+  }),
+  "streams.task.offset.interval.ms": int(60_000, {
+    doc: "Interval at which the members of a streams group report task offsets, in " +
+      "milliseconds.",
+    min: 1,
+    internal: true,
+  }),
+  "streams.assignor.name": string(null, {
+    doc: "Task assignor of the streams group. The only one is sticky.",
   }),
   ...DEAD_LETTER_GROUP_CONFIGS,
 } as const satisfies ConfigKeys;

@@ -6,12 +6,10 @@ export const DEAD_LETTER_BROKER_CONFIGS = {
   [DEAD_LETTER_PREFIX]: string("dlq.", {
     doc: "Required name prefix of share groups' dead-letter topics. If empty, any name is allowed.",
     update: "cluster-wide",
-    internal: true,
   }),
   [DEAD_LETTER_AUTO_CREATE]: boolean(false, {
     doc:
       "Whether a share group's dead-letter topic is created automatically when it is first needed.",
     update: "cluster-wide",
-    internal: true,
   }),
 } as const satisfies ConfigKeys;

@@ -1,5 +1,14 @@
 /** Broker configs for groups that use the consumer rebalance protocol (KIP-848). */
-import { type ConfigKeys, int, list, MAX_INT, string } from "../define.ts";
+import {
+  boolean,
+  type ConfigKeys,
+  int,
+  list,
+  MAX_INT,
+  safeToIgnore,
+  string,
+  UNUSED,
+} from "../define.ts";
 
 export const GROUP_CONSUMER_CONFIGS = {
   "group.consumer.assignors": list("uniform,range", {
@@ -62,5 +71,11 @@ export const GROUP_CONSUMER_CONFIGS = {
       "milliseconds.",
     min: 10_000,
     internal: true,
+  }),
+  "group.consumer.assignor.offload.enable": boolean(true, {
+    doc: "Whether consumer group assignments are computed on a background thread.",
+    update: "cluster-wide",
+    internal: true,
+    ...safeToIgnore(UNUSED.threads),
   }),
 } as const satisfies ConfigKeys;

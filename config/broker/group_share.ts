@@ -1,5 +1,5 @@
 /** Broker configs for share groups. */
-import { type ConfigKeys, int, list, safeToIgnore, string, UNUSED } from "../define.ts";
+import { boolean, type ConfigKeys, int, list, safeToIgnore, string, UNUSED } from "../define.ts";
 
 export const GROUP_SHARE_CONFIGS = {
   "group.share.assignors": list("simple", {
@@ -112,6 +112,20 @@ export const GROUP_SHARE_CONFIGS = {
     "org.apache.kafka.server.share.persister.DefaultStatePersister",
     {
       doc: "Java class that persists share group state.",
+      internal: true,
+      ...safeToIgnore(UNUSED.jvm),
+    },
+  ),
+  "group.share.assignor.offload.enable": boolean(true, {
+    doc: "Whether share group assignments are computed on a background thread.",
+    update: "cluster-wide",
+    internal: true,
+    ...safeToIgnore(UNUSED.threads),
+  }),
+  "group.share.dlq.manager.class.name": string(
+    "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager",
+    {
+      doc: "Java class that writes to dead-letter topics.",
       internal: true,
       ...safeToIgnore(UNUSED.jvm),
     },

@@ -16,6 +16,13 @@ export const LOG_CONFIGS = {
     min: 0,
     update: "cluster-wide",
   }),
+  "max.decompressed.message.bytes": int(2_147_483_639, {
+    doc: "Maximum size of one record of a compressed batch after decompression, in bytes. A " +
+      "produced batch with a larger record is rejected.",
+    min: 1,
+    max: 2_147_483_639,
+    update: "cluster-wide",
+  }),
   "compression.type": string("producer", {
     doc: 'Compression of stored record batches: a codec, "uncompressed", or "producer" to ' +
       "keep the producer's codec.",
@@ -147,6 +154,19 @@ export const LOG_CONFIGS = {
     doc: "Maximum size of a tiered partition's local segments, in bytes; -2 means " +
       "log.retention.bytes.",
     min: -2,
+    update: "cluster-wide",
+  }),
+  "log.remote.copy.lag.ms": long(0, {
+    doc: "Delays the upload of a segment until it has rolled and its newest record has this " +
+      "age, in milliseconds, or until log.remote.copy.lag.bytes is reached. 0 disables the " +
+      "delay; -1 means log.local.retention.ms.",
+    min: -1,
+    update: "cluster-wide",
+  }),
+  "log.remote.copy.lag.bytes": long(-1, {
+    doc: "Ends the upload delay of log.remote.copy.lag.ms once this many bytes of newer records " +
+      "follow a segment. 0 disables the delay; -1 means log.local.retention.bytes.",
+    min: -1,
     update: "cluster-wide",
   }),
   "log.local.retention.ms": long(-2, {

@@ -158,4 +158,10 @@ export const SECURITY_OAUTH_CONFIGS = {
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10_000, {
     doc: "Maximum backoff before retrying a failed JWKS request, in milliseconds.",
   }),
+  "sasl.oauthbearer.allow.unverified.audience": boolean(false, {
+    doc: "Whether tokens are accepted if sasl.oauthbearer.expected.audience is not set.",
+  }),
+  "sasl.oauthbearer.allow.unverified.issuer": boolean(false, {
+    doc: "Whether tokens are accepted if sasl.oauthbearer.expected.issuer is not set.",
+  }),
 } as const satisfies ConfigKeys;

@@ -46,6 +46,8 @@ export function checkTieringConfigs(
       !after.overrides.has(`local.${key}`);
     if (!isCapped) requireLocalWithinTotal(after, key);
   }
+  requireCopyLagWithinLocal(after, "bytes");
+  requireCopyLagWithinLocal(after, "ms");
   if (!after.boolean("remote.log.copy.disable")) return;
   for (const key of RETENTION_KEYS) requireLocalEqualsTotal(after, key);
 }
@@ -75,6 +77,18 @@ function requireLocalWithinTotal(config: TopicConfig, key: RetentionKey): void {
   throw new ConfigError(
     localKey,
     `Invalid value ${config.canonicalText(localKey)} for configuration ${localKey}: ${problem}`,
+  );
+}
+
+function requireCopyLagWithinLocal(config: TopicConfig, unit: "ms" | "bytes"): void {
+  const [key, localKey] = [`remote.copy.lag.${unit}`, `local.retention.${unit}`] as const;
+  const local = config.number(localKey);
+  const limit = local === SAME_AS_RETENTION ? config.number(`retention.${unit}`) : local;
+  if (limit < 0 || config.number(key) <= limit) return;
+  throw new ConfigError(
+    key,
+    `Invalid value ${config.canonicalText(key)} for configuration ${key}: ` +
+      `Value must not exceed ${localKey} (effective value: ${limit})`,
   );
 }
 

@@ -29,6 +29,12 @@ export const KAFKA_TOPIC_CONFIGS = {
       "retained forever.",
     in: ["compact", "delete"],
   }),
+  "max.decompressed.message.bytes": int(2_147_483_639, {
+    doc: "Maximum size of one record of a compressed batch after decompression, in bytes. A " +
+      "produced batch with a larger record is rejected.",
+    min: 1,
+    max: 2_147_483_639,
+  }),
   "compression.type": string("producer", {
     doc: 'Compression of stored record batches: a codec, "uncompressed", or "producer" to ' +
       "keep the producer's codec.",
@@ -171,6 +177,17 @@ export const KAFKA_TOPIC_CONFIGS = {
     doc: "Maximum size of a tiered partition's local segments, in bytes; -2 means retention.bytes.",
     min: -2,
   }),
+  "remote.copy.lag.ms": long(0, {
+    doc: "Delays the upload of a segment until it has rolled and its newest record has this " +
+      "age, in milliseconds, or until remote.copy.lag.bytes is reached. 0 disables the " +
+      "delay; -1 means local.retention.ms.",
+    min: -1,
+  }),
+  "remote.copy.lag.bytes": long(-1, {
+    doc: "Ends the upload delay of remote.copy.lag.ms once this many bytes of newer records " +
+      "follow a segment. 0 disables the delay; -1 means local.retention.bytes.",
+    min: -1,
+  }),
   "local.retention.ms": long(-2, {
     doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
       "retention.ms.",
@@ -277,5 +294,8 @@ export const TOPIC_SYNONYMS: { readonly [K in TopicConfigName]?: readonly Synony
   "delete.retention.ms": same("log.cleaner.delete.retention.ms"),
   "local.retention.bytes": same("log.local.retention.bytes"),
   "local.retention.ms": same("log.local.retention.ms"),
+  "max.decompressed.message.bytes": same("max.decompressed.message.bytes"),
+  "remote.copy.lag.ms": same("log.remote.copy.lag.ms"),
+  "remote.copy.lag.bytes": same("log.remote.copy.lag.bytes"),
   "takhin.remote.lag.ms": same("takhin.remote.lag.ms"),
 };
