@@ -1,7 +1,8 @@
 /**
- * Feature levels (KIP-584): the supported ranges, the levels of a new cluster, and the record
+ * Feature levels (KIP-584): the supported ranges, and the record
  * versions that each metadata version uses.
  */
+import { LATEST_RELEASE } from "../config/releases.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { FeatureRange, MetadataImage } from "./image/metadata_image.ts";
 
@@ -30,15 +31,9 @@ export const SUPPORTED_FEATURES: readonly FeatureRange[] = [
   { name: ELR_VERSION, min: 0, max: 1 },
 ];
 
-/** The levels that a new cluster is formatted with, in the order in which Kafka writes them. */
-export const BOOTSTRAP_FEATURES: readonly (readonly [name: string, level: number])[] = [
-  [METADATA_VERSION, IBP_4_4_IV2],
-  [ELR_VERSION, 1],
-  ["group.version", 1],
-  ["share.version", 2],
-  ["streams.version", 1],
-  ["transaction.version", 2],
-];
+/** Follows the message of an error that a higher feature level would avoid. */
+export const UPGRADE_REMEDY =
+  `Once all nodes are upgraded, run "takhin cluster upgrade-features ${LATEST_RELEASE}".`;
 
 /** The level of another feature that a feature requires from level 1. */
 export const FEATURE_DEPENDENCIES: ReadonlyMap<string, { name: string; level: number }> = new Map([
@@ -51,15 +46,23 @@ export const FEATURE_DEPENDENCIES: ReadonlyMap<string, { name: string; level: nu
  * reason.
  */
 export function requireSupportedLevels(image: MetadataImage): void {
-  for (const [feature, level] of image.features) {
-    const range = SUPPORTED_FEATURES.find(({ name }) => name === feature);
-    if (range !== undefined && level >= range.min && level <= range.max) continue;
-    throw new KafkaError(
-      "UNSUPPORTED_VERSION",
-      `this release does not support level ${level} of ${feature}, which the cluster uses; ` +
-        "upgrade this node",
-    );
+  const problem = unsupportedLevel(image.features);
+  if (problem === null) return;
+  throw new KafkaError(
+    "UNSUPPORTED_VERSION",
+    `${problem}, which the cluster uses; upgrade this node`,
+  );
+}
+
+/** Describes the first level that this release does not support, or returns null. */
+export function unsupportedLevel(levels: ReadonlyMap<string, number>): string | null {
+  for (const [feature, level] of levels) {
+    const { min = 0, max = 0 } = SUPPORTED_FEATURES.find(({ name }) => name === feature) ?? {};
+    if (level >= min && level <= max) continue;
+    const supported = max === 0 ? "unknown feature" : `supported: ${min} to ${max}`;
+    return `this release does not support level ${level} of ${feature} (${supported})`;
   }
+  return null;
 }
 
 /** Metadata versions that added records or fields (`MetadataVersion.didMetadataChange`). */

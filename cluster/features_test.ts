@@ -1,7 +1,7 @@
+import { LATEST_RELEASE, RELEASE_LEVELS } from "../config/releases.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import {
   areDirectoriesAssigned,
-  BOOTSTRAP_FEATURES,
   ELR_VERSION,
   isCordoningSupported,
   isElrEnabled,
@@ -21,7 +21,7 @@ Deno.test("features: a new cluster starts with the highest supported level of ea
   const supported = new Map(SUPPORTED_FEATURES.map(({ name, max }) => [name, max]));
   // kraft.version is stored in control records; level 0 means static voters.
   supported.delete("kraft.version");
-  assertEquals(new Map(BOOTSTRAP_FEATURES), supported);
+  assertEquals(RELEASE_LEVELS.get(LATEST_RELEASE), supported);
 });
 
 Deno.test("features: metadata.version defaults to the oldest supported level", () => {

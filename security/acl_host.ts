@@ -27,8 +27,9 @@ function rangeOf({ host, permissionType }: Acl): AddressRange | null {
   return permissionType === PermissionType.DENY ? parseAddressRange(host) : null;
 }
 
-/** Returns why the controller rejects a host, or null. Like Kafka, it checks only ranges. */
+/** Returns why the controller rejects a host, or null. Like Kafka, it accepts host names. */
 export function aclHostProblem(host: string): string | null {
+  if (host === "") return "Host pattern cannot be null or empty";
   if (!host.includes("/") || parseRange(host) !== null) return null;
   return `Invalid CIDR notation '${host}': expected a range such as 10.0.0.0/8 or 2001:db8::/32`;
 }

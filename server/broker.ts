@@ -320,6 +320,7 @@ export class Broker {
     this.security.start(this.metadata.controller);
     this.server.start("controller");
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
+    requireSupportedLevels(loader.image);
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
     warnIfMinIsrOverridden(this.config, this.environment.logger);
@@ -334,10 +335,25 @@ export class Broker {
       if (changes.brokers) this.peers.onImage(image);
     });
     this.control.internalTopics.check();
-    if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
+    if (isController) await this.registerController();
     if (isBroker) await this.serveClients(signal);
     this.security.auditTopic?.start(this.serviceHost.internalClient("audit"));
     this.monitoring.state.transitionTo("running");
+  }
+
+  /** As in Kafka, a running controller registers again if it is unregistered. */
+  private registerController(): Promise<void> {
+    const register = () => this.control.lifecycle.registerController(this.endpoints("controller"));
+    this.metadata.loader.onImage((image, _changes, before) => {
+      if (image.controllers.has(this.nodeId) || !before.controllers.has(this.nodeId)) return;
+      register().catch((error) =>
+        this.environment.logger.warn("failed to register the controller again", {
+          error: String(error),
+          remedy: "restart the node",
+        })
+      );
+    });
+    return register();
   }
 
   private async serveClients(signal?: AbortSignal): Promise<void> {

@@ -62,6 +62,8 @@ export interface OpenOptions {
   readonly lock: (path: string) => FileLock | null;
   readonly random: Random;
   readonly nowMs: number;
+  /** The Kafka release whose feature levels a new cluster gets (default: the latest). */
+  readonly release?: string;
   /** Initial records of a new cluster in addition to its feature levels. */
   readonly initialRecords?: () => readonly MetadataRecord[];
 }
@@ -325,14 +327,14 @@ function requireEmpty(files: FileSystem, path: string): void {
  * cluster.
  */
 function readBootstrap(
-  { files, nowMs, initialRecords }: OpenOptions,
+  { files, nowMs, release, initialRecords }: OpenOptions,
   directory: string,
 ): MetadataRecord[] {
   const path = joinPath(directory, BOOTSTRAP_FILE);
   const stored = readBackedUp(files, path, BOOTSTRAP_SNAPSHOT);
   if (stored !== null) return stored.values.map(decodeMetadataRecord);
   const isNew = !files.exists(joinPath(directory, METADATA_LOG));
-  const records = [...bootstrapRecords(), ...isNew ? initialRecords?.() ?? [] : []];
+  const records = [...bootstrapRecords(release), ...isNew ? initialRecords?.() ?? [] : []];
   if (isNew) {
     files.writeFileAtomic(path, snapshotBytes(records.map(encodeMetadataRecord), nowMs), true);
   }

@@ -143,6 +143,7 @@ async function startNode(
     random,
     lock: options.lock ?? lockFile,
     nowMs: clock.now(),
+    release: config.string("takhin.initial.release.version"),
     initialRecords: () => security.initialRecords(),
   });
   let broker: Broker | null = null;

@@ -73,6 +73,7 @@ const REQUESTS: Record<string, object> = {
   RenewDelegationToken: { hmac: secretBytes },
   ExpireDelegationToken: { hmac: secretBytes },
   UnregisterBroker: { brokerId: 77 },
+  UnregisterController: { controllerId: 77 },
   AddRaftVoter: { voterId: 77 },
   RemoveRaftVoter: { voterId: 77 },
 };

@@ -140,6 +140,7 @@ export const CHANGE_APIS: Readonly<Record<string, ChangeApi | null>> = {
   RenewDelegationToken: SINGLE_CHANGE,
   ExpireDelegationToken: SINGLE_CHANGE,
   UnregisterBroker: SINGLE_CHANGE,
+  UnregisterController: SINGLE_CHANGE,
   AddRaftVoter: SINGLE_CHANGE,
   RemoveRaftVoter: SINGLE_CHANGE,
 };

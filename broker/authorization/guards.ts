@@ -39,6 +39,7 @@ import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
+import { UnregisterController } from "../../protocol/messages/94_unregister_controller.ts";
 import { isSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
@@ -183,6 +184,7 @@ const GUARDS: readonly Guard[] = [
   onCluster(DescribeQuorum, "DESCRIBE"),
   onCluster(UpdateFeatures, "ALTER"),
   onCluster(UnregisterBroker, "ALTER"),
+  onCluster(UnregisterController, "ALTER"),
   onCluster(ListConfigResources, "DESCRIBE_CONFIGS"),
   onCluster(AddRaftVoter, "ALTER"),
   onCluster(RemoveRaftVoter, "ALTER"),

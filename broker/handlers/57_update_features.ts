@@ -56,7 +56,12 @@ export const updateFeatures = apiHandler({
       upgradeType,
     }));
     const kraftVersion = await upgradeKraftVersion(raft, updates, validateOnly);
-    await controller.submit((context) => decide(updates, validateOnly, kraftVersion, context));
+    const quorum = {
+      kraftVersion,
+      voters: raft.voters.map(({ id }) => id),
+      observers: raft.describe()?.observers.map(({ replicaId }) => replicaId) ?? [],
+    };
+    await controller.submit((context) => decide(updates, validateOnly, quorum, context));
     const results = version > RESULTS_VERSION_MAX ? [] : updates.map(({ feature }) => ({
       feature,
       errorCode: ErrorCode.NONE,

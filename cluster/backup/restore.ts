@@ -47,6 +47,8 @@ export interface RestoreOptions {
   readonly dataDirectory: string;
   readonly nodeId: number;
   readonly clusterId: string;
+  /** The Kafka release whose feature levels the new cluster gets (default: the latest). */
+  readonly release?: string;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
   /** Called with the bytes processed so far, starting with 0. */
@@ -105,14 +107,17 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredSnaps
     ...options,
     directoryId,
     logDirectoryIds: [directoryId],
-    bootstrap: bootstrapRecords(),
+    bootstrap: bootstrapRecords(options.release),
     recordsVoter: false,
     records: (
       image,
       brokerEpoch,
     ) => [...restoredRecords({ ...options, directoryId, brokerEpoch, image }), ...options.settings],
   });
-  const bootstrap = snapshotBytes(bootstrapRecords().map(encodeMetadataRecord), clock.now());
+  const bootstrap = snapshotBytes(
+    bootstrapRecords(options.release).map(encodeMetadataRecord),
+    clock.now(),
+  );
   files.writeFileAtomic(joinPath(dataDirectory, BOOTSTRAP_FILE), bootstrap, true);
   writeCleanShutdown(files, dataDirectory, brokerEpoch);
   // Written last, because a node does not start from a directory that has logs but no

@@ -2,18 +2,14 @@
  * The initial metadata records of a new cluster, identical to those Kafka's first controller
  * writes.
  */
+import { LATEST_RELEASE, RELEASE_LEVELS } from "../../config/releases.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import {
-  areTransactionsSupported,
-  BOOTSTRAP_FEATURES,
-  ELR_VERSION,
-  METADATA_VERSION,
-} from "../features.ts";
+import { areTransactionsSupported, ELR_VERSION, METADATA_VERSION } from "../features.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 
 /** Returns the contents of `bootstrap.checkpoint`: the initial feature levels. */
-export function bootstrapRecords(): MetadataRecord[] {
-  return BOOTSTRAP_FEATURES.map(([name, featureLevel]) =>
+export function bootstrapRecords(release: string = LATEST_RELEASE): MetadataRecord[] {
+  return [...RELEASE_LEVELS.get(release)!].map(([name, featureLevel]) =>
     metadataRecord("FeatureLevelRecord", 0, { name, featureLevel })
   );
 }

@@ -25,12 +25,12 @@ const levels = (all: Record<string, number>) =>
   );
 
 Deno.test("bootstrapRecords: matches the feature levels that Apache Kafka formats a directory with", () => {
-  assertEquals(encoded(bootstrapRecords()), valuesIn("bootstrap.checkpoint"));
+  assertEquals(encoded(bootstrapRecords("4.3")), valuesIn("bootstrap.checkpoint"));
 });
 
 Deno.test("activationRecords: matches the records of Apache Kafka's first controller", () => {
   const first = valuesIn("__cluster_metadata-0/00000000000000000000.log").slice(0, 9);
-  assertEquals(encoded(activationRecords(bootstrapRecords(), 1)), first);
+  assertEquals(encoded(activationRecords(bootstrapRecords("4.3"), 1)), first);
 });
 
 Deno.test("activationRecords: sets min.insync.replicas only if ELR is enabled", () => {

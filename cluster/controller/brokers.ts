@@ -1,6 +1,7 @@
 /**
  * Controller operations for the broker and controller lifecycle: BrokerRegistration (62),
- * BrokerHeartbeat (63), UnregisterBroker (64) and ControllerRegistration (70).
+ * BrokerHeartbeat (63), UnregisterBroker (64), ControllerRegistration (70) and
+ * UnregisterController (94).
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -12,10 +13,12 @@ import type {
 } from "../../protocol/messages/70_controller_registration.ts";
 import {
   areDirectoriesAssigned,
+  isControllerUnregistrationSupported,
   isCordoningSupported,
   isElrEnabled,
   METADATA_VERSION,
   registerBrokerRecordVersion,
+  UPGRADE_REMEDY,
 } from "../features.ts";
 import { type BrokerImage, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
@@ -24,7 +27,7 @@ import { offlineDirectoryRecords } from "./offline_directories.ts";
 import { type BrokerTransition, partitionsOf, partitionUpdates } from "./partition_updates.ts";
 
 /** First metadata version that supports controller registration (3.7-IV0). */
-const CONTROLLER_REGISTRATION_VERSION = 15;
+export const CONTROLLER_REGISTRATION_VERSION = 15;
 
 /**
  * Handles BrokerRegistration. `brokerEpoch` is the offset at which the records will be appended.
@@ -366,5 +369,33 @@ export function registerController(
     endPoints: request.listeners,
     features: request.features,
   });
+  return { records: [record], response: null };
+}
+
+/** Handles UnregisterController. The voter set is not affected. */
+export function unregisterController(
+  controllerId: number,
+  { image, nodeId }: ControllerContext,
+): ControllerResult<null> {
+  if (controllerId === nodeId) {
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      "Controller cannot unregister itself while it is active.",
+    );
+  }
+  if (!isControllerUnregistrationSupported(image)) {
+    throw new KafkaError(
+      "UNSUPPORTED_VERSION",
+      "The current MetadataVersion is too old to support controller unregistration. " +
+        UPGRADE_REMEDY,
+    );
+  }
+  if (!image.controllers.has(controllerId)) {
+    throw new KafkaError(
+      "CONTROLLER_ID_NOT_REGISTERED",
+      `Controller ID ${controllerId} is not currently registered.`,
+    );
+  }
+  const record = metadataRecord("UnregisterControllerRecord", 0, { controllerId });
   return { records: [record], response: null };
 }

@@ -125,6 +125,7 @@ function keysFor(entity: Entity): ReadonlyMap<string, number | null> {
 function checkValue(keys: ReadonlyMap<string, number | null>, key: string, value: number): void {
   const max = keys.get(key);
   if (max === undefined) reject(`Invalid configuration key ${key}`);
+  if (!Number.isFinite(value)) reject(`Quota ${key} must be a finite number`);
   if (value <= 0) reject(`Quota ${key} must be greater than 0`);
   if (max === null) return;
   if (value > max) {

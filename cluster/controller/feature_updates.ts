@@ -12,7 +12,8 @@ import {
   metadataVersion,
   SUPPORTED_FEATURES,
 } from "../features.ts";
-import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
+import { ConfigResourceType, configsOf, type FeatureRange } from "../image/metadata_image.ts";
+import { CONTROLLER_REGISTRATION_VERSION } from "./brokers.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
 
 /** Mirrors `FeatureUpdate.UpgradeType`. */
@@ -24,16 +25,20 @@ export interface FeatureUpdate {
   readonly upgradeType: number;
 }
 
+/** The state that the Raft layer stores. */
+export interface QuorumMembers {
+  readonly kraftVersion: number;
+  readonly voters: readonly number[];
+  readonly observers: readonly number[];
+}
+
 const MIN_ISR = "min.insync.replicas";
 
-/**
- * Updates feature levels atomically. `kraftVersion` is the quorum's current level, which the Raft
- * layer stores. Throws INVALID_UPDATE_VERSION.
- */
+/** Updates feature levels atomically. Throws INVALID_UPDATE_VERSION. */
 export function updateFeatures(
   updates: readonly FeatureUpdate[],
   validateOnly: boolean,
-  kraftVersion: number,
+  quorum: QuorumMembers,
   context: ControllerContext,
 ): ControllerResult<void> {
   const { image } = context;
@@ -41,7 +46,7 @@ export function updateFeatures(
   const proposed = new Map(image.features);
   for (const { feature, level } of requested.values()) proposed.set(feature, level);
   const records = [...requested.values()].flatMap((update) =>
-    updateFeature(update, proposed, kraftVersion, context)
+    updateFeature(update, proposed, quorum, context)
   );
   if (validateOnly) return { records: [], response: undefined };
   const elr = requested.get(ELR_VERSION)?.level ?? 0;
@@ -59,7 +64,7 @@ function reject(feature: string, level: number, reason: string): never {
 function updateFeature(
   { feature, level, upgradeType }: FeatureUpdate,
   proposed: ReadonlyMap<string, number>,
-  kraftVersion: number,
+  quorum: QuorumMembers,
   context: ControllerContext,
 ): MetadataRecord[] {
   const { image } = context;
@@ -71,8 +76,9 @@ function updateFeature(
   const current = feature === METADATA_VERSION
     ? metadataVersion(image)
     : feature === KRAFT_VERSION
-    ? kraftVersion
+    ? quorum.kraftVersion
     : image.features.get(feature) ?? 0;
+  if (level > current) requireControllerSupport(feature, level, quorum, context);
   const isUpgrade = upgradeType === UpgradeType.UPGRADE;
   if (level < current && isUpgrade) {
     reject(
@@ -95,22 +101,49 @@ function requireSupported(
   level: number,
   { image, nodeId }: ControllerContext,
 ): void {
-  const local = SUPPORTED_FEATURES.find(({ name }) => name === feature);
-  const nodes = [
-    { nodeName: `Local controller ${nodeId}`, range: local },
-    ...Array.from(image.brokers.values(), ({ id, features }) => ({
-      nodeName: `Broker ${id}`,
-      range: features.find(({ name }) => name === feature),
-    })),
-  ];
-  for (const { nodeName, range } of nodes) {
-    const max = range?.max ?? 0;
-    const min = range?.min ?? 0;
-    if (level >= min && level <= max) continue;
-    if (max === 0) reject(feature, level, `${nodeName} does not support this feature.`);
-    const versions = min === max ? String(min) : `${min}-${max}`;
-    reject(feature, level, `${nodeName} only supports versions ${versions}`);
+  requireInRange(feature, level, `Local controller ${nodeId}`, SUPPORTED_FEATURES);
+  for (const { id, features } of image.brokers.values()) {
+    requireInRange(feature, level, `Broker ${id}`, features);
   }
+}
+
+/**
+ * Unlike Kafka, ignores the registrations of controllers that have left the quorum. They would block
+ * the upgrade to the level at which they can be unregistered.
+ */
+function requireControllerSupport(
+  feature: string,
+  level: number,
+  { voters, observers }: QuorumMembers,
+  { image, nodeId }: ControllerContext,
+): void {
+  if (metadataVersion(image) < CONTROLLER_REGISTRATION_VERSION) return;
+  const standbys = observers.filter((id) => image.controllers.has(id) && !image.brokers.has(id));
+  for (const id of [...voters, ...standbys]) {
+    if (id === nodeId) continue;
+    const registration = image.controllers.get(id);
+    if (registration === undefined) {
+      reject(
+        feature,
+        level,
+        `controller ${id} has not registered, and may not support this feature; restart it`,
+      );
+    }
+    requireInRange(feature, level, `Controller ${id}`, registration.features);
+  }
+}
+
+function requireInRange(
+  feature: string,
+  level: number,
+  nodeName: string,
+  ranges: readonly FeatureRange[],
+): void {
+  const { min = 0, max = 0 } = ranges.find(({ name }) => name === feature) ?? {};
+  if (level >= min && level <= max) return;
+  if (max === 0) reject(feature, level, `${nodeName} does not support this feature.`);
+  const versions = min === max ? String(min) : `${min}-${max}`;
+  reject(feature, level, `${nodeName} only supports versions ${versions}`);
 }
 
 function requireSafeDowngrade(current: number, level: number, upgradeType: number): void {

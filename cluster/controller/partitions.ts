@@ -229,7 +229,7 @@ function reassignment(
   allowReplicationFactorChange: boolean,
   { image }: ControllerContext,
 ): PartitionTarget {
-  checkManualAssignment(requested, undefined, image);
+  checkManualAssignment(requested, undefined, image, partition.replicas);
   const stable = partition.replicas.filter((r) => !partition.removingReplicas.includes(r));
   if (!allowReplicationFactorChange && requested.length !== stable.length) {
     throw new KafkaError(

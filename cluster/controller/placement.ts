@@ -128,7 +128,7 @@ function cheapest(ring: readonly Candidate[], costOf: (each: Candidate) => numbe
 }
 
 /** Returns false if all of the broker's log directories are known to be cordoned. */
-function hasUncordonedDirectory({ directories, cordonedDirectories }: BrokerImage): boolean {
+export function hasUncordonedDirectory({ directories, cordonedDirectories }: BrokerImage): boolean {
   if (directories.length === 0 || cordonedDirectories === null) return true;
   return directories.some((id) => !cordonedDirectories.includes(id));
 }

@@ -29,7 +29,7 @@ import {
 import { defaultDirectory } from "../directory_ids.ts";
 import { requireNotImported } from "./imported_topics.ts";
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
-import { placeReplicas } from "./placement.ts";
+import { hasUncordonedDirectory, placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
 import { isTieredByDefault, REMOTE_STORAGE } from "./topic_tiering.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
@@ -214,11 +214,15 @@ function requireActive(
   );
 }
 
-/** Validates one partition's manual assignment. Throws INVALID_REPLICA_ASSIGNMENT. */
+/**
+ * Validates one partition's manual assignment. Throws INVALID_REPLICA_ASSIGNMENT. Unlike in Kafka,
+ * `currentReplicas` may stay on cordoned brokers, so that those can be drained one at a time.
+ */
 export function checkManualAssignment(
   brokerIds: readonly number[],
   replicationFactor: number | undefined,
   image: MetadataImage,
+  currentReplicas: readonly number[] = [],
 ): void {
   const reject = (message: string): never => {
     throw new KafkaError(
@@ -229,6 +233,9 @@ export function checkManualAssignment(
   if (brokerIds.length === 0) reject("includes an empty replica list.");
   for (const id of brokerIds) {
     if (!image.brokers.has(id)) reject(`includes broker ${id}, but no such broker is registered.`);
+    if (!hasUncordonedDirectory(image.brokers.get(id)!) && !currentReplicas.includes(id)) {
+      reject(`includes broker ${id}, but all its log directories are cordoned.`);
+    }
   }
   const duplicate = brokerIds.find((id, i) => brokerIds.indexOf(id) !== i);
   if (duplicate !== undefined) reject(`includes the broker ${duplicate} more than once.`);
@@ -310,6 +317,7 @@ export function* createPartitions(
   quota: MutationQuota = UNLIMITED,
 ): Steps<ControllerResult<CreatePartitionsResponse>> {
   const counts = yield* countNames(request.topics.map(({ name }) => name));
+  yield* requireAdditionalCount(request.topics, counts, context.image);
   const results: NonNullable<CreatePartitionsResponse["results"]>[number][] = [];
   for (const [name, count] of counts) {
     yield;
@@ -328,6 +336,26 @@ export function* createPartitions(
   }
   checkRecordLimit(records);
   return { records: request.validateOnly ? [] : records, response: { results } };
+}
+
+function* requireAdditionalCount(
+  topics: readonly PartitionsTopic[],
+  nameCounts: ReadonlyMap<string, number>,
+  image: MetadataImage,
+): Steps<void> {
+  let total = 0;
+  for (const { name, count } of topics) {
+    yield;
+    const existing = image.topicsByName.get(name);
+    if (existing === undefined || nameCounts.get(name)! > 1) continue;
+    total += Math.max(0, count - existing.partitions.length);
+  }
+  if (total <= PARTITIONS_PER_REQUEST_MAX) return;
+  throw new KafkaError(
+    "POLICY_VIOLATION",
+    `Excessively large number of additional partitions per request. ${total} requested, the ` +
+      `maximum is ${PARTITIONS_PER_REQUEST_MAX}.`,
+  );
 }
 
 function* addPartitions(
@@ -360,13 +388,6 @@ function* addPartitions(
     );
   }
   quota(additional);
-  if (additional > PARTITIONS_PER_REQUEST_MAX) {
-    throw new KafkaError(
-      "POLICY_VIOLATION",
-      `Excessively large number of partitions per request. ${additional} requested, the ` +
-        `maximum is ${PARTITIONS_PER_REQUEST_MAX}.`,
-    );
-  }
   let placed: number[][];
   if (topic.assignments === null) {
     placed = yield* placeReplicas(image, additional, factor, random);

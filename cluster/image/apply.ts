@@ -120,6 +120,10 @@ class ImageBuilder {
         return this.changeRegistration(record.data);
       case "RegisterControllerRecord":
         return this.registerController(record.data);
+      case "UnregisterControllerRecord":
+        this.controllers ??= new Map(this.base.controllers);
+        this.controllers.delete(record.data.controllerId);
+        return;
       case "TopicRecord":
         return this.putTopic({
           id: record.data.topicId,

@@ -116,6 +116,7 @@ export function growthOf({ type, data }: MetadataRecord, image: MetadataImage): 
     case "RemoveUserScramCredentialRecord":
     case "RemoveDelegationTokenRecord":
     case "UnregisterBrokerRecord":
+    case "UnregisterControllerRecord":
     case "PartitionChangeRecord":
     case "ClearElrRecord":
     case "BrokerRegistrationChangeRecord":

@@ -83,7 +83,7 @@ export class TestController {
   private incarnations = 0;
 
   constructor(
-    { brokers = [1], metadataVersion = 30, elr = true, config = {} }: TestControllerOptions = {},
+    { brokers = [1], metadataVersion = 33, elr = true, config = {} }: TestControllerOptions = {},
   ) {
     this.config = new BrokerConfig(checkBrokerConfigs(Object.entries(config)));
     this.apply(

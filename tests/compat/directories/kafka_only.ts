@@ -21,7 +21,7 @@ const CONFIGS: readonly (readonly [entity: string, config: string])[] = [
 const TOPIC = "transactional";
 
 const hasShareGroups = async (client: ClusterClient) =>
-  (await featureLevels(client)).get("share.version") === 1;
+  (await featureLevels(client)).has("share.version");
 
 export async function writeKafkaOnly(
   node: RunningNode,
