@@ -14,17 +14,21 @@ import { backoffMs } from "../lib/async/backoff.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
 import type { Connect } from "../lib/net/sockets.ts";
 import { type Clock, sleep, systemClock } from "../lib/async/clock.ts";
-import { EncodeError } from "../protocol/codec/writer.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
-import { parseVersions } from "../protocol/schema/versions.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
 import type { PeerConnection } from "../peers/peer_connections.ts";
 import { type Address, addressKey, type Node, parseAddress } from "./address.ts";
 import { CONNECT_HEDGE_MS, hedge } from "./hedge.ts";
 import { STALL_MS, StallWatch } from "./stall_watch.ts";
+import {
+  type Broker,
+  needsController,
+  negotiateVersion,
+  sendNegotiated,
+} from "./versions/negotiation.ts";
 
 /** The attempt limit and the backoff for retriable errors. */
 const ATTEMPTS_MAX = 20;
@@ -58,11 +62,6 @@ export interface ClusterOptions {
 
 type DecodedMetadata = Decoded<typeof Metadata.response>;
 export type TopicMetadata = DecodedMetadata["topics"][number];
-
-interface Broker {
-  readonly connection: PeerConnection;
-  readonly versions: ReadonlyMap<number, { readonly min: number; readonly max: number }>;
-}
 
 /**
  * Throws a `KafkaError` unless the code is NONE. An empty message is replaced by the default one.
@@ -197,7 +196,7 @@ export class ClusterClient {
       .sort((a, b) => Number(this.isAdvertised(b)) - Number(this.isAdvertised(a)));
     const { result } = await this.onAny(
       others,
-      (broker) => this.send(broker, Metadata, { topics: [] }),
+      (broker) => sendNegotiated(broker, Metadata, { topics: [] }),
     );
     return result.brokers.map(addressKey);
   }
@@ -216,7 +215,7 @@ export class ClusterClient {
     let isAbandoned = false;
     const response = this.broker(address).then((broker) => {
       if (isAbandoned) throw new ConnectionError("the request was abandoned while connecting");
-      return this.send(broker, api, body, versionMax);
+      return sendNegotiated(broker, api, body, versionMax);
     });
     const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
     try {
@@ -233,43 +232,34 @@ export class ClusterClient {
     this.stalls?.checkAll();
   }
 
-  private async send<Q extends Fields, S extends Fields>(
-    { connection, versions }: Broker,
-    api: Api<Q, S>,
-    body: Draft<Message<Q>>,
-    versionMax?: number,
-  ): Promise<Decoded<Message<S>>> {
-    const clientVersions = parseVersions(api.request.versions);
-    const brokerVersions = versions.get(api.key);
-    const version = Math.min(versionMax ?? clientVersions.max, brokerVersions?.max ?? -1);
-    if (
-      brokerVersions === undefined || version < Math.max(clientVersions.min, brokerVersions.min)
-    ) {
-      throw new KafkaError("UNSUPPORTED_VERSION", `The broker does not support ${api.name}`);
-    }
-    try {
-      return await connection.request(api, version, body);
-    } catch (error) {
-      if (!(error instanceof EncodeError) || version === clientVersions.max) throw error;
-      const message =
-        `The broker's version of ${api.name} is too old for this request: ${error.message}`;
-      throw new KafkaError("UNSUPPORTED_VERSION", message);
-    }
+  /** Throws UNSUPPORTED_VERSION if a request would. It is for dry runs, and for checks before a first change. */
+  async requireApi<Q extends Fields, S extends Fields>(api: Api<Q, S>): Promise<void> {
+    negotiateVersion((await this.onAny(this.candidates(), (broker) => broker)).result, api);
   }
 
-  /** Sends a request to any broker, which forwards it to the controller if necessary. */
+  /** Returns the controller of a cluster in ZooKeeper mode. It is not cached, because it can move. */
+  private async controller(): Promise<Address> {
+    const { controllerId } = await this.metadata([]);
+    const address = this.addresses.get(controllerId);
+    if (address !== undefined) return address;
+    throw new KafkaError("NOT_CONTROLLER", "The cluster has no active controller");
+  }
+
+  /** Sends a request to any broker, or to the controller if that broker would not forward it. */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     if (api.key === Metadata.key || api.key === FindCoordinator.key) {
-      return (await this.onAny(this.candidates(), (broker) => this.send(broker, api, body))).result;
+      return (await this.onAny(this.candidates(), (broker) => sendNegotiated(broker, api, body)))
+        .result;
     }
     // Other requests may change something, so only the connection attempts are hedged.
     const { address, result: broker } = await this.onAny(this.candidates(), (broker) => broker);
+    if (needsController(broker, api.name)) return this.sendTo(await this.controller(), api, body);
     return this.isAdvertised(address)
       ? this.sendTo(address, api, body)
-      : this.send(broker, api, body);
+      : sendNegotiated(broker, api, body);
   }
 
   /**

@@ -1,12 +1,17 @@
 /** Fetches raw record batches, with each partition's offsets and aborted transactions. */
 import { sleep } from "../../lib/async/clock.ts";
+import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
 const FETCH_WAIT_MS = 500;
+
+/** The last version that identifies topics by name. */
+const TOPIC_NAMES_VERSION_MAX = 12;
 
 /** Kafka's isolation levels: read_uncommitted and read_committed. */
 export const ISOLATION = { uncommitted: 0, committed: 1 } as const;
@@ -80,10 +85,14 @@ export async function sendFetch(
   const [{ topic, partition }] = positions;
   const isolationLevel = ISOLATION[isolation];
   const request = { maxWaitMs, minBytes: 1, maxBytes: bytesMax, isolationLevel, topics };
+  // Topics have no IDs while `inter.broker.protocol.version` is below 2.8.
+  const versionMax = topics.some(({ topicId }) => topicId === ZERO_UUID)
+    ? TOPIC_NAMES_VERSION_MAX
+    : undefined;
   for (;;) {
     const { errorCode, responses, throttleTimeMs } = options.leader === undefined
-      ? await cluster.sendToLeader(topic, partition, Fetch, request)
-      : await cluster.sendToNode(options.leader, Fetch, request);
+      ? await cluster.sendToLeader(topic, partition, Fetch, request, versionMax)
+      : await cluster.sendToNode(options.leader, Fetch, request, versionMax);
     requireNoError(errorCode);
     // A client that exceeds its quota gets a response without any partition (KIP-219).
     if (responses.length > 0 || throttleTimeMs <= 0) return responses;
@@ -91,10 +100,24 @@ export async function sendFetch(
   }
 }
 
-export function toFetchedBatches(data: TopicResponse["partitions"][number]): FetchedBatches {
+/**
+ * Converts message formats v0 and v1, so that readers see only record batches. The result ends before an
+ * unreadable message, and the fetch that starts there throws INVALID_RECORD.
+ */
+export function toFetchedBatches(
+  data: TopicResponse["partitions"][number],
+  { topic, partition, offset }: FetchPosition,
+): FetchedBatches {
   const { records, highWatermark, lastStableOffset, logStartOffset, abortedTransactions } = data;
+  const { bytes, problem } = convertLegacyMessages(records ?? new Uint8Array(0));
+  if (problem !== null && bytes.length === 0) {
+    throw new KafkaError(
+      "INVALID_RECORD",
+      `cannot read offset ${offset} of ${topic}-${partition}: ${problem}`,
+    );
+  }
   return {
-    bytes: records ?? new Uint8Array(0),
+    bytes,
     highWatermark,
     lastStableOffset,
     logStartOffset,
@@ -119,14 +142,15 @@ export async function fetchBatches(
   const fetched = new Map<number, FetchedBatches>();
   for (const data of responses.flatMap(({ partitions }) => partitions)) {
     const { partitionIndex: partition, errorCode } = data;
+    const position = { topic, partition, offset: offsets.get(partition)! };
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      throw offsetOutOfRangeError({ topic, partition, offset: offsets.get(partition)! });
+      throw offsetOutOfRangeError(position);
     }
     if (errorCode === ErrorCode.CORRUPT_MESSAGE) {
-      throw corruptRecordsError({ topic, partition, offset: offsets.get(partition)! });
+      throw corruptRecordsError(position);
     }
     requireNoError(errorCode);
-    fetched.set(partition, toFetchedBatches(data));
+    fetched.set(partition, toFetchedBatches(data, position));
   }
   return fetched;
 }

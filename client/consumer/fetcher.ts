@@ -247,7 +247,9 @@ export class Fetcher implements Disposable {
       const name = topic || (names.get(topicId) ?? "");
       for (const data of partitions) {
         const state = byName.get(partitionName(name, data.partitionIndex));
-        if (state !== undefined) results.set(state, data.errorCode || toFetchedBatches(data));
+        if (state !== undefined) {
+          results.set(state, data.errorCode || toFetchedBatches(data, state));
+        }
       }
     }
     await this.confirmOutOfRange(results, topics);

@@ -112,7 +112,9 @@ export function* storedBatches(
 ): Generator<StoredBatch> {
   const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
   for (const batch of batchesOf(bytes)) {
-    const { nextOffset, size } = batch;
+    const { size } = batch;
+    // An unconverted legacy message has its last offset where a batch has its first.
+    const nextOffset = batch.magic === MAGIC_V2 ? batch.nextOffset : batch.baseOffset + 1;
     const transaction = batch.magic === MAGIC_V2 ? outcomes.of(batch) : null;
     if (nextOffset <= from) continue;
     const summary = {

@@ -19,6 +19,9 @@ import { ProducerIdentity } from "./producer_identity.ts";
 /** Later versions of these APIs imply transaction version 2. */
 const EXPLICIT_VERSIONS_MAX = { produce: 11, txnOffsetCommit: 4, endTxn: 4 } as const;
 
+/** The last version of TxnOffsetCommit that identifies topics by name. */
+const TOPIC_NAMES_VERSION_MAX = 5;
+
 /** Later versions are for brokers only. */
 const ADD_PARTITIONS_VERSION_MAX = 3;
 
@@ -130,9 +133,9 @@ export class TransactionRequests {
         committedMetadata: metadata,
       })),
     }));
-    const { memberId = "", epoch: generationId = -1 } = member ?? {};
-    const request = { ...fields, memberId, generationId, topics };
-    const versionMax = this.versionMax("txnOffsetCommit");
+    const { memberId = "", epoch = -1 } = member ?? {};
+    const request = { ...fields, memberId, generationIdOrMemberEpoch: epoch, topics };
+    const versionMax = this.versionMax("txnOffsetCommit") ?? TOPIC_NAMES_VERSION_MAX;
     await cluster.withRetries(async () => {
       const response = await cluster.sendToCoordinator(
         groupId,

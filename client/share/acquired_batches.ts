@@ -13,6 +13,7 @@ import {
   type Record,
 } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
+import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
 
 export interface OffsetRange {
   readonly firstOffset: number;
@@ -67,7 +68,8 @@ async function readBatches(bytes: Uint8Array, ranges: readonly OffsetRange[]) {
   let endOffset = 0;
   let next = 0;
   try {
-    for (const batch of batchesOf(bytes)) {
+    const converted = convertLegacyMessages(bytes, MAX_DECOMPRESSED_BATCH_BYTES);
+    for (const batch of batchesOf(converted.bytes)) {
       if (!batch.isValid) throw new Error("its CRC does not match");
       while (next < ranges.length && ranges[next].lastOffset < batch.baseOffset) next++;
       const isAcquired = next < ranges.length && ranges[next].firstOffset <= batch.lastOffset;
@@ -77,6 +79,7 @@ async function readBatches(bytes: Uint8Array, ranges: readonly OffsetRange[]) {
       }
       endOffset = batch.nextOffset;
     }
+    if (converted.problem !== null) throw new Error(converted.problem);
   } catch (error) {
     return { records, endOffset, error: error as Error };
   }

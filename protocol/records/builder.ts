@@ -108,17 +108,19 @@ export class BatchBuilder {
   }
 }
 
-/** Uncompressed records in their wire format, with consecutive offset deltas that start at 0. */
+/** Uncompressed records in their wire format, with offset deltas that start at 0. */
 export interface EncodedRecords {
   readonly data: Uint8Array;
   readonly count: number;
+  /** Needed only if the offsets have gaps. */
+  readonly lastOffsetDelta?: number;
   readonly baseTimestamp: number;
   readonly maxTimestamp: number;
 }
 
 /** Compresses the records and adds a header, by default in a new buffer. */
 export function buildEncodedBatch(
-  { data, count, baseTimestamp, maxTimestamp }: EncodedRecords,
+  { data, count, baseTimestamp, maxTimestamp, lastOffsetDelta = count - 1 }: EncodedRecords,
   options: BatchOptions,
   allocate: Allocator = (length) => new Uint8Array(length),
 ): Uint8Array {
@@ -133,7 +135,7 @@ export function buildEncodedBatch(
     logAppendTime: options.logAppendTime !== undefined,
     transactional: options.transactional ?? false,
     control: options.control ?? false,
-    lastOffsetDelta: count - 1,
+    lastOffsetDelta,
     baseTimestamp,
     maxTimestamp: options.logAppendTime ?? maxTimestamp,
     producerId: options.producerId ?? NO_PRODUCER_ID,

@@ -89,6 +89,15 @@ export function lz4DecompressFrame(
   return output.view();
 }
 
+/** Returns a copy of the frame with its header checksum recomputed. */
+export function withValidHeaderChecksum(bytes: Uint8Array): Uint8Array {
+  const at = HEADER_BYTES - 1 +
+    ((bytes[MAGIC_BYTES] & CONTENT_SIZE) === 0 ? 0 : CONTENT_SIZE_BYTES);
+  return at < bytes.length
+    ? bytes.with(at, headerChecksum(bytes.subarray(MAGIC_BYTES, at)))
+    : bytes;
+}
+
 function isFrame(bytes: Uint8Array): boolean {
   if (bytes.length < HEADER_BYTES) return false;
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) === MAGIC;
