@@ -1,5 +1,6 @@
 /** ApiVersions (18) in every version, with valid and invalid client software names and versions. */
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
+import { DescribeCluster } from "../../../../protocol/messages/60_describe_cluster.ts";
 import type { Target } from "../target.ts";
 
 export async function testApiVersions(target: Target): Promise<void> {
@@ -16,5 +17,20 @@ export async function testApiVersions(target: Target): Promise<void> {
   ];
   for (const [label, clientSoftwareName, clientSoftwareVersion] of names) {
     await target.sendAllVersions(label, ApiVersions, { clientSoftwareName, clientSoftwareVersion });
+  }
+  await testExpectedNode(target);
+}
+
+/** From version 5, a client may name the cluster and the node that it expects (KIP-1242). */
+async function testExpectedNode(target: Target): Promise<void> {
+  const own = (await target.get(DescribeCluster, 0, {})).clusterId;
+  for (const [cluster, clusterId] of Object.entries({ own, other: "x", empty: "", no: null })) {
+    for (const nodeId of [1, 2, 0, -1, -2]) {
+      for (const clientSoftwareName of ["valid", "not valid"]) {
+        const label = `${cluster} cluster, node ${nodeId}, name ${clientSoftwareName}`;
+        const request = { clientSoftwareName, clientSoftwareVersion: "1", clusterId, nodeId };
+        await target.send(label, ApiVersions, 5, request);
+      }
+    }
   }
 }

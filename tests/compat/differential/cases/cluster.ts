@@ -13,6 +13,7 @@ import { ListPartitionReassignments } from "../../../../protocol/messages/46_lis
 import { DescribeQuorum } from "../../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../../protocol/messages/60_describe_cluster.ts";
 import { UnregisterBroker } from "../../../../protocol/messages/64_unregister_broker.ts";
+import { UnregisterController } from "../../../../protocol/messages/94_unregister_controller.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
@@ -27,6 +28,9 @@ export async function testCluster(target: Target): Promise<void> {
   await testAcls(target);
   for (const brokerId of [7, -1, 2147483647]) {
     await target.sendAllVersions(`broker ${brokerId}`, UnregisterBroker, { brokerId });
+  }
+  for (const controllerId of [1, 7, -1]) {
+    await target.sendAllVersions(`node ${controllerId}`, UnregisterController, { controllerId });
   }
   await deleteTopics(target, ["cluster-one"]);
 }

@@ -14,10 +14,13 @@ const UPGRADE_TYPES = [0, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE, 4, -1];
 const FEATURES: Readonly<Record<string, { level: number; requested: readonly number[] }>> = {
   "transaction.version": { level: 2, requested: [-1, 0, 1, 2, 3] },
   "group.version": { level: 1, requested: [-1, 0, 1, 2] },
-  "share.version": { level: 1, requested: [-1, 0, 1, 2] },
+  "share.version": { level: 2, requested: [-1, 0, 1, 2, 3] },
   "streams.version": { level: 1, requested: [-1, 0, 1, 2] },
   "eligible.leader.replicas.version": { level: 1, requested: [-1, 0, 1, 2] },
-  "metadata.version": { level: 30, requested: [-1, 0, 1, 6, 7, 12, 17, 22, 28, 29, 30, 31, 99] },
+  "metadata.version": {
+    level: 33,
+    requested: [-1, 0, 1, 6, 7, 12, 17, 22, 28, 29, 30, 31, 32, 33, 34, 99],
+  },
   "kraft.version": { level: 0, requested: [-1, 0, 2] },
   "no.such.feature": { level: 0, requested: [-1, 0, 1] },
   "": { level: 0, requested: [0, 1] },
@@ -101,7 +104,7 @@ async function testLevels(target: Target): Promise<void> {
   };
   const both: [string, number[]][] = [
     ["transaction.version", [1, 0, 2]],
-    ["share.version", [0, 1]],
+    ["share.version", [1, 0, 2]],
     ["streams.version", [0, 1]],
     ["eligible.leader.replicas.version", [0, 1]],
   ];

@@ -123,7 +123,7 @@ async function listing(client: ScenarioClient): Promise<void> {
 
 async function deleting(client: ScenarioClient): Promise<void> {
   const fetch = (groupId: string) => offsetFetchRequest(9, new Map(), [{ groupId, topics: null }]);
-  for (const version of [0, 1, 2]) {
+  for (const version of [0, 1, 2, 3]) {
     const ids = await groupsInAllStates(client, ` ${version}`);
     const send = (label: string, ...groupsNames: string[]) =>
       client.send(`${label}, ${version}`, DeleteGroups, { groupsNames }, { version });

@@ -16,6 +16,7 @@ const UNIX_TIME_MS = /\b\d{13}\b/g;
 /** Request values that differ between runs, and their replacements. Responses keep these values. */
 const REQUEST_MASKS: readonly (readonly [RegExp, string])[] = [
   [/"topicId":"(?!A{20})[\w-]{22}"/g, '"topicId":"(id)"'],
+  [/"clusterId":"[\w-]{22}"/g, '"clusterId":"(id)"'],
   [/([pP]roducerId|sessionId|shareSessionEpoch)":\d+/g, '$1":"(number)"'],
   [/"producerIdFilters":\[\d+/g, '"producerIdFilters":["(number)"'],
   // The size depends on the version of the compression library.

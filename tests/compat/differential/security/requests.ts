@@ -125,6 +125,10 @@ function groupRequests(topics: readonly Body[]): Requests {
     SyncGroup: [{ groupId: "other", protocolType: "consumer", protocolName: "range" }],
     DescribeGroups: [{ groups: ["g", "other"], includeAuthorizedOperations: true }],
     ListGroups: [{}],
+    StreamsGroupTopologyDescriptionUpdate: ["g", "other"].map((groupId) => ({
+      groupId,
+      memberId: "a",
+    })),
     DeleteGroups: [{ groupsNames: ["other", "d"] }],
     OffsetDelete: [{ groupId: "g", topics }],
     ConsumerGroupHeartbeat: [{ groupId: "other" }],
@@ -252,6 +256,7 @@ function adminRequests(): Requests {
     UpdateFeatures: [{ validateOnly: true }],
     DescribeCluster: [{ includeClusterAuthorizedOperations: true }],
     UnregisterBroker: [{ brokerId: 99 }],
+    UnregisterController: [{ controllerId: 99 }],
     ListConfigResources: [{}],
   };
 }

@@ -57,7 +57,7 @@ async function disabled(client: ScenarioClient): Promise<void> {
       topics: [{ topicId, partitions: [{ partition: 0 }] }],
     });
   } finally {
-    await setLevel(client.target, SHARE_VERSION, 1);
+    await setLevel(client.target, SHARE_VERSION, 2);
   }
   await member.heartbeat("the member is retained");
   await one.fetch("the session is dropped");

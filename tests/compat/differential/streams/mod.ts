@@ -1,4 +1,4 @@
-/** The suites for streams groups: APIs 88 and 89. */
+/** The suites for streams groups: APIs 88, 89 and 93. */
 import { runWithTopics } from "../groups/mod.ts";
 import { TOPICS, waitForCoordinatorMetadata } from "../groups/setup.ts";
 import type { Target } from "../target.ts";

@@ -81,6 +81,8 @@ async function runRound(admin: Target, user: Target, round: number) {
   }
   const describe = { groupIds: [groupId, "other"], includeAuthorizedOperations: true };
   await user.send(`${label}: describe`, StreamsGroupDescribe, 0, describe);
+  const withTopology = { ...describe, includeTopologyDescription: true };
+  await user.send(`${label}: describe`, StreamsGroupDescribe, 1, withTopology);
   await user.send(`${label}: leave`, StreamsGroupHeartbeat, 0, { ...member, memberEpoch: -1 });
   await admin.get(StreamsGroupHeartbeat, 0, { ...member, memberEpoch: -1 });
   await admin.get(DeleteGroups, 2, { groupsNames: [groupId] });

@@ -7,11 +7,14 @@ import {
   topologyOf,
 } from "../../../../coordinator/group/streams/testing/topologies.ts";
 import type { Subtopology } from "../../../../coordinator/group/streams/topology/topology.ts";
+import { StreamsGroupTopologyDescriptionUpdate } from "../../../../protocol/messages/93_streams_group_topology_description_update.ts";
 import { StreamsGroupDescribe } from "../../../../protocol/messages/89_streams_group_describe.ts";
 import { TOPIC_A, TOPIC_B } from "../groups/setup.ts";
 import type { Scenario } from "../scenario.ts";
 import { scenario, STATELESS, StreamsMember } from "./streams_member.ts";
 
+const VERSIONS = [0, 1];
+const OFFSET = { subtopologyId: "0", partition: 0, offset: 5 };
 const TASK = [{ subtopologyId: "0", partitions: [0] }];
 const TAG = { key: "zone", value: "a" };
 const LATER = { memberEpoch: 1, topology: null };
@@ -25,6 +28,9 @@ const JOINS: Readonly<Record<string, HeartbeatFields>> = {
   "instance": { instanceId: "i" },
   "task offsets": { taskOffsets: [] },
   "task end offsets": { taskEndOffsets: [] },
+  "blank instance": { instanceId: "" },
+  "reported offsets": { taskOffsets: [OFFSET], taskEndOffsets: [{ ...OFFSET, offset: 9 }] },
+  "offset of an unknown task": { taskOffsets: [{ ...OFFSET, subtopologyId: "9" }] },
   "no rebalance timeout": { rebalanceTimeoutMs: -1 },
   "no topology": { topology: null },
   "active tasks": { activeTasks: TASK },
@@ -95,7 +101,7 @@ export const STREAMS_REQUESTS: readonly Scenario[] = [
       await member.join("joins", fields);
       await member.heartbeat("continues");
       await member.describeGroup("described");
-    })
+    }, VERSIONS)
   ),
   scenario("epochs and owned tasks", async (client) => {
     const member = new StreamsMember(client, client.unique("group"), "a");
@@ -115,6 +121,35 @@ export const STREAMS_REQUESTS: readonly Scenario[] = [
     }
     await member.heartbeat("has missed its tasks", NO_OWNED_TASKS);
     await member.join("rejoins");
+  }),
+  scenario("static member", async (client) => {
+    const groupId = client.unique("group");
+    const [a, b] = ["a", "b"].map((id) => new StreamsMember(client, groupId, id));
+    const instance = { instanceId: "i" };
+    await a.join("joins", instance);
+    await a.acknowledge("continues", instance);
+    await a.heartbeat("has an unknown instance", { instanceId: "j" });
+    await b.join("finds the instance in use", instance);
+    await b.leave("leaves for the other member", instance);
+    await a.leave("leaves temporarily", { ...instance, memberEpoch: -2 });
+    await a.describeGroup("away");
+    await b.join("replaces the member", instance);
+    await a.heartbeat("is fenced", { ...instance, memberEpoch: 2 });
+    await b.describeGroup("replaced");
+    await b.leave("leaves", instance);
+    await b.describeGroup("empty");
+  }, VERSIONS),
+  scenario("topology descriptions", async (client) => {
+    const groupIds = [client.unique("group"), client.unique("none"), ""];
+    await new StreamsMember(client, groupIds[0], "a").join("joins");
+    for (const [i, groupId] of groupIds.entries()) {
+      for (const memberId of ["a", "b", ""]) {
+        const label = `group ${i}, member "${memberId}"`;
+        await client.send(label, StreamsGroupTopologyDescriptionUpdate, { groupId, memberId });
+      }
+    }
+    const request = { groupIds, includeTopologyDescription: true };
+    await client.send("described", StreamsGroupDescribe, request);
   }),
   scenario("unknown groups", async (client) => {
     const groupIds = [client.unique("none"), ""];

@@ -18,8 +18,8 @@ type TaskList = NonNullable<Response["activeTasks"]>;
 /** Four tasks, and no internal topics. */
 export const STATELESS = topologyOf({ sourceTopics: [TOPIC_A] });
 
-export function scenario(title: string, run: Scenario["run"]): Scenario {
-  return { title: `streams ${title}`, levels: LATEST, run };
+export function scenario(title: string, run: Scenario["run"], levels = LATEST): Scenario {
+  return { title: `streams ${title}`, levels, run };
 }
 
 export class StreamsMember {

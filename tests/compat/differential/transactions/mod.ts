@@ -9,13 +9,13 @@ import { MARKERS } from "./markers.ts";
 import { OFFSETS } from "./offsets.ts";
 import { RANDOM_TRANSACTIONS } from "./random.ts";
 import { setLevel, TOPICS, TRANSACTION_VERSION, untilTransactions } from "./setup.ts";
-import { BUMP_LEVEL } from "./transactional_producer.ts";
+import { BUMP_LEVEL, TOPIC_ID_LEVEL } from "./transactional_producer.ts";
 import { WRITES } from "./writes.ts";
 
 const SCENARIOS = [...IDENTITIES, ...WRITES, ...OFFSETS, ...DESCRIPTIONS];
 
 /** Levels whose requests assume transaction version 2 (KIP-890). */
-const BUMPING_LEVELS: ReadonlySet<number> = new Set([4, BUMP_LEVEL, 12, 13]);
+const BUMPING_LEVELS: ReadonlySet<number> = new Set([4, BUMP_LEVEL, TOPIC_ID_LEVEL, 12, 13]);
 
 /**
  * At transaction version 0, requests must not assume a later one: Apache Kafka would fail to write

@@ -8,6 +8,7 @@ import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts"
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
 import { joinAndSyncAlone } from "../groups/classic_member.ts";
+import { ConsumerMember } from "../groups/consumer_member.ts";
 import { boundaryCases, commitTopics, offsetFetchRequest } from "../groups/requests.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { versionsOf } from "../target.ts";
@@ -16,6 +17,7 @@ import {
   BUMP_LEVEL,
   LEVELS,
   SOME_LEVELS,
+  TOPIC_ID_LEVEL,
   TransactionalProducer,
 } from "./transactional_producer.ts";
 
@@ -134,12 +136,13 @@ async function several(
     committedMetadata,
     ...(client.level < 2 ? {} : { committedLeaderEpoch: 0 }),
   });
-  const send = (label: string, topics: { name: string; partitions: object[] }[]) =>
-    client.send(
-      `several: ${label}`,
-      TxnOffsetCommit,
-      { ...one.identity, groupId, topics } as never,
-    );
+  const send = async (label: string, named: { name: string; partitions: object[] }[]) => {
+    const topics = [];
+    for (const { name, partitions } of named) {
+      topics.push({ ...await one.topicFields(name), partitions });
+    }
+    await client.send(`several: ${label}`, TxnOffsetCommit, { ...one.identity, groupId, topics });
+  };
   await send("no topics", []);
   await send("no partitions", [{ name: TOPIC_A, partitions: [] }]);
   await send("two topics", [
@@ -187,7 +190,25 @@ async function members(client: ScenarioClient): Promise<void> {
   await member.leave("leaves");
 }
 
+/** Version 6 reports the errors of the consumer protocol, which earlier versions translate. */
+async function memberEpochs(client: ScenarioClient): Promise<void> {
+  const group = client.unique("group");
+  const member = new ConsumerMember(client, "member", group);
+  await member.join("joins");
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
+  await one.init("init");
+  for (const [who, memberId] of [["member", member.memberId], ["unknown", "x"], ["none", ""]]) {
+    for (const [name, generationId] of boundaryCases(member.memberEpoch, -1)) {
+      const fields = { memberId, generationId };
+      await one.commitOffset(`${who}, epoch ${name}`, group, [TOPIC_A, 0, 1], fields);
+    }
+  }
+  await one.finish("commits", true);
+  await member.leave("leaves");
+}
+
 export const OFFSETS: readonly Scenario[] = [
-  { title: "offsets", levels: LEVELS, run: commits },
-  { title: "members", levels: SOME_LEVELS, run: members },
+  { title: "offsets", levels: [...LEVELS, TOPIC_ID_LEVEL], run: commits },
+  { title: "members", levels: [...SOME_LEVELS, TOPIC_ID_LEVEL], run: members },
+  { title: "member epochs", levels: [BUMP_LEVEL, TOPIC_ID_LEVEL], run: memberEpochs },
 ];

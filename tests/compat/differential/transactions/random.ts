@@ -3,6 +3,7 @@
  * ids: one with an open transaction, one without, and one unknown. Epochs and sequences are close
  * to the current ones.
  */
+import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { AddOffsetsToTxn } from "../../../../protocol/messages/25_add_offsets_to_txn.ts";
@@ -12,7 +13,7 @@ import type { Api } from "../../../../protocol/schema/schema.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { LATEST } from "../groups/levels.ts";
 import { type ApiValues, RequestGenerator } from "../cases/random.ts";
-import { versionsOf } from "../target.ts";
+import { UNKNOWN_ID, versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { TransactionalProducer } from "./transactional_producer.ts";
 
@@ -32,6 +33,7 @@ function values(
   idle: TransactionalProducer,
   none: string,
   groups: readonly string[],
+  topicId: string,
 ): ApiValues {
   const ids = [open.transactionalId, open.transactionalId, idle.transactionalId, none, ""];
   const topics = [TOPIC_A, TOPIC_A, TOPIC_B, "transactions-none"];
@@ -43,10 +45,11 @@ function values(
     producerEpoch: [0, 0, 1, 1, 2, 3, -1],
     v3AndBelowProducerEpoch: [0, 0, 1, 1, 2, 3],
     name: topics,
+    topicId: [topicId, topicId, topicId, UNKNOWN_ID, ZERO_UUID],
     partitions: [0, 1, 1, 9],
     partitionIndex: [0, 0, 1, 9],
     groupId: groups,
-    generationId: [-1, -1, -1, 0, 1],
+    generationIdOrMemberEpoch: [-1, -1, -1, 0, 1],
     memberId: ["", "", "", "x"],
     groupInstanceId: [null, null, "i"],
     committedOffset: [0, 5, -1],
@@ -80,7 +83,8 @@ async function round(
   const groups = [client.unique(`group ${number}`), client.unique(`other ${number}`), ""];
   await open.init("init");
   await idle.init("init");
-  generator.apiValues = values(open, idle, client.unique(`none ${number}`), groups);
+  const topicId = await client.target.topicId(TOPIC_A);
+  generator.apiValues = values(open, idle, client.unique(`none ${number}`), groups, topicId);
   for (const api of APIS) {
     for (const version of versionsOf(api)) {
       for (let i = 0; i < REQUESTS_PER_VERSION; i++) {

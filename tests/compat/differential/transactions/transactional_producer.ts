@@ -13,6 +13,8 @@ import type { BatchOptions } from "../../../../protocol/records/builder.ts";
 import type { Draft } from "../../../../protocol/schema/schema.ts";
 import { someBatch } from "../batches.ts";
 import type { ScenarioClient } from "../scenario.ts";
+import { UNKNOWN_ID } from "../target.ts";
+import { TOPICS } from "./setup.ts";
 
 export const TIMEOUT_MS = 60_000;
 
@@ -27,6 +29,8 @@ export const SOME_LEVELS = [0, 3, 4, 5];
  * implicitly.
  */
 export const BUMP_LEVEL = 5;
+/** Starting at this version, TxnOffsetCommit has topic ids. */
+export const TOPIC_ID_LEVEL = 6;
 /** Starting at this version, AddPartitionsToTxn carries several transactions. */
 const BATCH_LEVEL = 4;
 
@@ -122,14 +126,14 @@ export class TransactionalProducer {
     label: string,
     groupId: string,
     [topic, partition, offset]: readonly [string, number, number],
-    { as = this.identity, ...member }: CommitDraft & { as?: Identity } = {},
+    { as = this.identity, generationId, ...member }: CommitDraft & { as?: Identity } = {},
   ): Promise<void> {
     await this.client.send(this.label(label), TxnOffsetCommit, {
       ...as,
-      ...(this.client.level < 3 ? {} : member),
+      ...(this.client.level < 3 ? {} : { ...member, generationIdOrMemberEpoch: generationId }),
       groupId,
       topics: [{
-        name: topic,
+        ...await this.topicFields(topic),
         partitions: [{
           partitionIndex: partition,
           committedOffset: offset,
@@ -137,6 +141,12 @@ export class TransactionalProducer {
         }],
       }],
     });
+  }
+
+  /** Returns the field that identifies a topic in TxnOffsetCommit at this level. */
+  async topicFields(name: string): Promise<{ name: string } | { topicId: string }> {
+    if (this.client.level < TOPIC_ID_LEVEL) return { name };
+    return { topicId: name in TOPICS ? await this.client.target.topicId(name) : UNKNOWN_ID };
   }
 
   /** The Produce version that a client at this level uses. */
