@@ -21,7 +21,6 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Target> {
    */
   hasPartitionMetadataRecord = false;
   readonly subscriptions = new Subscriptions();
-  private readonly memberIdsByInstance = new Map<string, string>();
   /**
    * The owner of each assigned or pending-revocation partition, keyed by topic ID and partition.
    */
@@ -29,12 +28,6 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Target> {
   private readonly assignorVotes = new Map<string, number>();
   private readonly classicProtocols = new Map<string, number>();
   private classicMembers = 0;
-
-  /** Returns the static member with this instance ID (KIP-345). */
-  staticMember(instanceId: string): ConsumerMember | undefined {
-    const memberId = this.memberIdsByInstance.get(instanceId);
-    return memberId === undefined ? undefined : this.members.get(memberId);
-  }
 
   get state(): ConsumerGroupState {
     if (this.isEmpty) return "Empty";
@@ -54,7 +47,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Target> {
    */
   targetFor(member: ConsumerMember): Target {
     const { memberId, instanceId } = member;
-    const ownerId = instanceId === null ? memberId : this.memberIdsByInstance.get(instanceId);
+    const ownerId = instanceId === null ? memberId : this.staticMember(instanceId)?.memberId;
     return ownerId === undefined ? NO_TARGET : this.targets.get(ownerId) ?? NO_TARGET;
   }
 
@@ -95,17 +88,8 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Target> {
   // State changes applied by replay.
 
   protected onMemberChanged(before: ConsumerMember | null, after: ConsumerMember | null): void {
-    if (before !== null) this.removeInstanceId(before);
-    if (after !== null && after.instanceId !== null) {
-      this.memberIdsByInstance.set(after.instanceId, after.memberId);
-    }
+    this.updateInstanceId((before ?? after)!.memberId, before?.instanceId, after?.instanceId);
     this.recount(before, after);
-  }
-
-  private removeInstanceId({ memberId, instanceId }: ConsumerMember): void {
-    if (instanceId !== null && this.memberIdsByInstance.get(instanceId) === memberId) {
-      this.memberIdsByInstance.delete(instanceId);
-    }
   }
 
   private recount(before: ConsumerMember | null, after: ConsumerMember | null): void {

@@ -1,5 +1,4 @@
 /** Removes members that leave or time out. */
-import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
@@ -10,6 +9,8 @@ import { type ConsumerMember } from "./member.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { MemberTimeouts } from "../modern/member_timeouts.ts";
 import { memberTombstones } from "../modern/records.ts";
+import { requireStaticMember } from "../modern/static_members.ts";
+import { emptyTargetRecords } from "../modern/epochs.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { assignmentRecord, epochRecord, patternTombstone } from "./records.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
@@ -77,6 +78,7 @@ export class Fencing extends MemberTimeouts<ConsumerGroup, ConsumerMember> {
     }
     const metadataHash = this.hasher.hash(subscriptions.topicNames);
     records.push(epochRecord(groupId, group.groupEpoch + 1, metadataHash));
+    records.push(...emptyTargetRecords(group, new Set(members).size));
     const timeoutMs = this.env.settings.consumerSessionTimeoutMs(groupId);
     return { records, response, onCommitted: this.endSessions(groupId, members, timeoutMs) };
   }
@@ -102,27 +104,4 @@ export class Fencing extends MemberTimeouts<ConsumerGroup, ConsumerMember> {
     };
     return { records: [assignmentRecord(group.groupId, departed)], response };
   }
-}
-
-/**
- * Returns the static member. Throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if its member ID
- * differs.
- */
-export function requireStaticMember(
-  group: ConsumerGroup,
-  instanceId: string,
-  memberId: string,
-): ConsumerMember {
-  const member = group.staticMember(instanceId);
-  if (member === undefined) {
-    throw new KafkaError("UNKNOWN_MEMBER_ID", `Instance id ${instanceId} is unknown.`);
-  }
-  if (member.memberId !== memberId) {
-    throw new KafkaError(
-      "FENCED_INSTANCE_ID",
-      `Static member ${memberId} with instance id ${instanceId} was fenced by member ` +
-        `${member.memberId}.`,
-    );
-  }
-  return member;
 }

@@ -63,7 +63,7 @@ export class HeartbeatHandler {
     const records: GroupRecord[] = [];
     const isJoining = memberEpoch === MemberEpoch.JOIN;
     const group = isJoining ? this.groupToJoin(groupId, records) : this.requireGroup(groupId);
-    group.requireCapacity(request.memberId, this.env.settings.consumerSizeMax);
+    group.requireCapacity(request.memberId, this.env.settings.consumerSizeMax, request.instanceId);
     const memberId = request.memberId === ""
       ? randomUuid(this.env.context.random)
       : request.memberId;
@@ -92,7 +92,7 @@ export class HeartbeatHandler {
     const pattern = this.patterns.update(group, before, after, records, origin.topicAccess);
     const change = { group, before, after };
     // An unresolved pattern bumps the epoch later, when it is resolved.
-    const bump = namesChanged || pattern === "resolved";
+    const bump = namesChanged || pattern === "resolved" || this.rebalancing.changesAssignor(change);
     const groupEpoch = this.rebalancing.updateSubscription(change, bump, records);
     const target = this.rebalancing.updateTarget(change, groupEpoch, records);
     const subscriptionChanged = namesChanged || pattern !== "none";

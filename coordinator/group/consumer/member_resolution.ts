@@ -2,12 +2,11 @@
  * Resolves the sender of a heartbeat: a new member, an existing one, or a static member's
  * replacement.
  */
-import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { NO_TARGET, ownsOnly } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
-import { requireStaticMember } from "./fencing.ts";
+import { requireReleased, requireStaticMember } from "../modern/static_members.ts";
 import { type ConsumerMember, newMember } from "./member.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { assignmentRecord, memberRecord, targetRecord } from "./records.ts";
@@ -23,13 +22,7 @@ export function joiningMember(
 ): ConsumerMember {
   const existing = instanceId === null ? undefined : group.staticMember(instanceId);
   if (existing === undefined) return group.members.get(memberId) ?? newMember(memberId);
-  if (existing.classic === null && existing.memberEpoch !== MemberEpoch.LEAVE_STATIC) {
-    throw new KafkaError(
-      "UNRELEASED_INSTANCE_ID",
-      `Static member ${memberId} with instance id ${instanceId} cannot join the group ` +
-        `because the instance id is owned by ${existing.memberId} member.`,
-    );
-  }
+  if (existing.classic === null) requireReleased(existing, instanceId!, memberId);
   return replaceStaticMember(group, existing, memberId, records);
 }
 

@@ -59,6 +59,14 @@ export class Rebalancing {
     return groupEpoch;
   }
 
+  /** Whether the member's change makes the group use another assignor. */
+  changesAssignor({ group, before, after }: MemberChange): boolean {
+    if (before.serverAssignor === after.serverAssignor) return false;
+    const [fallback] = this.env.settings.consumerAssignors;
+    return (group.preferredAssignor() ?? fallback) !==
+      (group.preferredAssignor(before, after) ?? fallback);
+  }
+
   /**
    * Computes the target assignment for the group epoch if needed, at most once per assignment
    * interval.

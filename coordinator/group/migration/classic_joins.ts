@@ -11,7 +11,7 @@ import { EMPTY_RESULT, type Result } from "../classic/rebalances.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import type { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
-import { requireStaticMember } from "../consumer/fencing.ts";
+import { requireStaticMember } from "../modern/static_members.ts";
 import { replaceStaticMember } from "../consumer/member_resolution.ts";
 import { type ConsumerMember, newMember, sameMetadata } from "../consumer/member.ts";
 import { sameNames } from "../modern/subscriptions.ts";
@@ -49,8 +49,7 @@ export class ClassicJoinHandler {
 
   /**
    * Throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID,
-   * FENCED_INSTANCE_ID or GROUP_ID_NOT_FOUND, or UNKNOWN_SERVER_ERROR if the subscription is
-   * malformed.
+   * FENCED_INSTANCE_ID or GROUP_ID_NOT_FOUND.
    */
   join(
     group: ConsumerGroup,
@@ -67,7 +66,7 @@ export class ClassicJoinHandler {
       );
     }
     const memberId = request.memberId === "" ? randomUuid(context.random) : request.memberId;
-    group.requireCapacity(memberId, settings.consumerSizeMax);
+    group.requireCapacity(memberId, settings.consumerSizeMax, request.groupInstanceId);
     requireProtocol(group, memberId, request);
     if (needsMemberId(request, origin)) {
       respond({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
@@ -191,8 +190,7 @@ function subscriptionOf(
     return readSubscription(metadata);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    throw new KafkaError(
-      "UNKNOWN_SERVER_ERROR",
+    throw inconsistent(
       `Malformed embedded consumer protocol in subscription deserialization: ${error.message}.`,
     );
   }

@@ -127,11 +127,11 @@ Deno.test("classic join: a full group rejects new members", () => {
   assertEquals(first.joined().errorCode, ErrorCode.NONE);
 });
 
-Deno.test("classic join: a malformed subscription fails with UNKNOWN_SERVER_ERROR", () => {
+Deno.test("classic join: a malformed subscription fails with INCONSISTENT_GROUP_PROTOCOL", () => {
   const test = oneConsumer();
   const protocols = [{ name: "range", metadata: new Uint8Array([0]) }];
   const join = () => new ClassicClient(test, { memberId: "malformed" }).joined({ protocols });
-  assertEquals(errorOf(join), "UNKNOWN_SERVER_ERROR");
+  assertEquals(errorOf(join), "INCONSISTENT_GROUP_PROTOCOL");
   assertEquals(test.group().memberCount, 1);
 });
 

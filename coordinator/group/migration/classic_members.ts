@@ -16,7 +16,8 @@ import type { Result } from "../classic/rebalances.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import { epochsOf, NO_TARGET } from "../modern/assignment.ts";
 import { ConsumerGroup } from "../consumer/consumer_group.ts";
-import { type Fencing, requireStaticMember } from "../consumer/fencing.ts";
+import { requireStaticMember } from "../modern/static_members.ts";
+import type { Fencing } from "../consumer/fencing.ts";
 import {
   type ClassicMemberMetadata,
   type ConsumerMember,

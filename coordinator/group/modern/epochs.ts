@@ -78,6 +78,16 @@ export function appendTargetRecords<T>(
 }
 
 /**
+ * Returns the records that follow the epoch bump when members are removed. An empty group has nothing
+ * to assign, so its assignment epoch advances too, and its next member skips the assignment interval.
+ */
+export function emptyTargetRecords(group: ModernGroup, removedCount: number): GroupRecord[] {
+  return removedCount < group.memberCount
+    ? []
+    : [targetMetadataRecord(group, group.groupEpoch + 1, 0)];
+}
+
+/**
  * Whether a heartbeat may carry this epoch. A member that sends its previous epoch may have missed
  * a response, which is accepted if `ownsOnlyAssigned` returns true.
  */

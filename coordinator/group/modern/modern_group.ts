@@ -50,6 +50,7 @@ export abstract class ModernGroup<M extends ModernMember = ModernMember, T = unk
   /** Whether a target assignment is being computed or stored in the background. Not persisted. */
   isAssigning = false;
   private readonly membersById = new Map<string, M>();
+  private readonly memberIdsByInstance = new Map<string, string>();
   private readonly targetsById = new Map<string, T>();
   /** Not persisted. The epoch detects a refresh whose records were later rejected. */
   private metadataRefresh = { at: 0, epoch: 0 };
@@ -94,9 +95,27 @@ export abstract class ModernGroup<M extends ModernMember = ModernMember, T = unk
     );
   }
 
+  /** Returns the static member with this instance ID (KIP-345). */
+  staticMember(instanceId: string | null): M | undefined {
+    const memberId = instanceId === null ? undefined : this.memberIdsByInstance.get(instanceId);
+    return memberId === undefined ? undefined : this.membersById.get(memberId);
+  }
+
+  /** A group type with static members calls this for every change to a member. */
+  protected updateInstanceId(
+    memberId: string,
+    before?: string | null,
+    after?: string | null,
+  ): void {
+    const index = this.memberIdsByInstance;
+    if (typeof before === "string" && index.get(before) === memberId) index.delete(before);
+    if (typeof after === "string") index.set(after, memberId);
+  }
+
   /** Throws GROUP_MAX_SIZE_REACHED if adding the member would exceed `sizeMax`. */
-  requireCapacity(memberId: string, sizeMax: number): void {
+  requireCapacity(memberId: string, sizeMax: number, instanceId: string | null = null): void {
     if (this.memberCount < sizeMax || this.hasMember(memberId)) return;
+    if (this.staticMember(instanceId) !== undefined) return;
     throw new KafkaError(
       "GROUP_MAX_SIZE_REACHED",
       `The ${this.kind} group has reached its maximum capacity of ${sizeMax} members.`,

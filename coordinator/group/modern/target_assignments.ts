@@ -77,17 +77,20 @@ export abstract class TargetAssignments<G extends ModernGroup<ModernMember, T>, 
     const { groupEpoch } = group;
     const run = this.storedRun(group);
     if (run === null) return;
+    // The assignment epoch overtakes this run if the last member leaves.
+    const isObsolete = () => groups.find(groupId) !== group || group.assignmentEpoch > groupEpoch;
     group.isAssigning = true;
     try {
       let step = run.steps.next();
       for (; step.done !== true; step = run.steps.next()) yield NO_RECORDS;
       for (const memberId of run.memberIds) {
+        if (isObsolete()) return;
         // Nothing would delete the target of a member that has left.
         if (!group.hasMember(memberId)) continue;
         const record = changedTargetRecord(group, this.format, memberId, step.value);
         yield record === null ? NO_RECORDS : [record];
       }
-      if (groups.find(groupId) !== group) return;
+      if (isObsolete()) return;
       run.onStored?.(groupEpoch);
       yield [targetMetadataRecord(group, groupEpoch, context.now())];
     } finally {
