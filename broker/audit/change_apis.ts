@@ -161,5 +161,6 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     AssignReplicasToDirs UpdateRaftVoter InitializeShareGroupState ReadShareGroupState
     WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary`,
   "audited as authentication": "SaslHandshake SaslAuthenticate",
+  "it is always rejected": "StreamsGroupTopologyDescriptionUpdate",
   "the request that it causes or contains is audited": "Metadata Envelope StreamsGroupHeartbeat",
 };

@@ -6,9 +6,10 @@ import {
   StreamsGroupDescribe,
   type StreamsGroupDescribeResponse,
 } from "../../protocol/messages/89_streams_group_describe.ts";
+import { StreamsGroupTopologyDescriptionUpdate } from "../../protocol/messages/93_streams_group_topology_description_update.ts";
 import type { Access } from "./access.ts";
 import { authorizeDescribed, deniedGroup } from "./group_guards.ts";
-import { authorizeEach, type Guard, guard } from "./guard.ts";
+import { authorizeEach, type Guard, guard, onResource } from "./guard.ts";
 
 /** Only a join has a topology, so the topics are not authorized again in later heartbeats. */
 const streamsGroupHeartbeat = guard(StreamsGroupHeartbeat, function* (request, access) {
@@ -55,4 +56,8 @@ const streamsGroupDescribe = guard(StreamsGroupDescribe, function* (request, acc
   };
 });
 
-export const STREAMS_GROUP_GUARDS: readonly Guard[] = [streamsGroupHeartbeat, streamsGroupDescribe];
+export const STREAMS_GROUP_GUARDS: readonly Guard[] = [
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
+  onResource(StreamsGroupTopologyDescriptionUpdate, "READ", "GROUP", ({ groupId }) => groupId),
+];

@@ -2,6 +2,7 @@
  * Authorizes the transaction APIs, by transactional ID and by the topics and groups in the
  * transaction.
  */
+import { TXN_COMMIT_TOPIC_ID_VERSION } from "../../coordinator/group/offsets/topics.ts";
 import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
@@ -83,7 +84,12 @@ const txnOffsetCommit = guard(TxnOffsetCommit, function* (request, access) {
   access.require("READ", "GROUP", request.groupId);
   const [topics, denied] = yield* authorizeEach(
     request.topics,
-    ({ name }) => access.permits("READ", "TOPIC", name),
+    ({ name, topicId }) => {
+      const topic = access.context.version >= TXN_COMMIT_TOPIC_ID_VERSION
+        ? access.topicName(null, topicId)
+        : name;
+      return topic === undefined || access.permits("READ", "TOPIC", topic);
+    },
     deniedTopic,
   );
   if (topics.length === 0) return { response: { topics: denied } };

@@ -94,6 +94,7 @@ import { streamsGroupDescribe } from "../handlers/89_streams_group_describe.ts";
 import { describeShareGroupOffsets } from "../handlers/90_describe_share_group_offsets.ts";
 import { alterShareGroupOffsets } from "../handlers/91_alter_share_group_offsets.ts";
 import { deleteShareGroupOffsets } from "../handlers/92_delete_share_group_offsets.ts";
+import { streamsGroupTopologyDescriptionUpdate } from "../handlers/93_streams_group_topology_description_update.ts";
 import { unregisterController } from "../handlers/94_unregister_controller.ts";
 import { audited } from "../audit/audit_requests.ts";
 import { guarded } from "../authorization/guards.ts";
@@ -189,6 +190,7 @@ const HANDLERS: readonly ApiHandler[] = [
   describeShareGroupOffsets,
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
+  streamsGroupTopologyDescriptionUpdate,
   unregisterController,
 ];
 

@@ -1,9 +1,9 @@
 /**
  * API 28, TxnOffsetCommit (KIP-98, KIP-447): writes offsets that take effect when the transaction
- * commits.
+ * commits. From version 6 on, topics are identified by ID (KIP-1319).
  */
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
-import { transactionalCommitFailure } from "../../coordinator/group/offsets/responses.ts";
+import { commitFailure } from "../../coordinator/group/offsets/responses.ts";
 import { resolveTransactionalCommit } from "../../coordinator/group/offsets/topics.ts";
 import { toClientError } from "../../coordinator/runtime/client_error.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
@@ -90,7 +90,7 @@ async function commit(
     const isOldClient = context.version < LOADING_VERSION &&
       error.errorName === "COORDINATOR_LOAD_IN_PROGRESS";
     const code = isOldClient ? ErrorCode.COORDINATOR_NOT_AVAILABLE : error.code;
-    return transactionalCommitFailure(request, code);
+    return commitFailure(request, code);
   }
 }
 
@@ -98,10 +98,14 @@ export const txnOffsetCommit = apiHandler({
   api: TxnOffsetCommit,
   async handle(original, context) {
     enforcePartitionLimit(original.topics, context);
-    const { request, complete } = resolveTransactionalCommit(context.services.image, original);
+    const { request, complete } = resolveTransactionalCommit(
+      context.services.image,
+      original,
+      context.version,
+    );
     return complete(await commit(request, context));
   },
   failed({ code }, request) {
-    return transactionalCommitFailure(request, code);
+    return commitFailure(request, code);
   },
 });

@@ -8,10 +8,6 @@ import type {
   OffsetFetchRequest,
   OffsetFetchResponse,
 } from "../../../protocol/messages/09_offset_fetch.ts";
-import type {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
-} from "../../../protocol/messages/28_txn_offset_commit.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { NO_LEADER_EPOCH, NO_OFFSET } from "./committed_offset.ts";
 
@@ -34,28 +30,15 @@ export function noOffset(partitionIndex: number, errorCode: number) {
   };
 }
 
-/** Builds an OffsetCommit response that fails every partition. */
+/** Builds an OffsetCommit or TxnOffsetCommit response that fails every partition. */
 export function commitFailure(
-  { topics }: OffsetCommitRequest,
+  { topics }: Pick<OffsetCommitRequest, "topics">,
   errorCode: number,
 ): OffsetCommitResponse {
   return {
     topics: topics.map(({ name, topicId, partitions }) => ({
       name,
       topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-    })),
-  };
-}
-
-/** Builds a TxnOffsetCommit response that fails every partition. */
-export function transactionalCommitFailure(
-  { topics }: TxnOffsetCommitRequest,
-  errorCode: number,
-): TxnOffsetCommitResponse {
-  return {
-    topics: topics.map(({ name, partitions }) => ({
-      name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
     })),
   };

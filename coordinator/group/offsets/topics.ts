@@ -22,6 +22,7 @@ import { type FetchedGroup, noOffset, type RequestedGroup } from "./responses.ts
 
 /** The first versions that identify topics by ID. */
 const COMMIT_TOPIC_ID_VERSION = 10;
+export const TXN_COMMIT_TOPIC_ID_VERSION = 6;
 const FETCH_TOPIC_ID_VERSION = 10;
 
 /** A request with its unknown topics and partitions removed. */
@@ -125,7 +126,14 @@ export function resolveCommit(
   request: OffsetCommitRequest,
   version: number,
 ): Resolved<OffsetCommitRequest, OffsetCommitResponse> {
-  const usesIds = version >= COMMIT_TOPIC_ID_VERSION;
+  return resolveCommitTopics(image, request, version >= COMMIT_TOPIC_ID_VERSION);
+}
+
+function resolveCommitTopics<Q extends Pick<OffsetCommitRequest, "topics">>(
+  image: MetadataImage,
+  request: Q,
+  usesIds: boolean,
+): Resolved<Q, OffsetCommitResponse> {
   const responses = new TopicResponses(usesIds ? "topicId" : "name");
   const topics: OffsetCommitRequest["topics"] = [];
   for (const topic of request.topics) {
@@ -148,16 +156,13 @@ export function resolveCommit(
   };
 }
 
-/** Removes unknown topics and partitions from a TxnOffsetCommit. */
+/** Like `resolveCommit`, for a TxnOffsetCommit. */
 export function resolveTransactionalCommit(
   image: MetadataImage,
   request: TxnOffsetCommitRequest,
+  version: number,
 ): Resolved<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
-  const { topics, responses } = splitTopics(image, request.topics);
-  return {
-    request: { ...request, topics },
-    complete: (response) => ({ ...response, topics: responses.mergeWith(response.topics) }),
-  };
+  return resolveCommitTopics(image, request, version >= TXN_COMMIT_TOPIC_ID_VERSION);
 }
 
 /** Resolves the topics of an OffsetDelete. The coordinator is called even if none remain. */

@@ -2,9 +2,8 @@
  * Handles TxnOffsetCommit (28, KIP-98, KIP-447). The offsets take effect when the producer's
  * transaction commits.
  */
-import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
-import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
@@ -17,37 +16,37 @@ import { NO_EXPIRY, offsetRecord } from "./committed_offset.ts";
 
 const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
-/**
- * Maps STALE_MEMBER_EPOCH (KIP-848), which clients of this API do not understand, to
- * ILLEGAL_GENERATION.
- */
-function translateError(error: unknown): unknown {
-  const isStale = error instanceof KafkaError && error.errorName === "STALE_MEMBER_EPOCH";
-  return isStale ? new KafkaError("ILLEGAL_GENERATION") : error;
+/** Clients of earlier versions expect ILLEGAL_GENERATION in place of these errors (KIP-1319). */
+const SPECIFIC_ERRORS_VERSION = 6;
+const SPECIFIC_ERRORS: readonly ErrorName[] = ["STALE_MEMBER_EPOCH", "GROUP_ID_NOT_FOUND"];
+
+function translateError(error: unknown, version: number): unknown {
+  if (version >= SPECIFIC_ERRORS_VERSION || !(error instanceof KafkaError)) return error;
+  return SPECIFIC_ERRORS.includes(error.errorName) ? new KafkaError("ILLEGAL_GENERATION") : error;
 }
 
 function validateCommit(
   { groups }: GroupEnvironment,
   { version }: RequestOrigin,
-  { groupId, memberId, groupInstanceId, generationId }: TxnOffsetCommitRequest,
+  { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch }: TxnOffsetCommitRequest,
 ): CommitPartitionCheck {
   const group = groups.find(groupId);
   if (group !== undefined) {
     return group.checkOffsetCommit({
       memberId,
       instanceId: groupInstanceId,
-      generationOrEpoch: generationId,
+      generationOrEpoch: generationIdOrMemberEpoch,
       isTransactional: true,
       version,
     });
   }
-  if (generationId < 0) return ALLOW_ALL_PARTITIONS;
-  throw new KafkaError("ILLEGAL_GENERATION", `Group ${groupId} not found.`);
+  if (generationIdOrMemberEpoch < 0) return ALLOW_ALL_PARTITIONS;
+  throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
 }
 
 /**
- * Builds the offset records of a request whose topics all exist. Throws the group's validation
- * error or ILLEGAL_GENERATION.
+ * Builds the offset records of a request whose topics are resolved. Throws the group's validation
+ * error, GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION.
  */
 export function commitTransactionalOffsets(
   environment: GroupEnvironment,
@@ -57,7 +56,7 @@ export function commitTransactionalOffsets(
   try {
     return commit(environment, validateCommit(environment, origin, request), request);
   } catch (error) {
-    throw translateError(error);
+    throw translateError(error, origin.version);
   }
 }
 
@@ -67,16 +66,15 @@ function commit(
   { groupId, topics }: TxnOffsetCommitRequest,
 ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
   const commitTimeMs = environment.context.now();
-  const image = environment.context.image();
   const records: GroupRecord[] = [];
-  const topicResponses = topics.map(({ name, partitions }) => ({
+  const topicResponses = topics.map(({ name, topicId, partitions }) => ({
     name,
+    topicId,
     partitions: partitions.map((each) => {
       const { partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata } = each;
       if (isMetadataTooLong(committedMetadata, environment)) {
         return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE };
       }
-      const topicId = image.topicsByName.get(name)?.id ?? ZERO_UUID;
       check(name, topicId, partitionIndex);
       records.push(offsetRecord(groupId, name, partitionIndex, {
         offset: committedOffset,
