@@ -2,25 +2,31 @@
  * The headers that Kafka Connect, Kafka Streams, Spring, Spring Cloud Stream and share groups
  * (KIP-1191) add to a dead letter.
  */
+import { DEAD_LETTER_HEADER_PREFIX, DeadLetterHeader } from "../protocol/dead_letter_headers.ts";
 import type { Record } from "../protocol/records/read.ts";
-
-const SHARE_PREFIX = "__dlq.errors.";
 
 /** The headers that name the topic a record came from, in lowercase. */
 export const ORIGIN_HEADERS: readonly string[] = [
   "__connect.errors.topic",
   "__streams.errors.topic",
-  `${SHARE_PREFIX}topic`,
+  DeadLetterHeader.TOPIC,
   "kafka_dlt-original-topic",
   "x-original-topic",
 ];
 
-/** All headers that describe the failure. */
-export const FAILURE_HEADERS =
-  /^(?:__connect\.errors\.|__streams\.errors\.|__dlq\.errors\.|kafka_dlt-|x-original-|x-exception)/i;
-
 /** The headers that a share group adds. Any others belong to the record. */
-export const SHARE_HEADERS = /^__dlq\.errors\./;
+export const SHARE_HEADERS: RegExp = new RegExp(
+  `^${DEAD_LETTER_HEADER_PREFIX.replaceAll(".", "\\.")}`,
+);
+
+const CLIENT_HEADERS =
+  /^(?:__connect\.errors\.|__streams\.errors\.|kafka_dlt-|x-original-|x-exception)/;
+
+/** All headers that describe the failure. */
+export const FAILURE_HEADERS: RegExp = new RegExp(
+  `${SHARE_HEADERS.source}|${CLIENT_HEADERS.source}`,
+  "i",
+);
 
 const ORIGIN_HEADER_LENGTHS = new Set(ORIGIN_HEADERS.map(({ length }) => length));
 const NO_TOPICS: readonly string[] = [];
@@ -57,14 +63,15 @@ export function shareOrigin(headers: Record["headers"]): ShareOrigin | null {
   const values = new Map<string, string>();
   for (const [bytes, value] of headers) {
     const name = decoder.decode(bytes);
-    if (value === null || !name.startsWith(SHARE_PREFIX)) continue;
-    values.set(name.slice(SHARE_PREFIX.length), decoder.decode(value));
+    if (value === null || !name.startsWith(DEAD_LETTER_HEADER_PREFIX)) continue;
+    values.set(name, decoder.decode(value));
   }
-  const [group, topic, partition = "", offset = ""] = ["group", "topic", "partition", "offset"]
+  const { GROUP, TOPIC, PARTITION, OFFSET, TOPIC_ID } = DeadLetterHeader;
+  const [group, topic, partition = "", offset = ""] = [GROUP, TOPIC, PARTITION, OFFSET]
     .map((name) => values.get(name));
   if (group === undefined || topic === undefined) return null;
   if (!/^\d{1,9}$/.test(partition) || !/^\d{1,15}$/.test(offset)) return null;
-  const topicId = values.get("topic.id") ?? null;
+  const topicId = values.get(TOPIC_ID) ?? null;
   return { group, topic, topicId, partition: Number(partition), offset: Number(offset) };
 }
 

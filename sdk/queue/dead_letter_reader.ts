@@ -6,6 +6,7 @@ import { decodeRecords } from "../../client/consumer/reader.ts";
 import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../client/consumer/remote_fetch.ts";
 import { SHARE_HEADERS, shareOrigin } from "../../client/dead_letters.ts";
 import { remainingRange } from "../../client/replay/group_replay.ts";
+import { DeadLetterHeader } from "../../protocol/dead_letter_headers.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { Codec, DeadLetter } from "./api.d.ts";
@@ -84,7 +85,7 @@ function decodeData<T>(
 export function toDeadLetter<T>(letter: Record, codec: Codec<T>): DeadLetter<T> {
   const { topic, partition, offset } = shareOrigin(letter.headers)!;
   const headers = new Map(letter.headers.map(([name, value]) => [textOf(name)!, textOf(value)]));
-  const failure = (name: string) => headers.get(`__dlq.errors.${name}`) ?? null;
+  const failure = (name: string) => headers.get(name) ?? null;
   // A view would keep the whole page in memory.
   const value = letter.value && new Uint8Array(letter.value);
   return {
@@ -94,11 +95,11 @@ export function toDeadLetter<T>(letter: Record, codec: Codec<T>): DeadLetter<T> 
     value,
     ...decodeData(value, codec),
     error: {
-      message: failure("message") ?? "",
-      name: failure("exception"),
-      stack: failure("stacktrace"),
+      message: failure(DeadLetterHeader.MESSAGE) ?? "",
+      name: failure(DeadLetterHeader.EXCEPTION),
+      stack: failure(DeadLetterHeader.STACK_TRACE),
     },
-    deliveryCount: Number(failure("delivery.count")) || null,
+    deliveryCount: Number(failure(DeadLetterHeader.DELIVERY_COUNT)) || null,
     failedAt: letter.timestamp,
   };
 }

@@ -7,6 +7,7 @@ import { Producer, type RecordMetadata } from "../../client/producer/producer.ts
 import { ProducerIdentities } from "../../client/producer/producer_identity.ts";
 import type { AcquiredRecord } from "../../client/share/acquired_record.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { DeadLetterHeader } from "../../protocol/dead_letter_headers.ts";
 import { ENCRYPTION } from "../../protocol/derived_topic.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { QueueName } from "./policy.ts";
@@ -19,18 +20,18 @@ const encoder = new TextEncoder();
 function letterOf(job: AcquiredRecord, group: string, error: Error): RecordInput {
   const { key, value, headers, offset } = job.record;
   const added = Object.entries({
-    topic: job.topic,
-    partition: job.partition,
-    offset,
-    group,
-    "delivery.count": job.deliveryCount,
-    message: error.message,
-    "topic.id": job.topicId,
-    exception: error.name,
-    stacktrace: error.stack ?? "",
+    [DeadLetterHeader.TOPIC]: job.topic,
+    [DeadLetterHeader.PARTITION]: job.partition,
+    [DeadLetterHeader.OFFSET]: offset,
+    [DeadLetterHeader.GROUP]: group,
+    [DeadLetterHeader.DELIVERY_COUNT]: job.deliveryCount,
+    [DeadLetterHeader.MESSAGE]: error.message,
+    [DeadLetterHeader.TOPIC_ID]: job.topicId,
+    [DeadLetterHeader.EXCEPTION]: error.name,
+    [DeadLetterHeader.STACK_TRACE]: error.stack ?? "",
   }).map(([name, text]) =>
     [
-      encoder.encode(`__dlq.errors.${name}`),
+      encoder.encode(name),
       encoder.encode(String(text).slice(0, TEXT_LENGTH_MAX)),
     ] as const
   );

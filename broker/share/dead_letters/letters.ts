@@ -1,20 +1,18 @@
 /** The format of a dead letter (KIP-1191). All header values are text. */
 import type { DeadLetterRange } from "../../../coordinator/share/dead_letter_sink.ts";
+import { DeadLetterHeader } from "../../../protocol/dead_letter_headers.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 
 const encoder = new TextEncoder();
-const header = (name: string) => encoder.encode(`__dlq.errors.${name}`);
 
-const TOPIC = header("topic");
-const PARTITION = header("partition");
-const OFFSET = header("offset");
-const GROUP = header("group");
-const DELIVERY_COUNT = header("delivery.count");
-const MESSAGE = header("message");
-/** Takhin's addition. It distinguishes a missing copy from a record without a key and a value. */
-const COPY_OMITTED = header("copy.omitted");
-/** Takhin's addition. It keeps a replay from reading the offset in a recreated topic. */
-const TOPIC_ID = header("topic.id");
+const TOPIC = encoder.encode(DeadLetterHeader.TOPIC);
+const PARTITION = encoder.encode(DeadLetterHeader.PARTITION);
+const OFFSET = encoder.encode(DeadLetterHeader.OFFSET);
+const GROUP = encoder.encode(DeadLetterHeader.GROUP);
+const DELIVERY_COUNT = encoder.encode(DeadLetterHeader.DELIVERY_COUNT);
+const MESSAGE = encoder.encode(DeadLetterHeader.MESSAGE);
+const TOPIC_ID = encoder.encode(DeadLetterHeader.TOPIC_ID);
+const COPY_OMITTED = encoder.encode(DeadLetterHeader.COPY_OMITTED);
 
 const MESSAGES = {
   rejected: encoder.encode("Offset rejected by client."),
