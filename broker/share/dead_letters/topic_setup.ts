@@ -46,6 +46,7 @@ export async function createIfMissing(
   const configs = Object.entries({
     [DEAD_LETTER_CONSENT]: "true",
     "cleanup.policy": "delete",
+    "message.timestamp.type": "CreateTime",
     ...inheritedConfigs("dead-letters", [source], services),
   }).map(([name, value]) => ({ name, value }));
   const topics = [{ name, numPartitions: -1, replicationFactor: -1, configs }];

@@ -25,6 +25,8 @@ type Result<R = void> = CoordinatorResult<GroupRecord, R>;
 export interface Initialization {
   readonly stateEpoch: number;
   readonly topics: TopicEntries;
+  /** The partitions that the group had initialized before. */
+  readonly initialized: TopicEntries;
 }
 
 export class StateChanges {
@@ -87,7 +89,7 @@ export class StateChanges {
     if (stateEpoch > group.groupEpoch) {
       records.unshift(epochRecord(groupId, stateEpoch, group.metadataHash));
     }
-    return { records, response: { stateEpoch, topics } };
+    return { records, response: { stateEpoch, topics, initialized: state.initialized } };
   }
 
   /** Partitions that failed stay initializing, because their state may have been stored. */

@@ -32,6 +32,8 @@ const CHECKED_PARTITIONS_MAX = 500;
 /** Records the intent of an initialization. It responds null if there is nothing to initialize. */
 type Begin = (state: StateChanges) => CoordinatorResult<GroupRecord, Initialization | null>;
 
+type StartOffsetOf = (key: SharePartitionKey, initialization: Initialization) => number;
+
 type Command<R> = (shard: GroupShard) => CoordinatorResult<GroupRecord, R>;
 
 /** Runs a command on one group's shard. */
@@ -121,12 +123,7 @@ export class ShareStateOperations {
     let failure: unknown;
     try {
       const begin: Begin = (state) => state.beginInitialization(groupId);
-      const errors = await this.storeUnfenced(
-        groupId,
-        write,
-        begin,
-        () => UNINITIALIZED_START_OFFSET,
-      );
+      const errors = await this.storeUnfenced(groupId, write, begin, initialStartOffset);
       if (errors.size === 0) return;
       failure = firstError(errors.values().next().value);
     } catch (error) {
@@ -214,7 +211,7 @@ export class ShareStateOperations {
     groupId: string,
     write: Write,
     begin: Begin,
-    startOffsetOf: (key: SharePartitionKey) => number,
+    startOffsetOf: StartOffsetOf,
   ): Promise<PartitionErrors> {
     const errors = await this.store(groupId, write, begin, startOffsetOf);
     const fenced = errors.entries().map(([topicId, byPartition]) =>
@@ -241,7 +238,7 @@ export class ShareStateOperations {
     groupId: string,
     write: Write,
     begin: Begin,
-    startOffsetOf: (key: SharePartitionKey) => number,
+    startOffsetOf: StartOffsetOf,
   ): Promise<PartitionErrors> {
     const begun = await write(({ share }) => begin(share.state));
     if (begun === null) return new Map();
@@ -250,7 +247,7 @@ export class ShareStateOperations {
     const errors = await this.forEachPartition(
       groupId,
       partitionsOf(topics),
-      (key) => this.options.persister.initialize(key, stateEpoch, startOffsetOf(key), check),
+      (key) => this.options.persister.initialize(key, stateEpoch, startOffsetOf(key, begun), check),
     );
     const succeeded = new Map<string, TopicEntry>();
     for (const [topicId, { name, partitions: all }] of topics) {
@@ -341,6 +338,14 @@ export class ShareStateOperations {
       if (this.lastOperations.get(groupId) === operation) this.lastOperations.delete(groupId);
     }
   }
+}
+
+/** In a partition that was added to a consumed topic, `latest` would skip the records before the first fetch. */
+function initialStartOffset(
+  { topicId }: SharePartitionKey,
+  { initialized }: Initialization,
+): number {
+  return initialized.has(topicId) ? 0 : UNINITIALIZED_START_OFFSET;
 }
 
 function withoutRecords<R>(response: R): CoordinatorResult<GroupRecord, R> {

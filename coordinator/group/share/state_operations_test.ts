@@ -41,6 +41,15 @@ Deno.test("share state: state that a delayed deletion removed is initialized aga
   assertEquals([starts, test.assigned("a")], [[7, -1], ["t-0", "t-1"]]);
 });
 
+Deno.test("share state: a partition that is added to a consumed topic starts at offset 0", async () => {
+  const test = withTopic();
+  await test.join("a");
+  test.setTopic("t", 3);
+  await test.heartbeat("a");
+  const starts = [0, 1, 2].map((index) => test.persister.stateOf(test.key("t", index)).startOffset);
+  assertEquals(starts, [-1, -1, 0]);
+});
+
 Deno.test("share state: leftover state with a higher epoch blocks neither a join nor a reset", async () => {
   const [joined, altered] = [withTopic(), withTopic()];
   for (const test of [joined, altered]) await test.persister.initialize(test.key("t", 0), 900, 3);

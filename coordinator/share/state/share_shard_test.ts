@@ -148,3 +148,28 @@ Deno.test("share coordinator: an idle key does not pin the records of short-live
   runtime.clock.advance(4 * INTERVAL_MS);
   assertEquals([pruned.at(-1), runtime.records.length], [4, 5]);
 });
+
+Deno.test("share coordinator: rejects negative epochs, except for a read that fences nothing", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  assertRejected(() => states.initialize(KEY, -1, 0), "INVALID_REQUEST");
+  assertRejected(() => states.write(KEY, ack(0, { leaderEpoch: -1 })), "INVALID_REQUEST");
+  assertRejected(() => states.write(KEY, ack(0, { stateEpoch: -1 })), "INVALID_REQUEST");
+  assertRejected(() => states.read(KEY, -2), "INVALID_REQUEST");
+  assertEquals(states.read(KEY, -1).records, []);
+});
+
+Deno.test("share coordinator: the summary does not depend on the order of two writes", () => {
+  const writes = [-1, 0, 1, 2].flatMap((startOffset) =>
+    [0, 1, 5].map((deliveryCompleteCount) => ack(9, { startOffset, deliveryCompleteCount }))
+  );
+  const summaryAfter = (...updates: StateUpdate[]) => {
+    const { runtime, states } = load();
+    runtime.run(states.initialize(KEY, 1, 0));
+    for (const update of updates) runtime.run(states.write(KEY, update));
+    return states.readSummary(KEY).response;
+  };
+  for (const a of writes) {
+    for (const b of writes) assertEquals(summaryAfter(a, b), summaryAfter(b, a));
+  }
+});

@@ -18,7 +18,10 @@ import { coordinatorKey } from "./keys.ts";
 import { mergeBatches } from "./merge.ts";
 import type { StateUsage } from "../../runtime/state_budget.ts";
 
-/** An epoch in a request that fences nothing and is not checked. */
+/**
+ * A read with this leader epoch fences nothing. Kafka 4.4 rejects it, but Takhin's nodes, including
+ * those of earlier versions, compute the lag with it.
+ */
 const NO_EPOCH = -1;
 const UNKNOWN_COUNT = -1;
 
@@ -88,9 +91,12 @@ function applyUpdate(value: ShareSnapshotValue, update: ShareUpdateValue): Share
   };
 }
 
-function requireValid({ partition }: SharePartitionKey): void {
-  if (partition >= 0) return;
-  throw new StateRequestError("INVALID_REQUEST", "The partition id cannot be a negative number.");
+/** The epochs of a request. */
+type Epochs = Partial<Pick<StateUpdate, "leaderEpoch" | "stateEpoch">>;
+
+function requireNonNegative(value: number, name: string): void {
+  if (value >= 0) return;
+  throw new StateRequestError("INVALID_REQUEST", `The ${name} cannot be a negative number.`);
 }
 
 function requireEpoch(
@@ -181,13 +187,22 @@ export class ShareStates implements StateUsage<ShareRecord> {
     throw new StateRequestError("UNKNOWN_TOPIC_OR_PARTITION");
   }
 
-  private find(key: SharePartitionKey): ShareState | undefined {
-    requireValid(key);
+  private find(
+    key: SharePartitionKey,
+    { leaderEpoch = 0, stateEpoch = 0 }: Epochs = {},
+  ): ShareState | undefined {
+    requireNonNegative(key.partition, "partition id");
+    requireNonNegative(leaderEpoch, "leader epoch");
+    requireNonNegative(stateEpoch, "state epoch");
     return this.states.get(coordinatorKey(key));
   }
 
-  private initialized(key: SharePartitionKey, operation: "Read" | "Write"): ShareState {
-    const state = this.find(key);
+  private initialized(
+    key: SharePartitionKey,
+    operation: "Read" | "Write",
+    epochs: Epochs,
+  ): ShareState {
+    const state = this.find(key, epochs);
     if (state !== undefined) return state;
     throw new StateRequestError(
       "INVALID_REQUEST",
@@ -196,7 +211,7 @@ export class ShareStates implements StateUsage<ShareRecord> {
   }
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): StateResult {
-    const state = this.find(key);
+    const state = this.find(key, { stateEpoch });
     if (state !== undefined) requireEpoch(stateEpoch, state.stateEpochMax, "FENCED_STATE_EPOCH");
     this.requirePartition(key);
     const timestamp = this.options.now();
@@ -214,7 +229,7 @@ export class ShareStates implements StateUsage<ShareRecord> {
   }
 
   read(key: SharePartitionKey, leaderEpoch: number): StateResult<StoredState> {
-    const state = this.initialized(key, "Read");
+    const state = this.initialized(key, "Read", leaderEpoch === NO_EPOCH ? {} : { leaderEpoch });
     requireEpoch(leaderEpoch, state.leaderEpochMax, "FENCED_LEADER_EPOCH");
     this.requirePartition(key);
     const { snapshotEpoch, stateEpoch, startOffset, deliveryCompleteCount, stateBatches } =
@@ -228,7 +243,7 @@ export class ShareStates implements StateUsage<ShareRecord> {
   }
 
   write(key: SharePartitionKey, update: StateUpdate): StateResult {
-    const state = this.initialized(key, "Write");
+    const state = this.initialized(key, "Write", update);
     requireEpoch(update.leaderEpoch, state.leaderEpochMax, "FENCED_LEADER_EPOCH");
     requireEpoch(update.stateEpoch, state.stateEpochMax, "FENCED_STATE_EPOCH");
     this.requirePartition(key);
@@ -240,9 +255,9 @@ export class ShareStates implements StateUsage<ShareRecord> {
     }
     const { value } = state;
     // A delayed write must not lower the start offset: the ranges below it have been discarded, so
-    // acknowledged records would be delivered again.
-    const isDelayed = update.startOffset !== UNINITIALIZED_START_OFFSET &&
-      update.startOffset < value.startOffset;
+    // acknowledged records would be delivered again. At the same start offset, the count only grows.
+    const isDelayed = (update.startOffset - value.startOffset ||
+      update.deliveryCompleteCount - value.deliveryCompleteCount) < 0;
     const { startOffset, deliveryCompleteCount } = isDelayed ? value : update;
     const record = this.recordOf(state, {
       snapshotEpoch: value.snapshotEpoch,

@@ -43,9 +43,9 @@ export const SHARE_DIFFERENCES: readonly KnownDifference[] = [
     reason: "the id of a topic that the client may not describe is omitted",
   },
   {
-    label: /^ReadShareGroupState(Summary)? .* merging: after write 7$/,
-    path: /\.startOffset$/,
-    reason: "a state write never lowers the start offset",
+    label: /^ReadShareGroupState .* merging: without a leader epoch$/,
+    path: /^results\[0\]\.partitions\[0\]\./,
+    reason: "a read with leader epoch -1 succeeds, because nodes compute the lag with it",
   },
   {
     label: /^ShareFetch .* fetching a missing topic id: (unknown|deleted)$/,

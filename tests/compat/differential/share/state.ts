@@ -25,6 +25,7 @@ const OPERATIONS = Object.keys(STATE_APIS) as Operation[];
 const LEVELS = [0, 1];
 const AVAILABLE = 0;
 const ACKNOWLEDGED = 2;
+const ARCHIVING = 3;
 const ARCHIVED = 4;
 
 type Range = readonly [first: number, last: number, state: number, count: number];
@@ -62,10 +63,12 @@ class State {
     return client.send(label, api, { groupId, topics: [{ topicId, partitions }], ...request });
   }
 
-  /** Reads the state without changing the leader epoch. */
+  /** A read with the stored leader epoch fences no leader. */
   async show(label: string): Promise<void> {
-    await this.send("read", label, { leaderEpoch: -1 });
-    await this.send("summary", label, { leaderEpoch: -1 });
+    const { client, groupId, topicId } = this;
+    const topics = [{ topicId, partitions: [{ partition: 0, leaderEpoch: -1 }] }];
+    const { results } = await client.send(label, ReadShareGroupStateSummary, { groupId, topics });
+    await this.send("read", label, { leaderEpoch: results[0]?.partitions[0].leaderEpoch ?? 0 });
   }
 }
 
@@ -113,6 +116,8 @@ async function validation(client: ScenarioClient): Promise<void> {
     await send("unknown topic", { topics: [{ topicId: UNKNOWN_ID, partitions }] });
     await send("several partitions", { topics: [{ topicId, partitions }] });
     await state.send(operation, "negative partition", { partition: -1 });
+    await state.send(operation, "negative epochs", { leaderEpoch: -2, stateEpoch: -2 });
+    await state.send(operation, "negative state epoch", { stateEpoch: -1 });
   }
 }
 
@@ -151,6 +156,7 @@ async function epochs(client: ScenarioClient): Promise<void> {
 async function merging(client: ScenarioClient): Promise<void> {
   const state = await State.create(client);
   await state.send("initialize", "first");
+  await state.send("read", "without a leader epoch", { leaderEpoch: -1 });
   const writes: object[] = [
     { ...batches([0, 9, AVAILABLE, 1]), deliveryCompleteCount: 0 },
     { ...batches([3, 5, ACKNOWLEDGED, 1]), deliveryCompleteCount: 3 },
@@ -160,6 +166,7 @@ async function merging(client: ScenarioClient): Promise<void> {
     { startOffset: 5, deliveryCompleteCount: 20 },
     { startOffset: -1, ...batches([2, 6, ARCHIVED, 2]) },
     { startOffset: 3 },
+    { startOffset: 5, deliveryCompleteCount: 2, ...batches([8, 12, ARCHIVING, 1]) },
     { startOffset: 25, ...batches([40, 40, ACKNOWLEDGED, 3]) },
     { startOffset: 50 },
   ];
