@@ -9,7 +9,11 @@ export const streamsGroupDescribe = apiHandler({
   async handle(request, context) {
     const { groups } = context.services;
     if (!groups.isStreamsProtocolEnabled) throw new KafkaError("UNSUPPORTED_VERSION");
-    const read = (id: string) => groups.readInSteps(id, ({ streams }) => streams.describe(id));
+    const read = (id: string) =>
+      groups.readInSteps(
+        id,
+        ({ streams }) => streams.describe(id, request.includeTopologyDescription),
+      );
     return { groups: await describeEachGroup(request, context, read) };
   },
   failed({ code: errorCode, message: errorMessage }, { groupIds }) {

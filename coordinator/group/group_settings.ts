@@ -7,7 +7,7 @@ import {
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { groupConfigText } from "../../config/group_config.ts";
 import type { GroupConfigName } from "../../config/group_configs.ts";
-import { numberOf } from "../../config/parse.ts";
+import { listOf, numberOf } from "../../config/parse.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -126,9 +126,25 @@ export class GroupSettings {
     return this.groupConfig(groupId, "streams.num.standby.replicas");
   }
 
+  streamsTaskOffsetIntervalMs(groupId: string): number {
+    return this.groupConfig(groupId, "streams.task.offset.interval.ms");
+  }
+
+  streamsAcceptableRecoveryLag(groupId: string): number {
+    return this.groupConfig(groupId, "streams.acceptable.recovery.lag");
+  }
+
+  streamsRackAwareTags(groupId: string): readonly string[] {
+    return listOf(this.groupText(groupId, "streams.rack.aware.assignment.tags"));
+  }
+
   private groupConfig(groupId: string, name: GroupConfigName): number {
+    return numberOf(this.groupText(groupId, name));
+  }
+
+  private groupText(groupId: string, name: GroupConfigName): string {
     const overrides = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
-    return numberOf(groupConfigText(name, overrides, this.config)!);
+    return groupConfigText(name, overrides, this.config)!;
   }
 
   get offsetMetadataBytesMax(): number {

@@ -19,7 +19,7 @@ interface EndpointPartitions {
 }
 
 /**
- * Returns one entry per endpoint. The threads of an instance share it, and the client would keep only
+ * Returns one entry per endpoint. The threads of an instance share it, and older clients keep only
  * the last of several entries. A task serves its partition of each input topic.
  * `INPUT_PARTITIONS_MAX` bounds the size of the result per replica of a task.
  */
@@ -33,10 +33,9 @@ export function partitionsByEndpoint(
     listPartitions(tasks).flatMap(({ topicId: subtopologyId, partitions }) => {
       const subtopology = topology.subtopologies.get(subtopologyId);
       return (subtopology === undefined ? [] : inputsOf(subtopology)).map((topic) => {
-        // As in Kafka, a smaller topic is limited by count, not by partition index.
         const count = topicsByName.get(topic)?.partitions.length ?? 0;
-        return { topic, partitions: partitions.slice(0, count) };
-      });
+        return { topic, partitions: partitions.filter((partition) => partition < count) };
+      }).filter((served) => served.partitions.length > 0);
     });
   const append = (list: ServedPartitions[], tasks: Assignment) => {
     if (!cache.has(tasks)) cache.set(tasks, partitionsOf(tasks));

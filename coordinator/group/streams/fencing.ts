@@ -2,6 +2,7 @@
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupEnvironment } from "../group_store.ts";
+import { emptyTargetRecords } from "../modern/epochs.ts";
 import { MemberTimeouts } from "../modern/member_timeouts.ts";
 import { memberTombstones } from "../modern/records.ts";
 import { MemberState, type StreamsMember } from "./member.ts";
@@ -36,7 +37,8 @@ export class Fencing extends MemberTimeouts<StreamsGroup, StreamsMember> {
     const { groupId, groupEpoch } = group;
     const records = [
       ...memberTombstones(group, member.memberId),
-      epochRecord(groupId, groupEpoch + 1, group),
+      epochRecord(group, groupEpoch + 1, group),
+      ...emptyTargetRecords(group, 1),
     ];
     const timeoutMs = this.env.settings.streamsSessionTimeoutMs(groupId);
     return { records, response, onCommitted: this.endSessions(groupId, [member], timeoutMs) };

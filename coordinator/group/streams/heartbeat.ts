@@ -11,28 +11,37 @@ import type {
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { fencedMemberEpoch, isValidMemberEpoch } from "../modern/epochs.ts";
+import { atEpoch } from "../modern/assignment.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { partitionsByEndpoint } from "./endpoints.ts";
 import type { Fencing } from "./fencing.ts";
-import { newMember, sameAssignmentState, sameMetadata, type StreamsMember } from "./member.ts";
+import {
+  sameAssignmentState,
+  sameAssignorMetadata,
+  sameEndpoint,
+  sameMetadata,
+  type StreamsMember,
+} from "./member.ts";
+import { existingMember, joiningMember, requireSender } from "./member_resolution.ts";
 import type { Rebalancing } from "./rebalancing.ts";
 import { reconcile } from "./reconciliation.ts";
 import { assignmentRecord, memberRecord, topologyRecord } from "./records.ts";
 import { StreamsGroup } from "./streams_group.ts";
 import {
   listTasks,
+  NO_TASKS,
   type OwnedTasks,
   ownedTasksOf,
   ownsExactly,
-  ownsOnlyTasks,
-  ROLES,
   sameTasks,
 } from "./tasks.ts";
 import type { ConfiguredTopology } from "./topology/configured_topology.ts";
 import { type Status, StatusCode } from "./topology/status.ts";
 import { type TopicInfo, Topology } from "./topology/topology.ts";
 import { abbreviate } from "./topology/topology_check.ts";
+
+/** Clients of earlier versions do not know this status. */
+const MISSING_CLIENT_TAGS_VERSION = 1;
 
 export interface HeartbeatResult {
   readonly response: StreamsGroupHeartbeatResponse & {
@@ -61,26 +70,30 @@ export class HeartbeatHandler {
 
   /**
    * Handles a request that has passed `checkStreamsGroupHeartbeat`. Throws GROUP_ID_NOT_FOUND,
-   * GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, INVALID_REQUEST or
-   * STREAMS_INVALID_TOPOLOGY.
+   * GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID,
+   * UNRELEASED_INSTANCE_ID, INVALID_REQUEST or STREAMS_INVALID_TOPOLOGY.
    */
   handle(origin: RequestOrigin, request: Request): CoordinatorResult<GroupRecord, HeartbeatResult> {
     const { groupId, memberId, memberEpoch } = request;
-    if (memberEpoch === MemberEpoch.LEAVE) return this.leave(request);
+    if (memberEpoch < MemberEpoch.JOIN) return this.leave(request);
     const records: GroupRecord[] = [];
     const isJoining = memberEpoch === MemberEpoch.JOIN;
     const group = isJoining ? this.groupToJoin(request, records) : this.requireGroup(groupId);
     const owned = ownedTasksOf(request);
     const before = isJoining
-      ? group.members.get(memberId) ?? newMember(memberId)
+      ? joiningMember(group, request, records)
       : existingMember(group, request, owned);
     const updated = applyRequest(before, origin, request);
-    const memberChanged = !sameMetadata(before.metadata, updated.metadata);
-    if (memberChanged) records.push(memberRecord(groupId, updated));
+    if (!sameMetadata(before.metadata, updated.metadata)) {
+      records.push(memberRecord(groupId, updated));
+    }
     const topology = resolveTopology(group, request, records);
     const inputs = this.rebalancing.currentInputs(group, topology);
     const { problem, missingTopics } = inputs.configured;
-    if (problem === null && owned !== null) checkOwnedTasks(owned, inputs.configured);
+    if (problem === null) checkOwnedTasks(request, inputs.configured);
+    if (isJoining) group.offsetReports.retain(group.members);
+    group.offsetReports.update(memberId, request);
+    const memberChanged = needsRebalance(group, request, before, updated);
     const groupEpoch = this.rebalancing.updateEpoch(group, inputs, memberChanged, records);
     const target = this.rebalancing.updateTarget(group, updated, groupEpoch, inputs, records);
     const after = reconcile(updated, { ...target, owned, owners: group.owners });
@@ -90,12 +103,23 @@ export class HeartbeatHandler {
     }
     this.fencing.restartSession(groupId, memberId);
     if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
-    const status = [staleTopology(after, topology), target.delay, problem, shutdownRequest(group)]
+    const tags = origin.version >= MISSING_CLIENT_TAGS_VERSION
+      ? missingTags(after, inputs.rackAwareTags)
+      : null;
+    const status = [
+      staleTopology(after, topology),
+      target.delay,
+      problem,
+      shutdownRequest(group),
+      tags,
+    ]
       .filter((each) => each !== null && each !== undefined);
     const response = {
       memberId,
       memberEpoch: after.memberEpoch,
       heartbeatIntervalMs: this.env.settings.streamsHeartbeatIntervalMs(groupId),
+      taskOffsetIntervalMs: this.env.settings.streamsTaskOffsetIntervalMs(groupId),
+      acceptableRecoveryLag: this.env.settings.streamsAcceptableRecoveryLag(groupId),
       status,
       ...this.assignmentFields(request, { group, topology, owned, before, after }),
     };
@@ -107,11 +131,14 @@ export class HeartbeatHandler {
     step: Step,
   ): Omit<StreamsGroupHeartbeatResponse, "status"> {
     const { group, topology, owned, before, after } = step;
-    const isChanged = request.memberEpoch === MemberEpoch.JOIN ||
-      !sameTasks(before.assigned, after.assigned);
-    if (isChanged && after.metadata.userEndpoint !== null) group.endpointInformationEpoch++;
+    const isChanged = !sameTasks(before.assigned, after.assigned);
+    const servesOtherTasks = isChanged && after.metadata.userEndpoint !== null;
+    if (servesOtherTasks || !sameEndpoint(before.metadata, after.metadata)) {
+      group.endpointInformationEpoch++;
+    }
     // A member that runs other tasks may have missed a response. Kafka would never repeat it.
-    const sendsTasks = isChanged || (owned !== null && !ownsExactly(owned, after.assigned));
+    const sendsTasks = request.memberEpoch === MemberEpoch.JOIN || isChanged ||
+      (owned !== null && !ownsExactly(owned, after.assigned));
     const { endpointInformationEpoch: epoch } = group;
     // A new group is created again when its records are replayed, and then starts at 0.
     const isStored = this.env.groups.find(group.groupId) === group;
@@ -121,7 +148,7 @@ export class HeartbeatHandler {
       partitionsByUserEndpoint: epoch === request.endpointInformationEpoch
         ? null
         : partitionsByEndpoint(
-          new Map(group.members).set(after.memberId, after).values(),
+          group.membersWith(after).values(),
           topology,
           this.env.context.image(),
           group.cache!.servedPartitions,
@@ -135,10 +162,13 @@ export class HeartbeatHandler {
     // The request also applies if the failing member has already been fenced.
     if (request.shutdownApplication && !group.isEmpty) group.shutdownRequestedBy ??= memberId;
     const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
-    return this.fencing.fence(group, group.requireMember(memberId), {
-      response,
-      missingTopics: [],
-    });
+    const result = { response, missingTopics: [] };
+    const member = requireSender(group, request);
+    if (memberEpoch === MemberEpoch.LEAVE) return this.fencing.fence(group, member, result);
+    // A static member keeps its tasks until its session expires. Epoch 0 is valid for its successor.
+    const assigned = { ...member.assigned, active: atEpoch(member.assigned.active, 0) };
+    const departed = { ...member, memberEpoch, assigned, pendingRevocation: NO_TASKS };
+    return { records: [assignmentRecord(groupId, departed)], response: result };
   }
 
   private requireGroup(groupId: string): StreamsGroup {
@@ -150,7 +180,10 @@ export class HeartbeatHandler {
    * A new group is stored when its first member's records are replayed. It replaces an empty classic
    * group, and keeps that group's offsets.
    */
-  private groupToJoin({ groupId, memberId }: Request, records: GroupRecord[]): StreamsGroup {
+  private groupToJoin(
+    { groupId, memberId, instanceId }: Request,
+    records: GroupRecord[],
+  ): StreamsGroup {
     const { groups, settings, context } = this.env;
     const found = groups.find(groupId);
     if (found === undefined) return new StreamsGroup(groupId);
@@ -160,7 +193,7 @@ export class HeartbeatHandler {
       return new StreamsGroup(groupId);
     }
     const group = requireStreamsGroup(this.env, groupId);
-    group.requireCapacity(memberId, settings.streamsSizeMax);
+    group.requireCapacity(memberId, settings.streamsSizeMax, instanceId);
     return group;
   }
 }
@@ -172,18 +205,21 @@ export function requireStreamsGroup({ groups }: GroupEnvironment, groupId: strin
   throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a streams group.`);
 }
 
-function existingMember(
+/** A static member can restart with another client ID, host or endpoint without a rebalance. */
+function needsRebalance(
   group: StreamsGroup,
-  { memberId, memberEpoch }: Request,
-  owned: OwnedTasks | null,
-): StreamsMember {
-  const member = group.requireMember(memberId);
-  const ownsOnlyAssigned = () => ownsOnlyTasks(owned, member.assigned);
-  if (isValidMemberEpoch(member, memberEpoch, ownsOnlyAssigned)) return member;
-  throw fencedMemberEpoch("streams", member, memberEpoch);
+  { memberId, instanceId }: Request,
+  before: StreamsMember,
+  after: StreamsMember,
+): boolean {
+  if (instanceId === null) return !sameMetadata(before.metadata, after.metadata);
+  const isReplacement = (group.staticMember(instanceId)?.memberId ?? memberId) !== memberId;
+  // Tasks would be lost if a running assignment gave them to the old ID, or if the new ID had its own.
+  if (isReplacement && (group.isAssigning || group.hasMember(memberId))) return true;
+  return !sameAssignorMetadata(before.metadata, after.metadata);
 }
 
-/** Applies a request to a member. Omitted fields keep their values. */
+/** Applies a request to a member. Omitted fields keep their values, except the endpoint in a join. */
 function applyRequest(
   member: StreamsMember,
   origin: RequestOrigin,
@@ -193,15 +229,17 @@ function applyRequest(
   const { rebalanceTimeoutMs, userEndpoint: endpoint } = request;
   // Nested structures are copied to drop their unknown tagged fields.
   const tags = request.clientTags?.map(({ key, value }) => ({ key, value }));
+  const retainedEndpoint = request.memberEpoch === MemberEpoch.JOIN ? null : before.userEndpoint;
   const metadata = {
     ...before,
+    instanceId: request.instanceId ?? before.instanceId,
     rackId: request.rackId ?? before.rackId,
     clientId: origin.clientId,
     clientHost: origin.clientHost,
     rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? before.rebalanceTimeoutMs : rebalanceTimeoutMs,
     topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
     processId: request.processId ?? before.processId,
-    userEndpoint: endpoint ? { host: endpoint.host, port: endpoint.port } : before.userEndpoint,
+    userEndpoint: endpoint ? { host: endpoint.host, port: endpoint.port } : retainedEndpoint,
     clientTags: tags?.sort((a, b) => a.key < b.key ? -1 : 1) ?? before.clientTags,
   };
   return { ...member, metadata };
@@ -230,8 +268,9 @@ function resolveTopology(group: StreamsGroup, request: Request, records: GroupRe
   return new Topology(sent);
 }
 
-function checkOwnedTasks(owned: OwnedTasks, { tasks }: ConfiguredTopology): void {
-  for (const { topicId: id, partitions } of ROLES.flatMap((role) => owned[role])) {
+function checkOwnedTasks(request: Request, { tasks }: ConfiguredTopology): void {
+  const lists = [request.activeTasks, request.standbyTasks, request.warmupTasks];
+  for (const { subtopologyId: id, partitions } of lists.flatMap((list) => list ?? [])) {
     const taskCount = tasks.get(id)?.taskCount;
     if (taskCount === undefined) {
       const message = `Subtopology ${abbreviate(id)} does not exist in the topology.`;
@@ -253,6 +292,19 @@ function staleTopology({ metadata }: StreamsMember, { epoch }: Topology): Status
     statusCode: StatusCode.STALE_TOPOLOGY,
     statusDetail: `The member's topology epoch ${metadata.topologyEpoch} is behind the group's ` +
       `topology epoch ${epoch}.`,
+  };
+}
+
+function missingTags({ metadata }: StreamsMember, required: string): Status | null {
+  if (required === "") return null;
+  const present = new Set(metadata.clientTags.map(({ key }) => key));
+  const missing = required.split(",").filter((tag) => !present.has(tag));
+  if (missing.length === 0) return null;
+  return {
+    statusCode: StatusCode.MISSING_CLIENT_TAGS,
+    statusDetail: "Missing required client tags for rack-aware standby assignment: " +
+      `[${abbreviate(missing.join(", "))}]. Configure them via 'client.tag.<tagKey>' in your ` +
+      "Streams config.",
   };
 }
 

@@ -21,10 +21,12 @@ export function checkStreamsGroupHeartbeat(request: StreamsGroupHeartbeatRequest
   rejectUnsupportedFeatures(request);
   requireNonBlank("MemberId", request.memberId);
   requireNonBlank("GroupId", request.groupId);
+  requireNonBlank("InstanceId", request.instanceId);
   requireNonBlank("RackId", request.rackId);
   if (memberEpoch === MemberEpoch.JOIN) checkJoin(request);
-  else if (memberEpoch === MemberEpoch.LEAVE_STATIC) throw invalid("InstanceId can't be null.");
-  else if (memberEpoch < MemberEpoch.LEAVE_STATIC) {
+  else if (memberEpoch === MemberEpoch.LEAVE_STATIC && request.instanceId === null) {
+    throw invalid("InstanceId can't be null.");
+  } else if (memberEpoch < MemberEpoch.LEAVE_STATIC) {
     throw invalid(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
   }
   const lists = [request.activeTasks, request.standbyTasks, request.warmupTasks];
@@ -34,15 +36,14 @@ export function checkStreamsGroupHeartbeat(request: StreamsGroupHeartbeatRequest
   if (memberEpoch !== MemberEpoch.JOIN && topology !== null) {
     throw invalid("Topology can only be provided when (re-)joining.");
   }
+  if (Math.max(request.taskOffsets?.length ?? 0, request.taskEndOffsets?.length ?? 0) > TASKS_MAX) {
+    throw invalid(`A member may report the offsets of at most ${TASKS_MAX} tasks.`);
+  }
   checkLimits(request);
 }
 
-/** These fields are in the protocol, but Kafka 4.3 does not implement them either. */
+/** Patterns are in the protocol, but Kafka 4.4 does not implement them either. */
 function rejectUnsupportedFeatures(request: StreamsGroupHeartbeatRequest): void {
-  if (request.instanceId !== null) throw invalid("Static membership is not yet supported.");
-  if (request.taskOffsets !== null) throw invalid("TaskOffsets are not supported yet.");
-  if (request.taskEndOffsets !== null) throw invalid("TaskEndOffsets are not supported yet.");
-  if (request.warmupTasks?.length) throw invalid("WarmupTasks are not supported yet.");
   if (request.topology?.subtopologies.some((each) => each.sourceTopicRegex.length > 0)) {
     throw invalid("Regular expressions for source topics are not supported yet.");
   }
@@ -61,9 +62,9 @@ function checkJoin(request: StreamsGroupHeartbeatRequest): void {
 }
 
 function checkLimits(
-  { activeTasks, standbyTasks, clientTags }: StreamsGroupHeartbeatRequest,
+  { activeTasks, standbyTasks, warmupTasks, clientTags }: StreamsGroupHeartbeatRequest,
 ): void {
-  for (const tasks of [activeTasks ?? [], standbyTasks ?? []]) {
+  for (const tasks of [activeTasks ?? [], standbyTasks ?? [], warmupTasks ?? []]) {
     const isTooLarge = tasks.length > SUBTOPOLOGIES_MAX ||
       tasks.reduce((sum, { partitions }) => sum + partitions.length, 0) > TASKS_MAX;
     if (!isTooLarge) continue;

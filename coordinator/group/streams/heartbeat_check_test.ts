@@ -29,10 +29,12 @@ Deno.test("streams heartbeat check: rejects unsupported, missing and oversized f
   const later = { memberEpoch: 1, topology: null };
   const tasks = (count: number) => [{ subtopologyId: "0", partitions: times(count, 0) }];
   assertRejected("INVALID_REQUEST", [
-    [{ instanceId: "i", memberId: "" }, /Static membership/],
-    [{ taskOffsets: [] }, /TaskOffsets/],
-    [{ taskEndOffsets: [] }, /TaskEndOffsets/],
-    [{ warmupTasks: tasks(1) }, /WarmupTasks are not supported/],
+    [{ instanceId: " " }, /InstanceId can't be empty/],
+    [
+      { taskOffsets: times(TASKS_MAX + 1, { subtopologyId: "0", partition: 0, offset: 0 }) },
+      /offsets of at most/,
+    ],
+    [{ warmupTasks: tasks(1) }, /WarmupTasks must be empty/],
     [{ topology: topologyOf({ sourceTopicRegex: ["t.*"] }) }, /Regular expressions/],
     [{ memberId: " " }, /MemberId/],
     [{ groupId: "" }, /GroupId/],

@@ -46,10 +46,20 @@ export function isReconciledTo(member: StreamsMember, targetEpoch: number): bool
 }
 
 export function sameMetadata(a: MemberMetadata, b: MemberMetadata): boolean {
-  return a.rackId === b.rackId && a.clientId === b.clientId && a.clientHost === b.clientHost &&
-    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs && a.topologyEpoch === b.topologyEpoch &&
-    a.processId === b.processId && a.userEndpoint?.host === b.userEndpoint?.host &&
-    a.userEndpoint?.port === b.userEndpoint?.port && a.clientTags.length === b.clientTags.length &&
+  return sameAssignorMetadata(a, b) && a.instanceId === b.instanceId && a.clientId === b.clientId &&
+    a.clientHost === b.clientHost && a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
+    sameEndpoint(a, b);
+}
+
+export function sameEndpoint(a: MemberMetadata, b: MemberMetadata): boolean {
+  return a.userEndpoint?.host === b.userEndpoint?.host &&
+    a.userEndpoint?.port === b.userEndpoint?.port;
+}
+
+/** Compares the fields that an assignment may depend on. */
+export function sameAssignorMetadata(a: MemberMetadata, b: MemberMetadata): boolean {
+  return a.rackId === b.rackId && a.topologyEpoch === b.topologyEpoch &&
+    a.processId === b.processId && a.clientTags.length === b.clientTags.length &&
     a.clientTags.every(({ key, value }, i) =>
       key === b.clientTags[i].key && value === b.clientTags[i].value
     );

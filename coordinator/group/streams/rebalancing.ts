@@ -17,6 +17,7 @@ import type { Topology } from "./topology/topology.ts";
 
 /** The most members, active tasks and standby tasks that a heartbeat assigns itself. */
 const FOREGROUND_SIZE_MAX = 1_000;
+const FOREGROUND_OFFSETS_MAX = 10_000;
 
 /** The assignor's inputs as they are now, which may be ahead of the group's records. */
 export interface CurrentInputs extends AssignmentInputs {
@@ -61,6 +62,7 @@ export class Rebalancing extends TargetAssignments<StreamsGroup, TargetTasks> {
       configured,
       validatedTopologyEpoch: configured.problem === null ? topology.epoch : NOT_VALIDATED,
       standbyReplicas: settings.streamsStandbyReplicas(group.groupId),
+      rackAwareTags: settings.streamsRackAwareTags(group.groupId).join(","),
     };
   }
 
@@ -74,10 +76,11 @@ export class Rebalancing extends TargetAssignments<StreamsGroup, TargetTasks> {
     const groupEpoch = updateGroupEpoch(group, {
       bump: memberChanged || inputs.validatedTopologyEpoch !== group.validatedTopologyEpoch ||
         inputs.standbyReplicas !== group.standbyReplicas ||
+        inputs.rackAwareTags !== group.rackAwareTags ||
         inputs.metadataHash !== group.metadataHash,
       nowMs: this.env.context.now(),
       metadataHash: () => inputs.metadataHash,
-      epochRecord: (epoch) => epochRecord(group.groupId, epoch, inputs),
+      epochRecord: (epoch) => epochRecord(group, epoch, inputs),
     }, records);
     if (groupEpoch > group.groupEpoch) this.onRebalance();
     return groupEpoch;
@@ -99,10 +102,10 @@ export class Rebalancing extends TargetAssignments<StreamsGroup, TargetTasks> {
       const delay = delayedBy("configured initial rebalance delay");
       return { targetEpoch, target: NO_TARGET_TASKS, delay };
     }
-    const stored = group.targetOf(member.memberId) ?? NO_TARGET_TASKS;
+    const stored = group.targetFor(member);
     if (assignmentEpoch >= groupEpoch) return { targetEpoch, target: stored };
     if (this.isDue(group, groupEpoch)) {
-      const members = new Map(group.members).set(member.memberId, member);
+      const members = group.membersWith(member);
       const targets = this.assign(group, groupEpoch, runOf(group, members, inputs), records);
       if (targets !== null) {
         return { targetEpoch: groupEpoch, target: targets.get(member.memberId)! };
@@ -155,19 +158,21 @@ function runOf(
   members: ReadonlyMap<string, StreamsMember>,
   { configured, standbyReplicas }: Pick<CurrentInputs, "configured" | "standbyReplicas">,
 ): AssignorRun<TargetTasks> {
-  const specs = Array.from(members.values(), ({ memberId, metadata: { processId } }) => ({
+  const specs = Array.from(members.values(), ({ memberId, metadata: { processId }, assigned }) => ({
     memberId,
     processId,
-    previous: group.targetOf(memberId) ?? NO_TARGET_TASKS,
+    previous: assigned,
+    taskOffsets: group.offsetReports.of(memberId).taskOffsets,
   }));
   const replicas = standbyReplicas ?? 0;
   let size = members.size;
   for (const { taskCount, isStateful } of configured.tasks.values()) {
     size += taskCount * (isStateful ? 1 + replicas : 1);
   }
+  const offsetCount = specs.reduce((sum, { taskOffsets }) => sum + taskOffsets.length, 0);
   return {
     memberIds: [...members.keys()],
-    isLarge: size > FOREGROUND_SIZE_MAX,
+    isLarge: size > FOREGROUND_SIZE_MAX || offsetCount > FOREGROUND_OFFSETS_MAX,
     steps: assignTasks(specs, configured.tasks, replicas),
   };
 }

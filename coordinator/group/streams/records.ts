@@ -11,8 +11,15 @@ import {
 } from "./tasks.ts";
 import { knownFieldsOf, type TopologyValue } from "./topology/topology.ts";
 
-/** The only assignment config. */
+/** The keys of the assignment configs. */
 export const STANDBY_REPLICAS_KEY = "num.standby.replicas";
+export const RACK_AWARE_TAGS_KEY = "rack.aware.assignment.tags";
+
+/** The state of Kafka's topology description plugin (KIP-1331), which Takhin only preserves. */
+export interface DescriptionEpochs {
+  readonly storedDescriptionTopologyEpoch: number;
+  readonly failedDescriptionTopologyEpoch: number;
+}
 
 /** The inputs of the assignor other than the members. A change bumps the group epoch. */
 export interface AssignmentInputs {
@@ -21,20 +28,24 @@ export interface AssignmentInputs {
   readonly validatedTopologyEpoch: number;
   /** Null if the group's last record does not have it. */
   readonly standbyReplicas: number | null;
+  /** The client tags that every member should have, comma-separated. */
+  readonly rackAwareTags: string;
 }
 
 export function epochRecord(
-  groupId: string,
+  { groupId, descriptionEpochs }: { groupId: string; descriptionEpochs: DescriptionEpochs },
   epoch: number,
-  { metadataHash, validatedTopologyEpoch, standbyReplicas }: AssignmentInputs,
+  { metadataHash, validatedTopologyEpoch, standbyReplicas, rackAwareTags }: AssignmentInputs,
 ): GroupRecord {
   return groupRecords.record("StreamsGroupMetadata", { groupId }, {
     epoch,
     metadataHash,
     validatedTopologyEpoch,
-    lastAssignmentConfigs: standbyReplicas === null
-      ? []
-      : [{ key: STANDBY_REPLICAS_KEY, value: String(standbyReplicas) }],
+    lastAssignmentConfigs: [
+      { key: STANDBY_REPLICAS_KEY, value: String(standbyReplicas ?? "") },
+      { key: RACK_AWARE_TAGS_KEY, value: rackAwareTags },
+    ].filter(({ value }) => value !== ""),
+    ...descriptionEpochs,
   });
 }
 

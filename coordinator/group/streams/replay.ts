@@ -3,7 +3,7 @@ import type { GroupRecord, GroupRecordOf } from "../../../protocol/group_records
 import type { GroupStore } from "../group_store.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { newMember } from "./member.ts";
-import { STANDBY_REPLICAS_KEY } from "./records.ts";
+import { RACK_AWARE_TAGS_KEY, STANDBY_REPLICAS_KEY } from "./records.ts";
 import { StreamsGroup } from "./streams_group.ts";
 import { NO_TASKS, targetTasksFromRecord, tasksFromRecord } from "./tasks.ts";
 import { Topology } from "./topology/topology.ts";
@@ -49,6 +49,10 @@ function replayMetadata(
   group.validatedTopologyEpoch = value.validatedTopologyEpoch;
   const replicas = value.lastAssignmentConfigs?.find(({ key }) => key === STANDBY_REPLICAS_KEY);
   group.standbyReplicas = replicas === undefined ? null : Number(replicas.value);
+  const tags = value.lastAssignmentConfigs?.find(({ key }) => key === RACK_AWARE_TAGS_KEY);
+  group.rackAwareTags = tags?.value ?? "";
+  const { storedDescriptionTopologyEpoch, failedDescriptionTopologyEpoch } = value;
+  group.descriptionEpochs = { storedDescriptionTopologyEpoch, failedDescriptionTopologyEpoch };
 }
 
 function replayAssignment(

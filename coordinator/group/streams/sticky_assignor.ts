@@ -5,14 +5,16 @@
  */
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
-import type { TargetTasks } from "./tasks.ts";
+import type { TaskOffset } from "./task_offsets.ts";
+import type { TargetTasks, Tasks } from "./tasks.ts";
 import type { SubtopologyTasks } from "./topology/configured_topology.ts";
 
 export interface AssignorMember {
   readonly memberId: string;
   /** Members are the stream threads of a process. */
   readonly processId: string;
-  readonly previous: TargetTasks;
+  readonly previous: Tasks | TargetTasks;
+  readonly taskOffsets?: readonly TaskOffset[];
 }
 
 interface Process {
@@ -31,12 +33,19 @@ interface Member {
   taskCount: number;
 }
 
+/** A member that has local state for a task. */
+interface StateHolder {
+  readonly member: Member;
+  readonly isStandby: boolean;
+  offset: number;
+}
+
 interface Task {
   readonly subtopologyId: string;
   readonly partition: number;
   readonly isStateful: boolean;
   previousOwner: Member | null;
-  previousStandbys: Member[] | null;
+  stateHolders: StateHolder[] | null;
   /** The process with the active task. */
   owner: Process | null;
   standbys: Process[] | null;
@@ -88,12 +97,7 @@ export function* assignTasks(
     const member: Member = { rank, process, active: new Map(), standby: new Map(), taskCount: 0 };
     process.members.push(member);
     members.set(spec.memberId, member);
-    forEachTask(spec.previous.active, tasks, (task) => task.previousOwner = member);
-    forEachTask(
-      spec.previous.standby,
-      tasks,
-      (task) => (task.previousStandbys ??= []).push(member),
-    );
+    addPreviousTasks(member, spec, tasks);
     yield;
   }
   if (members.size > 0) {
@@ -115,7 +119,7 @@ function* createTasks(
         partition,
         isStateful,
         previousOwner: null,
-        previousStandbys: null,
+        stateHolders: null,
         owner: null,
         standbys: null,
       });
@@ -126,15 +130,35 @@ function* createTasks(
   return tasks;
 }
 
+function addPreviousTasks(
+  member: Member,
+  { previous, taskOffsets = [] }: AssignorMember,
+  tasks: ReadonlyMap<string, readonly Task[]>,
+): void {
+  forEachTask(previous.active, tasks, (task) => task.previousOwner = member);
+  forEachTask(previous.standby, tasks, (task) => {
+    (task.stateHolders ??= []).push({ member, isStandby: true, offset: 0 });
+  });
+  for (const { subtopologyId, partition, offset } of taskOffsets) {
+    const task = tasks.get(subtopologyId)?.[partition];
+    if (task === undefined) continue;
+    const last = task.stateHolders?.at(-1);
+    if (last?.member === member) last.offset = offset;
+    else (task.stateHolders ??= []).push({ member, isStandby: false, offset });
+  }
+}
+
 /** Skips the tasks that no longer exist. */
 function forEachTask(
-  ids: TargetTasks["active"],
+  ids: AssignorMember["previous"]["active"],
   tasks: ReadonlyMap<string, readonly Task[]>,
   visit: (task: Task) => void,
 ): void {
   for (const [subtopologyId, partitions] of ids) {
     const list = tasks.get(subtopologyId) ?? [];
-    for (const partition of partitions) if (list[partition] !== undefined) visit(list[partition]);
+    for (const partition of partitions.keys()) {
+      if (list[partition] !== undefined) visit(list[partition]);
+    }
   }
 }
 
@@ -171,7 +195,7 @@ class TaskPlacement {
     }
     for (const task of this.byPartition) {
       if (task.owner !== null) continue;
-      this.keep(task, bestPreviousStandby(task), this.activeQuota);
+      this.keep(task, bestStateHolder(task), this.activeQuota);
       yield;
     }
     const queue = new MinHeap(this.processes, byProcessLoad);
@@ -189,7 +213,7 @@ class TaskPlacement {
     for (const task of this.byPartition.toReversed()) {
       while (needsReplica(task)) {
         const isKept = this.keep(task, task.previousOwner, this.totalQuota) ||
-          this.keep(task, bestPreviousStandby(task), this.totalQuota);
+          this.keep(task, bestStateHolder(task), this.totalQuota);
         if (!isKept) break;
       }
       yield;
@@ -238,12 +262,21 @@ class TaskPlacement {
   }
 }
 
-/** Returns the least loaded previous standby holder whose process does not have the task. */
-function bestPreviousStandby(task: Task): Member | null {
+const byFreshness = (a: StateHolder, b: StateHolder) =>
+  Number(b.isStandby) - Number(a.isStandby) || b.offset - a.offset;
+
+/**
+ * Returns the member with the most recent state whose process does not have the task. Older state
+ * wins only if both its member and its process are less loaded.
+ */
+function bestStateHolder(task: Task): Member | null {
   let best: Member | null = null;
-  for (const member of task.previousStandbys ?? []) {
+  for (const { member } of task.stateHolders?.sort(byFreshness) ?? []) {
     if (holds(member.process, task)) continue;
-    if (best === null || byMemberLoad(member, best) < 0) best = member;
+    best ??= member;
+    if (member.taskCount < best.taskCount && loadOf(member.process) < loadOf(best.process)) {
+      best = member;
+    }
   }
   return best;
 }

@@ -7,9 +7,10 @@ import { groupTombstones } from "../modern/records.ts";
 import type { ServedPartitionsCache } from "./endpoints.ts";
 import { isReconciledTo, type StreamsMember } from "./member.ts";
 import { checkCommit, checkFetch } from "./offset_checks.ts";
-import type { AssignmentInputs } from "./records.ts";
+import type { AssignmentInputs, DescriptionEpochs } from "./records.ts";
+import { TaskOffsetReports } from "./task_offsets.ts";
 import { TaskOwners } from "./task_owners.ts";
-import type { TargetTasks } from "./tasks.ts";
+import { NO_TARGET_TASKS, type TargetTasks } from "./tasks.ts";
 import type { ConfiguredTopology } from "./topology/configured_topology.ts";
 import type { Topology } from "./topology/topology.ts";
 
@@ -32,6 +33,11 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TargetTasks>
   topology: Topology | null = null;
   validatedTopologyEpoch = NOT_VALIDATED;
   standbyReplicas: number | null = null;
+  rackAwareTags = "";
+  descriptionEpochs: DescriptionEpochs = {
+    storedDescriptionTopologyEpoch: -1,
+    failedDescriptionTopologyEpoch: -1,
+  };
   /** Whether a member's target was stored after the assignment epoch. Compaction keeps that order. */
   hasNewerTargets = false;
   readonly owners = new TaskOwners();
@@ -46,8 +52,9 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TargetTasks>
   } | null = null;
   /** The member that has requested that all instances shut down. */
   shutdownRequestedBy: string | null = null;
-  /** Incremented when the tasks of a member with an endpoint change. */
+  /** Incremented when a member's endpoint, or the tasks that it serves, change. */
   endpointInformationEpoch = 0;
+  readonly offsetReports = new TaskOffsetReports();
 
   /** The configured topology of the group epoch, or null if no heartbeat has computed it yet. */
   get configured(): ConfiguredTopology | null {
@@ -62,11 +69,31 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TargetTasks>
     return isStable ? "Stable" : "Reconciling";
   }
 
+  /** Returns the members with this one added, or in place of the one with its member ID or instance ID. */
+  membersWith(member: StreamsMember): ReadonlyMap<string, StreamsMember> {
+    const members = new Map(this.members);
+    const storedId = this.storedIdOf(member);
+    if (storedId !== member.memberId) members.delete(storedId);
+    return members.set(member.memberId, member);
+  }
+
+  /** Like `targetOf`, but a static member gets the target of the member that it replaces. */
+  targetFor(member: StreamsMember): TargetTasks {
+    return this.targetOf(this.storedIdOf(member)) ?? NO_TARGET_TASKS;
+  }
+
+  private storedIdOf({ memberId, metadata }: StreamsMember): string {
+    return this.staticMember(metadata.instanceId)?.memberId ?? memberId;
+  }
+
   usesAnyTopic(names: ReadonlySet<string>): boolean {
     return this.topology !== null && !this.topology.requiredTopics.isDisjointFrom(names);
   }
 
   protected onMemberChanged(before: StreamsMember | null, after: StreamsMember | null): void {
+    const { memberId } = (before ?? after)!;
+    this.updateInstanceId(memberId, before?.metadata.instanceId, after?.metadata.instanceId);
+    if (after === null) this.offsetReports.delete(memberId);
     if (before !== null) this.countTasks(before, -1);
     if (after !== null) this.countTasks(after, 1);
     if (this.isEmpty) this.shutdownRequestedBy = null;

@@ -27,6 +27,9 @@ type DescribedGroup = NonNullable<StreamsGroupDescribeResponse["groups"]>[number
 /** Leaves half of the 32-bit range for increments. */
 const FIRST_ENDPOINT_EPOCH_MAX = 2 ** 30;
 
+/** The status of a topology description (KIP-1331) on a broker without a plugin. */
+const DESCRIPTION_NOT_STORED = 1;
+
 export class StreamsGroups {
   private readonly fencing: Fencing;
   private readonly heartbeats: HeartbeatHandler;
@@ -55,9 +58,11 @@ export class StreamsGroups {
   }
 
   /** Describes a group. The result has GROUP_ID_NOT_FOUND if there is no such streams group. */
-  *describe(groupId: string): Steps<DescribedGroup> {
+  *describe(groupId: string, includeTopologyDescription = false): Steps<DescribedGroup> {
     try {
-      return yield* describeGroup(requireStreamsGroup(this.env, groupId));
+      const group = yield* describeGroup(requireStreamsGroup(this.env, groupId));
+      if (!includeTopologyDescription) return group;
+      return { ...group, topologyDescriptionStatus: DESCRIPTION_NOT_STORED };
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return { groupId, errorCode: codeOf(error), errorMessage: error.message };
@@ -96,12 +101,21 @@ function* describeGroup(group: StreamsGroup): Steps<DescribedGroup> {
   const topology = describeTopology(group);
   const members = yield* mapInSteps([...group.members.values()], (member) => ({
     ...member.metadata,
+    ...group.offsetReports.of(member.memberId),
     memberId: member.memberId,
     memberEpoch: member.memberEpoch,
     assignment: listTasks(member.assigned),
     targetAssignment: listTasks(group.targetOf(member.memberId) ?? NO_TARGET_TASKS),
   }));
-  return { groupId, groupState, groupEpoch, assignmentEpoch, topology, members };
+  return {
+    groupId,
+    groupState,
+    groupEpoch,
+    assignmentEpoch,
+    topology,
+    members,
+    assignorName: "sticky",
+  };
 }
 
 /** Internal topics have their derived partition counts once the topology is ready. */

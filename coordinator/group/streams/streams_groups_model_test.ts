@@ -12,6 +12,7 @@ const HISTORIES = 20;
 const EVENTS = 150;
 const SESSION_MS = 45_000;
 const CONVERGENCE_ROUNDS = 12;
+const REJOIN_ERRORS = ["FENCED_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "UNRELEASED_INSTANCE_ID"];
 
 /** Subtopology 0 is stateless and has a task per source partition. Subtopology 1 has 3 tasks. */
 const TOPOLOGY = topologyOf({ sourceTopics: ["in"], repartitionSinkTopics: ["words"] }, {
@@ -48,6 +49,11 @@ class Thread {
 
   get memberId(): string {
     return `${this.name}-${this.joins}`;
+  }
+
+  /** The first thread of each process is a static member. */
+  get instanceId(): string | null {
+    return this.name.endsWith("1") ? this.name : null;
   }
 
   /** A restarted thread has a new member ID, and a fenced one keeps its ID. */
@@ -112,12 +118,12 @@ class Model {
   }
 
   private heartbeat(thread: Thread, losesResponse = false): void {
-    const { memberId, epoch: memberEpoch, processId, running } = thread;
+    const { memberId, epoch: memberEpoch, processId, instanceId, running } = thread;
     try {
       const response = this.test.heartbeat(
         memberEpoch === 0
-          ? { ...joinFields(memberId, TOPOLOGY), processId }
-          : { memberId, memberEpoch, ...running, warmupTasks: [] },
+          ? { ...joinFields(memberId, TOPOLOGY), processId, instanceId }
+          : { memberId, memberEpoch, instanceId, ...running, warmupTasks: [] },
       );
       this.seen.add(this.test.group.stateName);
       if (losesResponse) return;
@@ -128,7 +134,7 @@ class Model {
       if (!(error instanceof KafkaError)) throw error;
       this.seen.add(error.errorName);
       if (error.errorName === "MESSAGE_TOO_LARGE") return;
-      assert(["FENCED_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID"].includes(error.errorName), error.message);
+      assert(REJOIN_ERRORS.includes(error.errorName), error.message);
       thread.reset(false);
     }
   }
@@ -142,9 +148,10 @@ class Model {
   }
 
   private leave(thread: Thread): void {
-    const { memberId } = thread;
+    const { memberId, instanceId } = thread;
+    const memberEpoch = instanceId === null ? -1 : -2;
     thread.reset(true);
-    if (this.isMember(memberId)) this.test.heartbeat({ memberId, memberEpoch: -1 });
+    if (this.isMember(memberId)) this.test.heartbeat({ memberId, instanceId, memberEpoch });
   }
 
   private isMember(memberId: string): boolean {
@@ -213,7 +220,7 @@ Deno.test("streams group model: no task is held twice, all are eventually assign
   const seen = new Set<string>();
   runHistories(seen);
   const states = ["NotReady", "Assigning", "Reconciling", "Stable"];
-  const errors = ["FENCED_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "MESSAGE_TOO_LARGE"];
+  const errors = [...REJOIN_ERRORS, "MESSAGE_TOO_LARGE"];
   assertEquals(seen, new Set([...states, ...errors]));
 });
 

@@ -3,12 +3,14 @@ import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { groupRecords } from "../../../protocol/group_records/mod.ts";
 import { groupFilter } from "../group_filter.ts";
+import { REPORTS_BYTES_MAX } from "./task_offsets.ts";
 import { assertLoadableByKafka } from "./testing/kafka_replay.ts";
 import { ORIGIN, TestStreamsGroups } from "./testing/test_streams_groups.ts";
 import {
   type HeartbeatFields,
   joinFields,
   NO_OWNED_TASKS,
+  topicInfo,
   topologyOf,
 } from "./testing/topologies.ts";
 import { StatusCode } from "./topology/status.ts";
@@ -276,4 +278,93 @@ Deno.test("streams group: an endpoint epoch from before a failover is not mistak
   beat("b");
   const [served] = beat("a", { endpointInformationEpoch }).partitionsByUserEndpoint ?? [];
   assertEquals(served?.activePartitions, [{ topic: "in", partitions: [1] }]);
+});
+
+Deno.test("streams group: a static member restarts without a rebalance, even if the group is full", () => {
+  const { test, join, beat } = setUp({ "group.streams.max.size": "1" });
+  const instance = { instanceId: "i", processId: "p" };
+  join("a", { ...instance, userEndpoint: { host: "old", port: 1 } });
+  assertEquals(rejection(() => join("b", instance)), "UNRELEASED_INSTANCE_ID");
+  beat("a", { ...instance, memberEpoch: -2 });
+  test.restart();
+  const { memberEpoch, activeTasks, partitionsByUserEndpoint } = join("b", instance);
+  assertEquals([memberEpoch, activeTasks, partitionsByUserEndpoint], [2, tasks(0, 1), []]);
+  assertEquals(rejection(() => beat("b", { ...instance, memberId: "a" })), "FENCED_INSTANCE_ID");
+  assertEquals(rejection(() => beat("b", { instanceId: "j" })), "UNKNOWN_MEMBER_ID");
+  beat("b", { ...instance, memberEpoch: -2 });
+  const moved = join("c", { ...instance, processId: "q" });
+  assertEquals([moved.memberEpoch, moved.activeTasks], [3, tasks(0, 1)]);
+  beat("c", { ...instance, memberEpoch: -2 });
+  test.advance(45_000);
+  assertEquals([test.group.stateName, test.group.assignmentEpoch], ["Empty", 4]);
+  assertLoadableByKafka(test.runtime.records);
+});
+
+Deno.test("streams group: a task changes its role without leaving its member", () => {
+  const { test, join, beat } = setUp({ "group.streams.num.standby.replicas": "1" });
+  const topology = topologyOf({ sourceTopics: ["in"], stateChangelogTopics: [topicInfo("log")] });
+  test.setTopic("log", 2);
+  for (const id of ["a", "b"]) join(id, { topology });
+  const demoted = beat("a");
+  assertEquals([demoted.activeTasks, demoted.standbyTasks], [tasks(0), tasks(1)]);
+  assertEquals(beat("b").activeTasks, undefined);
+  beat("a", { ...owning(0), standbyTasks: tasks(1) });
+  beat("b", { memberEpoch: -1 });
+  const promoted = beat("a");
+  assertEquals([promoted.activeTasks, promoted.standbyTasks], [tasks(0, 1), []]);
+});
+
+Deno.test("streams group: reported offsets are described and bounded, and attract their tasks", () => {
+  const { test, join, beat } = setUp({ "group.streams.initial.rebalance.delay.ms": "3000" });
+  const at = (partition: number, offset: number) => ({ subtopologyId: "0", partition, offset });
+  const described = () => runToCompletion(test.shard.streams.describe("group")).members![0];
+  join("a");
+  beat("a", { taskOffsets: [at(1, 5), at(0, 5)] });
+  beat("a", { taskEndOffsets: [at(0, 9)] });
+  join("b", { taskOffsets: [at(0, 8), at(7, 1)] });
+  test.advance(3_000);
+  assertEquals([beat("a").activeTasks, beat("b").activeTasks], [tasks(1), tasks(0)]);
+  assertEquals(
+    rejection(() => beat("a", { taskOffsets: [at(0, 1), at(0, 2)] })),
+    "INVALID_REQUEST",
+  );
+  assertEquals(described().taskOffsets, [at(0, 5), at(1, 5)]);
+  assertEquals(described().taskEndOffsets, [at(0, 9)]);
+  beat("a", { taskOffsets: [{ ...at(0, 1), subtopologyId: "x".repeat(REPORTS_BYTES_MAX) }] });
+  assertEquals(described().taskOffsets, []);
+});
+
+Deno.test("streams group: missing rack-aware tags are reported from version 1 on", () => {
+  const { test, join, beat } = setUp();
+  join("a");
+  test.restart({ "group.streams.rack.aware.assignment.tags": "zone" });
+  assertEquals(codes(beat("a")), [StatusCode.MISSING_CLIENT_TAGS]);
+  test.restart();
+  assertEquals([codes(test.heartbeat({ memberEpoch: 3 }, 0)), test.group.groupEpoch], [[], 3]);
+  assertEquals(codes(beat("a", { clientTags: [{ key: "zone", value: "1" }] })), []);
+});
+
+Deno.test("streams group: the epochs of Kafka's topology description plugin survive rebalances", () => {
+  const { test, join, beat } = setUp();
+  const epochs = { storedDescriptionTopologyEpoch: 3, failedDescriptionTopologyEpoch: 4 };
+  test.runtime.records.push(
+    groupRecords.record("StreamsGroupMetadata", { groupId: "group" }, { epoch: 1, ...epochs }),
+  );
+  test.restart();
+  join("a");
+  beat("a", { memberEpoch: -1 });
+  test.compact();
+  test.restart();
+  assertEquals(test.group.descriptionEpochs, epochs);
+});
+
+Deno.test("streams group: an endpoint serves only partitions that exist", () => {
+  const { test, join, beat } = setUp();
+  const topology = topologyOf({ sourceTopics: ["in", "small"] });
+  test.setTopic("small", 1);
+  join("a", { topology });
+  join("b", { topology, userEndpoint: { host: "b", port: 1 } });
+  beat("a", owning(0));
+  const [{ activePartitions }] = beat("b").partitionsByUserEndpoint!;
+  assertEquals(activePartitions, [{ topic: "in", partitions: [1] }]);
 });

@@ -42,12 +42,16 @@ export class TaskOwners {
     else this.byProcess.set(processId, held);
   }
 
+  hasActiveOwner(id: string, partition: number): boolean {
+    return this.active.has(id, partition);
+  }
+
   /**
    * A task has one active owner. A process has one state directory per task, so it can hold the task
    * in only one role, on one thread.
    */
   isAvailable(role: keyof Tasks, processId: string, id: string, partition: number): boolean {
-    if (role === "active" && this.active.has(id, partition)) return false;
+    if (role === "active" && this.hasActiveOwner(id, partition)) return false;
     return this.byProcess.get(processId)?.has(id, partition) !== true;
   }
 }

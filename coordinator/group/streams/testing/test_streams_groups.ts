@@ -86,10 +86,10 @@ export class TestStreamsGroups {
     for (const { name, partitions } of this.missingTopics) this.setTopic(name, partitions);
   }
 
-  heartbeat(fields: HeartbeatFields): HeartbeatResult["response"] {
+  heartbeat(fields: HeartbeatFields, version = 1): HeartbeatResult["response"] {
     const request = heartbeatOf(fields);
     checkStreamsGroupHeartbeat(request);
-    const result = this.runtime.run(this.shard.streams.heartbeat(ORIGIN, request));
+    const result = this.runtime.run(this.shard.streams.heartbeat({ ...ORIGIN, version }, request));
     this.missingTopics = result.missingTopics;
     return result.response;
   }
