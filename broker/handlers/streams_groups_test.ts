@@ -11,6 +11,7 @@ import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts"
 import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
 import { StreamsGroupDescribe } from "../../protocol/messages/89_streams_group_describe.ts";
+import { StreamsGroupTopologyDescriptionUpdate } from "../../protocol/messages/93_streams_group_topology_description_update.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
@@ -93,4 +94,26 @@ Deno.test("streams groups: a changelog inherits the encryption of its source", a
   await join(client, "g");
   const { log } = await waitFor(() => node.broker["services"].replicas.find("g-log", 0));
   assertEquals(log.config.encrypted, true);
+});
+
+Deno.test("streams groups: topology descriptions are not requested, accepted or stored", async () => {
+  await using node = await TestBroker.start(CONFIG);
+  const client = await node.connect();
+  await prepare(client);
+  const fields = { groupId: "g", ...joinFields("m", topologyOf({ sourceTopics: ["in"] })) };
+  const joined = await client.request(StreamsGroupHeartbeat, 1, fields);
+  assertEquals(
+    [joined.topologyDescriptionRequired, joined.taskOffsetIntervalMs, joined.acceptableRecoveryLag],
+    [false, 60_000, 10_000],
+  );
+  const update = await client.request(StreamsGroupTopologyDescriptionUpdate, 0, { groupId: "g" });
+  assertEquals(update.errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  const { groups } = await client.request(StreamsGroupDescribe, 1, {
+    groupIds: ["g", "unknown"],
+    includeTopologyDescription: true,
+  });
+  assertEquals(
+    groups.map((group) => [group.topologyDescriptionStatus, group.assignorName]),
+    [[1, "sticky"], [0, null]],
+  );
 });

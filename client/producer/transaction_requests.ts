@@ -28,9 +28,6 @@ const ADD_PARTITIONS_VERSION_MAX = 3;
 /** Version 6 is for two-phase commit (KIP-939), and is unstable. */
 const INIT_PRODUCER_ID_VERSION_MAX = 5;
 
-/** Later versions identify topics by ID (KIP-1319), but callers pass offsets by topic name. */
-const TXN_OFFSET_COMMIT_VERSION_MAX = 5;
-
 /** Throws the most specific of a response's errors. */
 function requireAllSucceeded(results: readonly { name: string; errorCode: number }[]): void {
   const failed = results.filter(({ errorCode }) =>

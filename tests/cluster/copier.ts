@@ -22,6 +22,9 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import { sleep } from "../support/sleep.ts";
 
+/** The last version of TxnOffsetCommit that identifies topics by name. */
+const TOPIC_NAMES_VERSION_MAX = 5;
+
 const GROUP = "copier";
 const TRANSACTIONAL_ID = "copier";
 const TRANSACTION_MS_MAX = 10_000;
@@ -99,6 +102,7 @@ export class Copier {
     keyType: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
+    versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
     const { client } = this.options;
     const coordinatorKeys = [keyType === GROUP_KEY ? GROUP : TRANSACTIONAL_ID];
@@ -106,7 +110,7 @@ export class Copier {
     const [{ errorCode, nodeId: id, host, port }] = coordinators;
     requireNoError(errorCode);
     const node: Node = { id, host, port };
-    return await client.sendToNode(node, api, body);
+    return await client.sendToNode(node, api, body, versionMax);
   }
 
   private async initialize(): Promise<void> {
@@ -161,7 +165,7 @@ export class Copier {
           committedMetadata: "",
         })),
       }],
-    });
+    }, TOPIC_NAMES_VERSION_MAX);
     for (const { errorCode } of topics[0].partitions) requireNoError(errorCode);
     const committed = random.fraction() * ABORT_EVERY >= 1;
     const response = await this.requestCoordinator(TRANSACTION_KEY, EndTxn, { ...ids, committed });

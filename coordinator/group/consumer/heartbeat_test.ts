@@ -143,6 +143,7 @@ Deno.test("heartbeat: the last member leaving bumps the epoch and empties the gr
     "TargetAssignmentMember",
     "MemberMetadata",
     "Metadata",
+    "TargetAssignmentMetadata",
   ]);
   assertEquals(test.group().state, "Empty");
   assertEquals(test.group().groupEpoch, 3);

@@ -179,7 +179,7 @@ Deno.test("patterns: are resolved in chunks so that other commands can run", () 
   }
   // The first member's pattern is resolved alone, and all patterns ten seconds later.
   test.advance(10_001);
-  test.heartbeat({ memberId: "m0", memberEpoch: 1 });
+  test.heartbeat({ memberId: "m0", memberEpoch: 2 });
   let chunks = 0;
   const { timers } = test.runtime.context;
   const schedule = timers.schedule.bind(timers);

@@ -139,3 +139,20 @@ Deno.test("static member: leaving completes its pending revocations", () => {
   const all = ["a2", "b2", "c"].flatMap((memberId) => assignedTo(test, memberId));
   assertEquals(all.sort(), [0, 1, 2, 3]);
 });
+
+Deno.test("static member: can rejoin a full group", () => {
+  const test = new TestConsumerGroups({ "group.consumer.max.size": "1" });
+  test.join("a", { instanceId: "i" });
+  leaveTemporarily(test);
+  assertEquals(errorOf(() => test.join("b", { instanceId: "j" })), "GROUP_MAX_SIZE_REACHED");
+  assertEquals(test.join("a2", { instanceId: "i" }).memberId, "a2");
+});
+
+Deno.test("static member: causes a rebalance only if it changes the group's assignor", () => {
+  for (const [serverAssignor, groupEpoch] of [["uniform", 3], ["range", 4]] as const) {
+    const test = withStaticMembers();
+    leaveTemporarily(test);
+    test.join("a2", { instanceId: "i", serverAssignor });
+    assertEquals(test.group().groupEpoch, groupEpoch);
+  }
+});

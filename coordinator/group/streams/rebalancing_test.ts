@@ -2,7 +2,12 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import { assertLoadableByKafka } from "./testing/kafka_replay.ts";
 import { TestStreamsGroups } from "./testing/test_streams_groups.ts";
-import { type HeartbeatFields, joinFields, topologyOf } from "./testing/topologies.ts";
+import {
+  type HeartbeatFields,
+  joinFields,
+  NO_OWNED_TASKS,
+  topologyOf,
+} from "./testing/topologies.ts";
 import { StatusCode } from "./topology/status.ts";
 
 const TASKS = 1_200;
@@ -16,7 +21,8 @@ function setUp() {
   Object.assign(test.runtime.context, {
     writeInBackground: (parts: Iterable<GroupRecord[]>) => started.push(parts[Symbol.iterator]()),
   });
-  const join = (memberId: string) => test.heartbeat(joinFields(memberId, TOPOLOGY));
+  const join = (memberId: string, rest: HeartbeatFields = {}) =>
+    test.heartbeat({ ...joinFields(memberId, TOPOLOGY), ...rest });
   const beat = (memberId: string, rest: HeartbeatFields = {}) => {
     const { memberEpoch } = test.group.requireMember(memberId);
     return test.heartbeat({ memberId, memberEpoch, ...rest });
@@ -74,6 +80,7 @@ Deno.test("streams assignment: a revocation is accepted while the next target is
   assertEquals([acknowledged.memberEpoch, acknowledged.activeTasks], [3, undefined]);
   assertEquals(beat("b").activeTasks, undefined);
   assign();
+  beat("a", { ...NO_OWNED_TASKS, activeTasks: beat("a").activeTasks } as HeartbeatFields);
   assertEquals(beat("b").activeTasks![0].partitions!.length, TASKS / 3);
   assertEquals(test.group.requireMember("b").memberEpoch, 4);
 });
@@ -88,4 +95,26 @@ Deno.test("streams assignment: nothing is stored for a group that was deleted in
   assertLoadableByKafka(test.runtime.records);
   test.compact();
   assertEquals(test.runtime.records.filter(({ value }) => value !== null), []);
+});
+
+Deno.test("streams assignment: a static member that is replaced during an assignment gets its tasks", () => {
+  const { join, beat, assign, targetSize } = setUp();
+  const instance = { instanceId: "i", processId: "p" };
+  join("b", instance);
+  assign(() => targetSize("a") === TASKS / 2);
+  beat("b", { ...instance, memberEpoch: -2 });
+  join("c", instance);
+  assign();
+  beat("c");
+  assign();
+  assertEquals(targetSize("c"), TASKS / 2);
+});
+
+Deno.test("streams assignment: the assignment epoch of an emptied group does not move back", () => {
+  const { test, join, beat, assign, targetSize } = setUp();
+  join("b");
+  assign(() => targetSize("a") === TASKS / 2);
+  for (const memberId of ["a", "b"]) beat(memberId, { memberEpoch: -1 });
+  assign();
+  assertEquals(test.group.assignmentEpoch, test.group.groupEpoch);
 });
