@@ -444,6 +444,18 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/cluster/members.ts")).clusterUnregister,
   },
   {
+    name: "cluster features",
+    summary: "Show the cluster's feature levels, such as metadata.version",
+    isReadOnly: true,
+    load: async () => (await import("./commands/cluster/features.ts")).clusterFeatures,
+  },
+  {
+    name: "cluster upgrade-features",
+    summary: "Raise the cluster's feature levels to those of a Kafka release",
+    isDestructive: true,
+    load: async () => (await import("./commands/cluster/features.ts")).clusterUpgradeFeatures,
+  },
+  {
     name: "cluster recover",
     summary: "Make one controller the only voter after a permanent loss of quorum",
     isDestructive: true,

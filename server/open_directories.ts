@@ -19,7 +19,15 @@ import {
   type MetadataRecord,
 } from "../protocol/metadata_records/mod.ts";
 import { bootstrapRecords } from "../cluster/controller/bootstrap.ts";
-import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT, snapshotBytes } from "../raft/log/snapshot.ts";
+import { requireSupportedDirectory } from "../cluster/metadata/supported_directory.ts";
+import { liveSegments } from "../raft/log/quarantine.ts";
+import {
+  BOOTSTRAP_FILE,
+  BOOTSTRAP_SNAPSHOT,
+  readSnapshot,
+  snapshotBytes,
+  snapshotPath,
+} from "../raft/log/snapshot.ts";
 import { readBackedUp } from "../storage/backed_up_file.ts";
 import {
   DirectoryUnusableError,
@@ -33,6 +41,8 @@ import {
   readMetaProperties,
   writeMetaProperties,
 } from "../storage/manager/meta_properties.ts";
+import { isUnreadable } from "../storage/checked_file.ts";
+import { MalformedFileError } from "../storage/text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 
 /** Used if neither the configuration nor a directory specifies a node ID. */
@@ -106,6 +116,7 @@ class DirectoryOpener {
     const { files } = options;
     const paths = [...new Set([...logDirs, metadataLogDir])];
     requireDistinctPaths(paths, files);
+    this.attempt(metadataLogDir, () => requireSupportedDirectory(files, metadataLogDir));
     const directories = paths.flatMap((path) =>
       this.attempt(path, () => this.openDirectory(path)) ?? []
     );
@@ -330,6 +341,8 @@ function readBootstrap(
   { files, nowMs, release, initialRecords }: OpenOptions,
   directory: string,
 ): MetadataRecord[] {
+  const formatted = readBootstrapSnapshot(files, joinPath(directory, METADATA_LOG));
+  if (formatted.length > 0) return formatted.map(decodeMetadataRecord);
   const path = joinPath(directory, BOOTSTRAP_FILE);
   const stored = readBackedUp(files, path, BOOTSTRAP_SNAPSHOT);
   if (stored !== null) return stored.values.map(decodeMetadataRecord);
@@ -339,4 +352,17 @@ function readBootstrap(
     files.writeFileAtomic(path, snapshotBytes(records.map(encodeMetadataRecord), nowMs), true);
   }
   return records;
+}
+
+/** From Kafka 4.4, `kafka-storage format` stores the bootstrap records in the snapshot at offset 0. */
+function readBootstrapSnapshot(files: FileSystem, log: string): Uint8Array[] {
+  const path = snapshotPath(log, { endOffset: 0, epoch: 0 });
+  try {
+    return files.exists(path) ? readSnapshot(files, path).values : [];
+  } catch (error) {
+    if (!(error instanceof MalformedFileError) && !isUnreadable(error)) throw error;
+    // A cluster that has started no longer needs them, and recovery reports the damage.
+    if (liveSegments(files, log).some((segment) => files.status(segment)!.size > 0)) return [];
+    throw error;
+  }
 }

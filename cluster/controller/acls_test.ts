@@ -2,8 +2,9 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { createAcl } from "../../security/testing/acls.ts";
-import { requestOf, TestController } from "../testing/test_controller.ts";
+import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { createAcls, deleteAcls } from "./acls.ts";
 
 /** The first unused code of each enum. */
@@ -68,4 +69,25 @@ Deno.test("CreateAcls: rejects a malformed CIDR host", () => {
     results!.map(({ errorCode }) => errorName(errorCode!)),
     [...valid.map(() => "NONE"), ...invalid.map(() => "INVALID_REQUEST")],
   );
+});
+
+Deno.test("CreateAcls: a new CIDR host requires metadata.version 32, and a stored one stays valid", () => {
+  for (const metadataVersion of [30, 31, 32, 33]) {
+    const cluster = new TestController({ metadataVersion });
+    const stored = { ...createAcl("", {}), id: idOf(1), host: "10.0.0.0/8" };
+    cluster.apply([metadataRecord("AccessControlEntryRecord", 0, stored)]);
+    const { id: _, patternType: resourcePatternType, ...acl } = stored;
+    const creations = [stored.host, "11.0.0.0/8", ""].map((host) => ({
+      ...acl,
+      resourcePatternType,
+      host,
+    }));
+    const { results } = cluster.submit((context) =>
+      createAcls(requestOf(CreateAclsRequest, { creations }), context)
+    );
+    assertEquals(
+      results!.map(({ errorCode }) => errorName(errorCode!)),
+      ["NONE", metadataVersion < 32 ? "UNSUPPORTED_VERSION" : "NONE", "INVALID_REQUEST"],
+    );
+  }
 });

@@ -117,7 +117,8 @@ Deno.test("client quotas: validates keys and values for the entity type", () => 
     [ip, "connection_creation_rate", 2147483647, null],
     [ALICE, "consumer_byte_rate", 2 ** 63, null],
     [ALICE, "controller_mutation_rate", 0.25, null],
-    [ALICE, "request_percentage", Infinity, null],
+    [ALICE, "request_percentage", Infinity, /finite/],
+    [ALICE, "producer_byte_rate", NaN, /finite/],
   ];
   for (const [parts, key, value, pattern] of cases) {
     const [error, text] = alter(cluster, parts, { [key]: value });

@@ -1,8 +1,9 @@
 import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { CreatePartitionsRequest } from "../../protocol/messages/37_create_partitions.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { directoryOf, requestOf, TestController } from "../testing/test_controller.ts";
-import { createPartitions } from "./topics.ts";
+import { checkManualAssignment, createPartitions } from "./topics.ts";
 
 interface TopicRequest {
   readonly name: string;
@@ -119,7 +120,7 @@ Deno.test("CreatePartitions: a request creates at most 10,000 partitions", () =>
   cluster.createTopic("a");
   cluster.createTopic("b");
   const tooMany = { name: "a", count: 10_002 };
-  assertRejected(cluster, tooMany, "POLICY_VIOLATION", /10001 requested, the maximum is 10000/);
+  assertThrows(() => add(cluster, [tooMany]), KafkaError, "10001 requested, the maximum is 10000");
   const together = [{ name: "a", count: 6000 }, { name: "b", count: 6000 }];
   const error = assertThrows(() => add(cluster, together), KafkaError);
   assertEquals(error.errorName, "POLICY_VIOLATION");
@@ -148,4 +149,22 @@ Deno.test("CreatePartitions: validateOnly writes no records", () => {
   const before = cluster.records.length;
   assertEquals(add(cluster, [{ name: "t", count: 2 }], true)[0].errorCode, 0);
   assertEquals(cluster.records.length, before);
+});
+
+Deno.test("manual assignment: a cordoned broker gets no new replica, but may keep one", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  cluster.createTopic("a");
+  cluster.apply([metadataRecord("BrokerRegistrationChangeRecord", 3, {
+    brokerId: 2,
+    brokerEpoch: cluster.image.brokers.get(2)!.epoch,
+    cordonedLogDirs: [directoryOf(2)],
+  })]);
+  const onCordoned = { name: "a", count: 2, assignments: [[2]] };
+  assertRejected(
+    cluster,
+    onCordoned,
+    "INVALID_REPLICA_ASSIGNMENT",
+    /broker 2, but all .* cordoned/,
+  );
+  checkManualAssignment([1, 2], undefined, cluster.image, [2]);
 });

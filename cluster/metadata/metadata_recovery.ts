@@ -20,6 +20,7 @@ import { imageRecords } from "../image/image_records.ts";
 import { incarnationOf, successionRecords } from "../image/incarnation.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { intactImage } from "./stored_image.ts";
+import { requireSupportedDirectory } from "./supported_directory.ts";
 
 /** How far recovery advances each counter. Each must exceed what the lost majority can have used. */
 export interface RecoveryGaps {
@@ -83,8 +84,9 @@ export class MetadataRecovery {
   private readonly properties: MetaProperties;
   private readonly member: StoppedMember;
 
-  /** Throws `DirectoryUnusableError` if there is no metadata log. */
+  /** Throws `DirectoryUnusableError` if there is no metadata log, or a newer release wrote it. */
   constructor(private readonly environment: StandaloneLogOptions, dataDirectory: string) {
+    requireSupportedDirectory(environment.files, dataDirectory);
     const properties = readMetaProperties(environment.files, dataDirectory);
     const directory = joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`);
     this.member = new StoppedMember({

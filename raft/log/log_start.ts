@@ -171,7 +171,9 @@ export class LogInspection {
     for (const id of this.snapshotIds.toReversed()) {
       const path = snapshotPath(directory, id);
       try {
-        this.snapshot = { id, ...readSnapshot(files, path, id) };
+        const { values, quorum } = readSnapshot(files, path, id);
+        // Records at offset 0 are bootstrap records, which apply only once a leader has appended them.
+        this.snapshot = { id, quorum, values: id.endOffset === 0 ? [] : values };
         return;
       } catch (error) {
         if (error instanceof MalformedFileError) this.corrupt.push({ id, reason: error.message });

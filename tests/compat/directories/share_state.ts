@@ -13,6 +13,7 @@ import { ConsumerGroupHeartbeat } from "../../../protocol/messages/68_consumer_g
 import { ShareGroupHeartbeat } from "../../../protocol/messages/76_share_group_heartbeat.ts";
 import { ShareGroupDescribe } from "../../../protocol/messages/77_share_group_describe.ts";
 import { ReadShareGroupState } from "../../../protocol/messages/84_read_share_group_state.ts";
+import { ReadShareGroupStateSummary } from "../../../protocol/messages/87_read_share_group_state_summary.ts";
 import { DescribeShareGroupOffsets } from "../../../protocol/messages/90_describe_share_group_offsets.ts";
 import { AlterShareGroupOffsets } from "../../../protocol/messages/91_alter_share_group_offsets.ts";
 import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
@@ -170,9 +171,18 @@ async function describeShareState(target: Target): Promise<string> {
     groups: [{ groupId: GROUP, topics: null }],
   });
   const partitions = PARTITIONS.map((partition) => ({ partition, leaderEpoch: -1 }));
+  const topicId = await target.topicId(TOPIC);
+  // Kafka rejects a read with leader epoch -1.
+  const summary = await target.get(ReadShareGroupStateSummary, 0, {
+    groupId: GROUP,
+    topics: [{ topicId, partitions }],
+  });
+  const withEpochs = summary.results.flatMap((topic) => topic.partitions).map((
+    { partition, leaderEpoch },
+  ) => ({ partition, leaderEpoch: Math.max(0, leaderEpoch) }));
   const stored = await target.get(ReadShareGroupState, 0, {
     groupId: GROUP,
-    topics: [{ topicId: await target.topicId(TOPIC), partitions }],
+    topics: [{ topicId, partitions: withEpochs }],
   });
   const items = [
     ...listed.groups,
