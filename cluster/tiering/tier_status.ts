@@ -27,6 +27,8 @@ export interface TierStatus {
     readonly bytes: number;
     readonly segments: number;
     readonly ageMs: number;
+    /** How long they have been eligible for upload. Set only if the topic has a copy lag. */
+    readonly eligibleMs?: number;
     /** Whether the next record to upload belongs to an open transaction. */
     readonly isBlockedByTransaction: boolean;
   } | null;
@@ -36,6 +38,7 @@ export interface TierState {
   readonly log: PartitionLog;
   readonly manifest: Manifest | null;
   readonly lag: UploadLag;
+  readonly eligibleLag: UploadLag | null;
   readonly pending: { readonly bytes: number; readonly segments: number };
   readonly isLeader: boolean;
 }
@@ -55,5 +58,7 @@ export function statusOf(state: TierState, nowMs: number): TierStatus {
   );
   const isBlockedByTransaction = offset >= log.lastStableOffset && offset < log.highWatermark;
   const ageMs = lag.ageMs(offset, nowMs) ?? 0;
-  return { remote, uploadLag: { ...pending, ageMs, isBlockedByTransaction } };
+  const delay = log.config.remote.copyLag &&
+    { eligibleMs: state.eligibleLag?.ageMs(offset, nowMs) ?? 0 };
+  return { remote, uploadLag: { ...pending, ...delay, ageMs, isBlockedByTransaction } };
 }

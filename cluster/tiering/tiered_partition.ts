@@ -14,7 +14,7 @@ import { continuationOffset, cutAfter, type Manifest } from "../../storage/remot
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { restartFromStore } from "../../storage/remote/rebuild_log.ts";
 import { locallyExpiredEnd, retainedStart } from "../../storage/remote/remote_retention.ts";
-import { localTail } from "../../storage/remote/upload_plan.ts";
+import { eligibleEnd, localTail } from "../../storage/remote/upload_plan.ts";
 import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segment_scan.ts";
 import { incarnationOf, predecessorOf, successionOf } from "../image/incarnation.ts";
 import type { Partition } from "../replicas/partition.ts";
@@ -60,6 +60,8 @@ export class TieredPartition implements PartitionTier {
   private leader: LeaderWork | null = null;
   /** Local retention has expired the segments below this offset. */
   private expiredEnd = 0;
+  /** Counts from the end of the copy lag. Null if no delayed record is eligible for upload. */
+  private eligibleLag: UploadLag | null = null;
   /** The leader's records that are not uploaded, as of the latest tick. */
   private pending = { bytes: 0, segments: 0 };
   /** A missing or corrupt object, and the manifest that lists it. Other reads do not clear it. */
@@ -116,10 +118,10 @@ export class TieredPartition implements PartitionTier {
   }
 
   get status(): TierStatus {
-    const { log, lag, pending, leader } = this;
+    const { log, lag, eligibleLag, pending, leader } = this;
     const manifest = leader === null ? this.view.manifest : leader.verified;
     return statusOf(
-      { log, manifest, lag, pending, isLeader: leader !== null },
+      { log, manifest, lag, eligibleLag, pending, isLeader: leader !== null },
       this.context.clock.now(),
     );
   }
@@ -189,12 +191,22 @@ export class TieredPartition implements PartitionTier {
     this.expiredEnd = Math.max(locallyExpiredEnd(log, nowMs), lostEnd(log));
     if (leader === null) return 0;
     const { verified } = leader;
-    this.pending = localTail(log, verified === null ? 0 : continuationOffset(verified));
+    const nextOffset = verified === null ? 0 : continuationOffset(verified);
+    this.pending = localTail(log, nextOffset);
+    this.observeEligible(Math.max(nextOffset, log.logStartOffset));
     // The high watermark may have been below the stored start when the manifest was read.
     return Math.max(
       verified?.startOffset ?? 0,
       log.isTiered ? retainedStart(log, verified, nowMs) : 0,
     );
+  }
+
+  private observeEligible(nextOffset: number): void {
+    const { log } = this;
+    const nowMs = this.context.clock.now();
+    const endOffset = log.config.remote?.copyLag ? eligibleEnd(log, nextOffset, nowMs) : 0;
+    if (endOffset <= nextOffset) this.eligibleLag = null;
+    else (this.eligibleLag ??= new UploadLag(nowMs)).observe(endOffset, nowMs);
   }
 
   private applyRetention(startOffset: number, mayRoll: boolean): void {

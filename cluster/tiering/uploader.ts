@@ -15,6 +15,7 @@ import {
 } from "../../storage/remote/manifest.ts";
 import type { UploadJob, UploadResult } from "../../storage/remote/remote_io.ts";
 import {
+  eligibleEnd,
   mergeSmallEntries,
   nextRange,
   type UploadRange,
@@ -167,7 +168,8 @@ export class Uploader {
     const { entries, endOffset } = this.writer.manifest;
     const range = await this.read((log) => {
       const { nextOffset } = this;
-      const range = nextRange(log, nextOffset, log.lastStableOffset);
+      const upperOffset = Math.min(log.lastStableOffset, eligibleEnd(log, nextOffset, clock.now()));
+      const range = nextRange(log, nextOffset, upperOffset);
       // The next check would be too late.
       const ageMs = (this.lag.ageMs(nextOffset, clock.now()) ?? -Infinity) + taskIntervalMs(config);
       const isDue = range !== null &&

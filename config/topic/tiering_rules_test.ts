@@ -43,6 +43,15 @@ for (const key of ["retention.ms", "retention.bytes"]) {
     assertThrows(() => check({ ...TIERED, [key]: "10" }, {}, broker), ConfigError, `local.${key}`);
   });
 
+  Deno.test(`the copy lag of a tiered topic must not exceed the effective local.${key}`, () => {
+    const lag = key.replace("retention", "remote.copy.lag");
+    for (const limit of [limits("10", "20"), limits("-2", "10")]) {
+      for (const value of ["-1", "0", "10"]) check({ ...TIERED, ...limit, [lag]: value });
+      assertThrows(() => check({ ...TIERED, ...limit, [lag]: "11" }), ConfigError, "value: 10");
+    }
+    check({ ...TIERED, ...limits("-2", "-1"), [lag]: "11" });
+  });
+
   Deno.test(`remote.log.copy.disable requires local.${key} to equal ${key}`, () => {
     const stopped = { ...TIERED, "remote.log.copy.disable": "true" };
     for (const local of ["-2", "10"]) check({ ...stopped, ...limits(local, "10") });

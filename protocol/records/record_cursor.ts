@@ -24,6 +24,8 @@ export class RecordCursor {
   /** The start (at its length field) and end of the current record. */
   start = 0;
   recordEnd = 0;
+  /** The size of the current record without its length field. */
+  bodyBytes = 0;
   attributes = 0;
   timestampDelta = 0;
   /** The position after the timestamp delta, where the offset delta starts. */
@@ -62,6 +64,7 @@ export class RecordCursor {
       );
     }
     this.recordEnd = end;
+    this.bodyBytes = size;
     if (size === 0) throw new InvalidRecordError("Record has no fields");
     this.attributes = this.bytes[this.pos++];
     this.timestampDelta = this.varlong();

@@ -82,7 +82,8 @@ export function uploadDelayOf(
   if (uploadLag === null) return null;
   const intervalMs = config.number("remote.log.manager.task.interval.ms");
   const graceMs = Math.max(GRACE_MS_MIN, GRACE_INTERVALS * intervalMs);
-  if (uploadLag.ageMs <= partition.log.config.remote!.lagMs + graceMs) return null;
+  const waitedMs = uploadLag.eligibleMs ?? uploadLag.ageMs;
+  if (waitedMs <= partition.log.config.remote!.lagMs + graceMs) return null;
   return uploadLag.isBlockedByTransaction ? "blocked" : "late";
 }
 

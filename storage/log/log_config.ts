@@ -9,6 +9,14 @@ import type { CompressionLevels } from "../../protocol/records/compression/compr
 
 export type TopicCompression = "producer" | "uncompressed" | "gzip" | "snappy" | "lz4" | "zstd";
 
+/** A closed segment is uploaded once it reaches either limit. -1 disables a limit. */
+export interface CopyLag {
+  /** The age of the segment's newest record. */
+  readonly ms: number;
+  /** The size of the segments after it. */
+  readonly bytes: number;
+}
+
 /** The config of a log that is copied to the object store. */
 export interface RemoteLogConfig {
   /** False if `remote.log.copy.disable` is set. */
@@ -19,6 +27,8 @@ export interface RemoteLogConfig {
   readonly localRetentionBytes: number;
   /** The maximum time that a committed record exists only locally. */
   readonly lagMs: number;
+  /** Set if uploads are delayed, which overrides `lagMs`. */
+  readonly copyLag?: CopyLag;
   /** Set for an internal topic whose coordinator reads only the local log. */
   readonly isBackup?: true;
   /** Set if batches that are not encrypted locally must be encrypted for the store. */
@@ -39,6 +49,8 @@ export interface LogConfig {
   readonly segmentIndexBytes: number;
   readonly indexIntervalBytes: number;
   readonly maxMessageBytes: number;
+  /** Limits each record of a compressed batch. */
+  readonly maxDecompressedMessageBytes: number;
   /** Whether `cleanup.policy` includes `compact`, which requires record keys. */
   readonly compact: boolean;
   /** Whether `cleanup.policy` includes `delete`. */
@@ -84,6 +96,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   segmentIndexBytes: 10 * 1024 * 1024,
   indexIntervalBytes: 4096,
   maxMessageBytes: 1024 * 1024 + 12,
+  maxDecompressedMessageBytes: 2_147_483_639,
   compact: false,
   delete: true,
   retentionMs: 7 * 24 * 60 * 60 * 1000,
@@ -126,6 +139,7 @@ export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig
     segmentIndexBytes: topic.number("segment.index.bytes"),
     indexIntervalBytes: topic.number("index.interval.bytes"),
     maxMessageBytes: topic.number("max.message.bytes"),
+    maxDecompressedMessageBytes: topic.number("max.decompressed.message.bytes"),
     compact: policies.includes("compact"),
     delete: policies.includes("delete"),
     retentionMs: topic.number("retention.ms"),
@@ -158,15 +172,25 @@ export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig
 /** The value of a local retention config that stands for the total retention. */
 const SAME_AS_TOTAL = -2;
 
+/** The value of a copy lag config that represents the local retention. */
+const SAME_AS_LOCAL = -1;
+
 function remoteLogConfigOf(topic: TopicConfig): RemoteLogConfig {
   const local = (total: "retention.ms" | "retention.bytes") => {
     const value = topic.number(`local.${total}`);
     return value === SAME_AS_TOTAL ? topic.number(total) : value;
   };
+  const [ms, bytes] = (["ms", "bytes"] as const).map((unit) => {
+    const value = topic.number(`remote.copy.lag.${unit}`);
+    return value === SAME_AS_LOCAL ? local(`retention.${unit}`) : value;
+  });
+  // The copy of a compacted log must not fall behind the removal of tombstones.
+  const isDelayed = ms !== 0 && bytes !== 0 && !topic.list("cleanup.policy").includes("compact");
   return {
     copies: !topic.boolean("remote.log.copy.disable"),
     localRetentionMs: local("retention.ms"),
     localRetentionBytes: local("retention.bytes"),
     lagMs: topic.number("takhin.remote.lag.ms"),
+    ...isDelayed && { copyLag: { ms, bytes } },
   };
 }

@@ -57,6 +57,7 @@ export type RecordRules = Pick<
   | "compressionLevels"
   | "compressionType"
   | "logAppendTime"
+  | "maxDecompressedMessageBytes"
   | "messageTimestampAfterMaxMs"
   | "messageTimestampBeforeMaxMs"
 >;
@@ -192,9 +193,17 @@ function scanRecords(batch: BatchView, data: Uint8Array, context: ValidationCont
   const appendTime = isLogAppendTime ? batch.maxTimestamp : 0;
   const oldest = Math.max(nowMs - config.messageTimestampBeforeMaxMs, Number.MIN_SAFE_INTEGER);
   const newest = Math.min(nowMs + config.messageTimestampAfterMaxMs, Number.MAX_SAFE_INTEGER);
+  const isLimited = context.origin === "client" && batch.compression !== Compression.NONE;
+  const bodyBytesMax = isLimited ? config.maxDecompressedMessageBytes : Infinity;
   try {
     cursor.reset(data, 0, data.length, batch.recordCount);
     for (; cursor.next(); index++) {
+      if (cursor.bodyBytes > bodyBytesMax) {
+        invalid(
+          `Invalid record size: ${cursor.bodyBytes} exceeds the configured maximum record size ` +
+            `of ${bodyBytesMax}. Send smaller records, or raise max.decompressed.message.bytes.`,
+        );
+      }
       const timestamp = isLogAppendTime ? appendTime : baseTimestamp + cursor.timestampDelta;
       if (timestamp > maxTimestamp) maxTimestamp = timestamp;
       if (cursor.offsetDelta !== index) consecutive = false;

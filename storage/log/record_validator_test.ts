@@ -250,6 +250,16 @@ Deno.test("validation: a compacted topic rejects records without a key and repor
   }
 });
 
+Deno.test("validation: max.decompressed.message.bytes limits each record of a compressed batch", () => {
+  // Each record has a 2-byte key, a 2-byte value and six 1-byte fields.
+  const [fits, tooSmall] = [10, 9].map((bytes) => ({ maxDecompressedMessageBytes: bytes }));
+  for (const compression of CODECS) {
+    assertEquals(validate(threeRecords({ compression }), fits).batch.recordCount, 3);
+    assertEquals(rejection(threeRecords({ compression }), tooSmall), "INVALID_RECORD");
+  }
+  assertEquals(validate(threeRecords(), tooSmall).batch.recordCount, 3);
+});
+
 Deno.test("validation: timestamps must be within the topic's inclusive bounds", () => {
   const config = { messageTimestampBeforeMaxMs: 100, messageTimestampAfterMaxMs: 10 };
   const within = records(NOW_MS - 100, NOW_MS, NOW_MS + 10);

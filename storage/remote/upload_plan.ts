@@ -20,6 +20,24 @@ function positionOf(segment: Segment, offset: number): number {
   return translateOffset(segment, offset)?.position ?? segment.size;
 }
 
+/** Returns the offset up to which `remote.copy.lag.*` allow uploading the records from `offset` on. */
+export function eligibleEnd(log: PartitionLog, offset: number, nowMs: number): number {
+  const lag = log.config.remote?.copyLag;
+  if (lag === undefined) return log.logEndOffset;
+  const { closed, active } = log.segments;
+  let newerBytes = log.size;
+  for (const [index, segment] of closed.entries()) {
+    newerBytes -= segment.size;
+    const isUploaded = (closed[index + 1] ?? active).baseOffset <= offset;
+    if (isUploaded || (lag.bytes > 0 && newerBytes >= lag.bytes)) continue;
+    if (lag.ms < 0) return segment.baseOffset;
+    // A future timestamp must not pin its segment on the disk.
+    const ageMs = nowMs - segment.retentionTimeMs;
+    if (ageMs >= 0 && ageMs < lag.ms) return segment.baseOffset;
+  }
+  return active.baseOffset;
+}
+
 /** Returns the longest range from `baseOffset` that fits in one object, or null if it is empty. */
 export function nextRange(
   log: PartitionLog,

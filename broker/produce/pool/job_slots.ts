@@ -84,6 +84,7 @@ const Field = {
   rebuiltBytes: 18,
   sealedBytes: 19,
   hasConfig: 20,
+  maxDecompressedMessageBytes: 21,
 } as const;
 const FIELD_COUNT = Object.keys(Field).length;
 
@@ -141,6 +142,7 @@ export class JobSlot {
     fields[Field.gzipLevel] = config.compressionLevels.gzip;
     fields[Field.zstdLevel] = config.compressionLevels.zstd;
     fields[Field.maxMessageBytes] = config.maxMessageBytes;
+    fields[Field.maxDecompressedMessageBytes] = config.maxDecompressedMessageBytes;
     if (sealing === null) return;
     this.bytes.set(sealing.nonce.key, KEY_AT);
     this.bytes.set(sealing.nonce.start, ENVELOPE_AT);
@@ -163,6 +165,7 @@ export class JobSlot {
         compressionType: COMPRESSION_TYPES[fields[Field.compressionType]],
         compressionLevels: { gzip: fields[Field.gzipLevel], zstd: fields[Field.zstdLevel] },
         maxMessageBytes: fields[Field.maxMessageBytes],
+        maxDecompressedMessageBytes: fields[Field.maxDecompressedMessageBytes],
       },
       nowMs: fields[Field.nowMs],
       sealing: fields[Field.envelopeBytes] === 0 ? null : this.readSealing(),

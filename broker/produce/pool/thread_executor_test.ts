@@ -84,6 +84,7 @@ function randomJob(random: Random, cipher: BatchCipher): BatchJob {
     messageTimestampAfterMaxMs: pick(Infinity, 1000),
     compressionType: pick("producer", "producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"),
     compressionLevels: { gzip: pick(-1, 1), zstd: pick(-5, 3) },
+    maxDecompressedMessageBytes: pick(20, 1 << 20, 1 << 20),
     maxMessageBytes: pick(400, 1 << 20),
   };
   const sealing = { nonce: cipher.takeNonce(), baseOffset: 2 ** 40, leaderEpoch: below(9) };
