@@ -1,6 +1,6 @@
 /**
  * API 18, ApiVersions: returns the supported API versions and the feature levels (KIP-35, KIP-511,
- * KIP-584).
+ * KIP-584). From version 5, a client can name the broker that it expects to reach (KIP-1242).
  */
 import { KRAFT_VERSION, SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import { CorroboratedClock } from "../../cluster/time/corroborated_clock.ts";
@@ -26,6 +26,8 @@ const LEVEL_ZERO_VERSION = 4;
 const TELEMETRY_APIS: readonly number[] = [GetTelemetrySubscriptions.key, PushTelemetry.key];
 const isAlwaysAdvertised = ({ apiKey }: AdvertisedApi) => !TELEMETRY_APIS.includes(apiKey);
 
+const NO_NODE_ID = -1;
+
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 export const apiVersions = apiHandler({
@@ -40,6 +42,16 @@ export const apiVersions = apiHandler({
       SOFTWARE.test(clientSoftwareVersion);
     if (version >= CLIENT_SOFTWARE_VERSION && !hasValidSoftware) {
       return { errorCode: ErrorCode.INVALID_REQUEST };
+    }
+    const { clusterId, nodeId } = request;
+    if ((clusterId === null) !== (nodeId === NO_NODE_ID)) {
+      return { errorCode: ErrorCode.INVALID_REQUEST };
+    }
+    const isMisrouted = clusterId !== null &&
+      (clusterId !== services.clusterId || nodeId !== services.nodeId);
+    // As in Kafka, only a broker checks the IDs, and only after authentication.
+    if (isMisrouted && client.role === "broker" && client.pendingAuthentication === null) {
+      return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED };
     }
     if (hasValidSoftware) {
       client.software = { name: clientSoftwareName, version: clientSoftwareVersion };

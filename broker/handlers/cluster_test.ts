@@ -14,6 +14,29 @@ import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 /** Matches any ACL resource type, pattern type, operation or permission type. */
 const ANY = 1;
 
+Deno.test("ApiVersions: a client that expects another cluster or node must rebootstrap", async () => {
+  await using node = await TestBroker.start();
+  const client = await node.connect();
+  const { clusterId, brokers: [{ brokerId: nodeId }] } = await client.request(
+    DescribeCluster,
+    0,
+    {},
+  );
+  const software = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
+  const cases = [
+    [{}, ErrorCode.NONE],
+    [{ clusterId, nodeId }, ErrorCode.NONE],
+    [{ clusterId }, ErrorCode.INVALID_REQUEST],
+    [{ nodeId }, ErrorCode.INVALID_REQUEST],
+    [{ clusterId: "other", nodeId }, ErrorCode.REBOOTSTRAP_REQUIRED],
+    [{ clusterId, nodeId: nodeId + 1 }, ErrorCode.REBOOTSTRAP_REQUIRED],
+  ] as const;
+  for (const [ids, expected] of cases) {
+    const { errorCode } = await client.request(ApiVersions, 5, { ...software, ...ids });
+    assertEquals(errorCode, expected, JSON.stringify(ids));
+  }
+});
+
 Deno.test("ApiVersions: returns features, and rejects an invalid client software name (KIP-511)", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
