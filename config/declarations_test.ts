@@ -1,87 +1,25 @@
-/** Compares the config declarations with those extracted from Kafka 4.3.1. */
+/** Checks the consistency of the config declarations. `tools/kafka_spec/` compares them with Kafka's. */
 import { assertEquals } from "../lib/testing/assert.ts";
-import { AUTHORIZER_CONFIGS } from "./broker/authorizer.ts";
-import { BROKER_CONFIGS, KAFKA_BROKER_CONFIGS } from "./broker/mod.ts";
+import { BROKER_CONFIGS, type BrokerConfigName, KAFKA_BROKER_CONFIGS } from "./broker/mod.ts";
 import { ONE_NODE_DEFAULTS } from "./broker/one_node_defaults.ts";
-import { REPLICATION_THROTTLE_CONFIGS } from "./broker/replication_throttle.ts";
-import { TAKHIN_CONFIGS } from "./broker/takhin.ts";
-import { CLIENT_METRICS_CONFIGS } from "./client_metrics_config.ts";
-import { DEAD_LETTER_BROKER_CONFIGS } from "./broker/dead_letters.ts";
-import { type ConfigKey, type ConfigKeys, REQUIRED } from "./define.ts";
+import type { ConfigKey, ConfigKeys } from "./define.ts";
 import { KAFKA_GROUP_CONFIGS } from "./group_config.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
 import { KAFKA_TOPIC_CONFIGS, TOPIC_CONFIGS, TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 
-interface Declaration {
-  readonly type: string;
-  readonly default: string;
-  readonly internal: string;
-  readonly update: string;
-}
-type Declarations = Record<string, Declaration>;
-
-const KAFKA_DECLARATIONS = await readDeclarations(
-  new URL("./testdata/kafka_4_3_1_configs.tsv", import.meta.url),
-);
-
-async function readDeclarations(file: URL): Promise<Record<string, Declarations>> {
-  const sets: Record<string, Declarations> = {};
-  const [, ...lines] = (await Deno.readTextFile(file)).trimEnd().split("\n");
-  for (const line of lines) {
-    const [set, name, type, value, internal, update] = line.split("\t");
-    (sets[set] ??= {})[name] = { type, default: value, internal, update };
-  }
-  return sets;
-}
-
-/**
- * Converts declarations to the format of the reference data. `update` is the default update mode.
- */
-function toDeclarations(keys: ConfigKeys, update: string): Declarations {
-  return Object.fromEntries(
-    Object.entries(keys).map(([name, key]) => [name, {
-      type: key.type.toUpperCase(),
-      default: key.default === REQUIRED ? "<none>" : key.default ?? "<null>",
-      internal: String(key.internal ?? false),
-      update: key.update ?? update,
-    }]),
-  );
-}
-
-Deno.test("broker config declarations match Kafka's", () => {
-  assertEquals(toDeclarations(KAFKA_BROKER_CONFIGS, "read-only"), KAFKA_DECLARATIONS["broker"]);
-});
-
 Deno.test("Takhin's broker defaults differ from Kafka's only in ONE_NODE_DEFAULTS", () => {
-  const expected = { ...KAFKA_DECLARATIONS["broker"] };
-  for (const [name, value] of Object.entries(ONE_NODE_DEFAULTS)) {
-    expected[name] = { ...expected[name], default: value };
-  }
-  const takhinKeys = [
-    ...Object.keys({ ...TAKHIN_CONFIGS, ...REPLICATION_THROTTLE_CONFIGS, ...AUTHORIZER_CONFIGS }),
-    ...Object.keys(DEAD_LETTER_BROKER_CONFIGS),
-    ...Object.keys(BROKER_CONFIGS).filter((name) => name.startsWith("takhin.")),
-  ];
-  const actual = Object.entries(toDeclarations(BROKER_CONFIGS, "read-only"))
-    .filter(([name]) => !takhinKeys.includes(name));
-  assertEquals(Object.fromEntries(actual), expected);
-  assertEquals(takhinKeys.filter((name) => name in KAFKA_DECLARATIONS["broker"]), []);
-});
-
-Deno.test("topic config declarations match Kafka's", () => {
-  assertEquals(toDeclarations(KAFKA_TOPIC_CONFIGS, "-"), KAFKA_DECLARATIONS["topic"]);
-  // Configs that Kafka lacks must be hidden unless they are set.
-  for (const [name, { internal }] of Object.entries<ConfigKey>(TOPIC_CONFIGS)) {
-    if (!(name in KAFKA_TOPIC_CONFIGS)) assertEquals(internal, true, name);
+  const defaults = new Map<string, string>(Object.entries(ONE_NODE_DEFAULTS));
+  for (const [name, key] of Object.entries<ConfigKey>(KAFKA_BROKER_CONFIGS)) {
+    const expected: ConfigKey = { ...key, default: defaults.get(name) ?? key.default };
+    assertEquals(BROKER_CONFIGS[name as BrokerConfigName], expected, name);
   }
 });
 
-Deno.test("group config declarations match Kafka's", () => {
-  assertEquals(toDeclarations(KAFKA_GROUP_CONFIGS, "-"), KAFKA_DECLARATIONS["group"]);
-});
-
-Deno.test("client metrics config declarations match Kafka's", () => {
-  assertEquals(toDeclarations(CLIENT_METRICS_CONFIGS, "-"), KAFKA_DECLARATIONS["client-metrics"]);
+Deno.test("topic and group configs that Kafka lacks are hidden unless they are set", () => {
+  const kafka = { ...KAFKA_TOPIC_CONFIGS, ...KAFKA_GROUP_CONFIGS };
+  for (const [name, key] of Object.entries<ConfigKey>({ ...TOPIC_CONFIGS, ...GROUP_CONFIGS })) {
+    if (!(name in kafka)) assertEquals(key.internal, true, name);
+  }
 });
 
 // Spreading the files into one table would hide a key that two of them declare.

@@ -15,9 +15,9 @@ const STICKY_ASSIGNOR = "sticky";
 
 export const GROUP_CONFIG_NAMES = Object.keys(GROUP_CONFIGS) as GroupConfigName[];
 
-/** The keys that Kafka has. DescribeConfigs lists the others only if they are set. */
+/** The keys that Kafka has. */
 export const KAFKA_GROUP_CONFIGS: ConfigKeys = Object.fromEntries(
-  Object.entries<ConfigKey>(GROUP_CONFIGS).filter(([, { internal }]) => !internal),
+  Object.entries<ConfigKey>(GROUP_CONFIGS).filter(([name]) => !name.startsWith("takhin.")),
 );
 
 /** Returns the declaration of a group key, or undefined. */
@@ -112,18 +112,14 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
 }
 
 function checkBounds(name: string, text: string, broker: BrokerConfig): void {
-  const [min, max] = [boundKey(name, "min"), boundKey(name, "max")]
-    .map((key) => key && broker.number(key));
-  if (min === undefined && max === undefined) return;
-  const value = numberOf(text);
-  if (value >= (min ?? -Infinity) && value <= (max ?? Infinity)) return;
-  if (min === undefined) {
-    throw new ConfigError(name, `${name} must be less than or equal to ${max}`);
-  }
-  if (max === undefined) {
-    throw new ConfigError(name, `${name} must be greater than or equal to ${min}`);
-  }
-  throw new ConfigError(name, `${name} must be in the range ${min} to ${max} inclusive.`);
+  const keys = [boundKey(name, "min"), boundKey(name, "max")];
+  const [min, max] = keys.map((key) => key && broker.number(key));
+  const isTooLow = min !== undefined && numberOf(text) < min;
+  const isTooHigh = max !== undefined && numberOf(text) > max;
+  if (!isTooLow && !isTooHigh) return;
+  const limit = isTooLow ? `greater than or equal to ${min}` : `less than or equal to ${max}`;
+  const valid = keys.includes(undefined) ? limit : `in the range ${min} to ${max} inclusive`;
+  throw new ConfigError(name, `${name} must be ${valid}. The limit is ${keys[isTooLow ? 0 : 1]}.`);
 }
 
 function checkAssignor(name: string): void {

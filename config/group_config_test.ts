@@ -48,8 +48,9 @@ Deno.test("groupConfigSynonyms: returns the broker's synonyms, or the default if
 });
 
 Deno.test("the group defaults are within the broker's bounds", () => {
-  check({});
-  assertEquals(Object.keys(KAFKA_GROUP_CONFIGS).length, 17);
+  for (const [name, key] of Object.entries(KAFKA_GROUP_CONFIGS)) {
+    if (typeof key.default === "string") check({ [name]: key.default });
+  }
 });
 
 Deno.test("checkGroupConfigs: rejects unknown keys and values of the wrong type", () => {
@@ -108,6 +109,19 @@ Deno.test("checkGroupConfigs: enforces the broker's bounds for every bounded key
   }
 });
 
+Deno.test("checkGroupConfigs: validates the task assignment configs of streams groups", () => {
+  const cases = [
+    ["streams.assignor.name", "sticky", "range"],
+    ["streams.num.warmup.replicas", "20", "21"],
+    ["streams.task.offset.interval.ms", "15000", "14999"],
+    ["streams.rack.aware.assignment.tags", "a,b", "a, a"],
+  ];
+  for (const [name, valid, invalid] of cases) {
+    check({ [name]: valid });
+    assertThrows(() => check({ [name]: invalid }), ConfigError, name);
+  }
+});
+
 Deno.test("checkGroupConfigs: uses the bounds configured on the broker", () => {
   const broker = brokerOf({
     "group.share.min.delivery.count.limit": "4",
@@ -117,7 +131,7 @@ Deno.test("checkGroupConfigs: uses the bounds configured on the broker", () => {
   assertThrows(
     () => check({ "share.delivery.count.limit": "3" }, broker),
     ConfigError,
-    "share.delivery.count.limit must be greater than or equal to " +
+    "share.delivery.count.limit must be in the range 4 to 10 inclusive. The limit is " +
       "group.share.min.delivery.count.limit",
   );
 });

@@ -3,17 +3,16 @@ import { readTestText } from "../lib/testing/testdata.ts";
 import { ALL_MESSAGES } from "./all_messages.ts";
 import type { Json } from "./codec/json.ts";
 import { checkGoldenCase, checkGoldenLine, type GoldenCase } from "./testing/golden.ts";
-import { APIS } from "./messages/mod.ts";
 import { parseVersions } from "./schema/versions.ts";
 
-const text = await readTestText("kafka_4_3_1/golden.jsonl.gz");
+const text = await readTestText("kafka_spec/golden.jsonl.gz");
 const lines = text.split("\n").filter((line) => line !== "");
 const cases: GoldenCase[] = lines.map((line) => JSON.parse(line));
 
 Deno.test("golden: both codecs match the bytes that Kafka's classes wrote", () => {
   const problems = lines.map(checkGoldenLine).filter((problem) => problem !== null);
   assertEquals(problems, []);
-  assertEquals(lines.length, 2124);
+  assert(lines.length > 2000);
 });
 
 Deno.test("golden: every version of every message has a case", () => {
@@ -28,7 +27,6 @@ Deno.test("golden: every version of every message has a case", () => {
     }
   }
   assertEquals(missing, []);
-  assert(APIS.length === 93);
 });
 
 Deno.test("golden: a mutated byte is detected", () => {

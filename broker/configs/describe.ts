@@ -191,7 +191,9 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   const overrides = configsOf(image, ConfigResourceType.GROUP, group);
   const defaults = options.shared.getOrCreate("groups", () => defaultGroupEntries(config, options));
   const isListed = (name: string) =>
-    options.hasKeys || !groupConfigKey(name)!.internal || overrides.has(name);
+    !groupConfigKey(name)!.internal || overrides.has(name) ||
+    defaults.get(name)!.configSource !== ConfigSource.DEFAULT_CONFIG ||
+    (options.hasKeys && name.startsWith("takhin."));
   return GROUP_CONFIG_NAMES.filter(isListed).map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
     const value = storedGroupConfigText(name, overrides, config);

@@ -159,9 +159,9 @@ export const SECURITY_OAUTH_CONFIGS = {
     doc: "Maximum backoff before retrying a failed JWKS request, in milliseconds.",
   }),
   "sasl.oauthbearer.allow.unverified.audience": boolean(false, {
-    doc: "Whether tokens are accepted if sasl.oauthbearer.expected.audience is not set.",
+    doc: "Whether tokens for any audience are accepted if no expected audience is set.",
   }),
   "sasl.oauthbearer.allow.unverified.issuer": boolean(false, {
-    doc: "Whether tokens are accepted if sasl.oauthbearer.expected.issuer is not set.",
+    doc: "Suppresses the warning that any issuer is accepted if no expected issuer is set.",
   }),
 } as const satisfies ConfigKeys;

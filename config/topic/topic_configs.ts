@@ -203,6 +203,7 @@ export const KAFKA_TOPIC_CONFIGS = {
       'pairs; "*" throttles all of them.',
     check: checkThrottledReplicas,
   }),
+  ...DEAD_LETTER_TOPIC_CONFIGS,
 } as const satisfies ConfigKeys;
 
 /**
@@ -212,7 +213,6 @@ export const KAFKA_TOPIC_CONFIGS = {
 export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
-  ...DEAD_LETTER_TOPIC_CONFIGS,
   "takhin.encryption": boolean(false, {
     doc: "Whether new records are encrypted at rest with the last key in " +
       "takhin.encryption.keys.file or takhin.encryption.keys. Encryption is transparent to " +

@@ -63,7 +63,7 @@ Deno.test("fuzz: both decoders agree on random bytes", () => {
   assert(runs > 5000, String(runs));
 });
 
-const golden: GoldenCase[] = (await readTestText("kafka_4_3_1/golden.jsonl.gz"))
+const golden: GoldenCase[] = (await readTestText("kafka_spec/golden.jsonl.gz"))
   .split("\n").filter((line) => line !== "").map((line) => JSON.parse(line));
 
 Deno.test("fuzz: every truncation of the sampled messages is rejected", () => {

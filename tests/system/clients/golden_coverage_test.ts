@@ -10,7 +10,7 @@ import { APIS } from "../../../protocol/messages/mod.ts";
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 
 const golden = new Set(
-  (await readTestText("kafka_4_3_1/golden.jsonl.gz")).trim().split("\n")
+  (await readTestText("kafka_spec/golden.jsonl.gz")).trim().split("\n")
     .map((line) => JSON.parse(line) as GoldenCase)
     .map(({ name, version }) => `${name} ${version}`),
 );
@@ -41,7 +41,7 @@ Deno.test("every advertised API version is supported, except Produce v0 to v2", 
   assertEquals(unhandled, ["Produce 0", "Produce 1", "Produce 2"]);
 });
 
-Deno.test("the supported API versions are exactly those of Kafka 4.3.1", () => {
+Deno.test("the supported API versions are exactly those of Kafka", () => {
   for (const { api, min, max } of API_TABLE) {
     const declared = APIS.find(({ key }) => key === api.key);
     assert(declared === api, `${api.name} is declared twice`);
