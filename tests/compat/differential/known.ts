@@ -1,5 +1,5 @@
 /**
- * Known differences from Apache Kafka 4.3.1, with reasons. They are documented for users in
+ * Known differences from Apache Kafka 4.4.0, with reasons. They are documented for users in
  * `docs/internals/protocol-differences.md` or `docs/reference/kafka-compatibility.md`.
  */
 import type { KnownDifference } from "./report.ts";
@@ -84,11 +84,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "a member that reports other tasks than its assignment receives the assignment again",
   },
   {
-    label: /^StreamsGroupHeartbeat .* full group: m0 rejoins$/,
-    path: /./,
-    reason: "a member of a full streams group may rejoin",
-  },
-  {
     label: /^ListGroups .* streams failed creation: NotReady$/,
     path: /^groups/,
     reason: "the state filter accepts NotReady as well as not_ready",
@@ -107,11 +102,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     label: /^IncrementalAlterConfigs .* config\.providers=","$/,
     path: /error(Code|Message)$/,
     reason: "a list of config providers with empty names is rejected",
-  },
-  {
-    label: /^CreatePartitions .* far too many$/,
-    path: /error(Code|Message)$/,
-    reason: "too many partitions are POLICY_VIOLATION as in CreateTopics, not UNKNOWN_SERVER_ERROR",
   },
   {
     label: /^(CreatePartitions .* one twice, timeout 0|DeleteTopics .* timeout 0, 2 names)$/,

@@ -12,7 +12,7 @@ import { withPair } from "../pair.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 /** Versions before 4 omit features whose minimum level is 0 (KAFKA-17492). */
-const VERSIONS = [0, 3, 4];
+const VERSIONS = [0, 3, 4, 5];
 
 type ApiVersionsResponse = Decoded<typeof ApiVersions.response>;
 

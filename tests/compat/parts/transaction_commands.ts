@@ -171,7 +171,7 @@ const FEATURES: readonly ToolCommand[] = [
   { line: `${features} upgrade --feature group.version=one`, expected: /unable to parse/ },
   { line: `${features} upgrade`, expected: /at least one feature/ },
   { line: `${features} upgrade --release-version 9.9`, expected: /9\.9/ },
-  { line: `${features} upgrade --metadata 4.3-IV0`, expected: /was upgraded to 30/ },
+  { line: `${features} upgrade --metadata 4.4-IV2`, expected: /was upgraded to 33/ },
   { line: `${features} downgrade --metadata 4.0-IV0`, expected: /Could not downgrade/ },
   {
     line: `${features} downgrade --unsafe --feature metadata.version=7`,
@@ -187,7 +187,7 @@ const FEATURES: readonly ToolCommand[] = [
     expected: /transaction\.version .*Level: 2 /,
     retryUntilMatch: true,
   },
-  { line: `${features} version-mapping`, expected: /metadata\.version=30 \(4\.3-IV0\)/ },
+  { line: `${features} version-mapping`, expected: /metadata\.version=33 \(4\.4-IV2\)/ },
   {
     line: `${features} version-mapping --release-version 3.7-IV4`,
     expected: /metadata\.version=19/,
