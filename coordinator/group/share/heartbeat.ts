@@ -10,7 +10,12 @@ import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { listPartitions, NO_TARGET, sameTarget } from "../modern/assignment.ts";
-import { fencedMemberEpoch, isValidMemberEpoch, updateGroupEpoch } from "../modern/epochs.ts";
+import {
+  emptyTargetRecords,
+  fencedMemberEpoch,
+  isValidMemberEpoch,
+  updateGroupEpoch,
+} from "../modern/epochs.ts";
 import { MemberTimeouts } from "../modern/member_timeouts.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
@@ -168,6 +173,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const records = [
       ...memberTombstones(group, member.memberId),
       epochRecord(groupId, group.groupEpoch + 1, this.hasher.hash(subscriptions.topicNames)),
+      ...emptyTargetRecords(group, 1),
     ];
     const timeoutMs = this.env.settings.shareSessionTimeoutMs(groupId);
     return { records, response, onCommitted: this.endSessions(groupId, [member], timeoutMs) };
