@@ -49,7 +49,8 @@ export interface SetupOptions {
   readonly backoffMaxMs?: number;
   /**
    * The topic that receives rejected jobs, and jobs that reach the delivery limit. Its name must start with
-   * `dlq.` unless the broker sets another prefix (default: `dlq.` and the group's name). Another name requires Takhin.
+   * `dlq.` unless the broker sets another prefix (default: `dlq.` and the group's name). Another name requires Takhin
+   * or Apache Kafka 4.4.
    */
   readonly deadLetterTopic?: string;
   /** Other configs of the group, such as `share.isolation.level`. They override the options above. */

@@ -105,8 +105,7 @@ export class Failures {
         return type;
       }
       if (policy === null || policy.deadLetterTopic === null || !record.isHeld) return type;
-      // After a rejection, the broker would write a second dead letter.
-      if (await this.writeLetter(job, policy)) return policy.hasBrokerLetters ? "accept" : "reject";
+      if (await this.writeLetter(job, policy)) return policy.afterLetter;
       if (policy.hasBrokerLetters) return type;
       await job.exempt();
       if (!await job.hold(backoffMs(retries, BACKOFF_MS_DEFAULT, WRITE_BACKOFF_MS_MAX))) break;

@@ -41,10 +41,13 @@ export interface GroupConfigs {
 export interface Policy {
   /** How often a handler runs for one job. */
   readonly attempts: number;
-  /** Whether the broker has no dead-letter topics, so that the last delivery only writes the dead letter. */
+  /** Whether the last delivery only writes the dead letter. */
   readonly reservesDelivery: boolean;
   readonly hasBrokerBackoff: boolean;
+  /** Whether the broker guarantees the dead letter of a rejected or exhausted job. */
   readonly hasBrokerLetters: boolean;
+  /** How a job is acknowledged once the worker has written its letter. A rejection can cause a second one. */
+  readonly afterLetter: "accept" | "reject";
   /** Where the worker writes dead letters; null if the group has turned them or their copies off. */
   readonly deadLetterTopic: string | null;
 }
@@ -60,12 +63,22 @@ export function readGroupConfigs(
     });
     if (error?.errorName === "GROUP_AUTHORIZATION_FAILED") return null;
     if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
-    return { values: configValues(configs), overrides: configValues(configs, "group") };
+    // On a data directory from Takhin, Kafka lists the configs that it does not know without a value.
+    const known = configs.filter(({ value }) => value !== null);
+    return { values: configValues(known), overrides: configValues(known, "group") };
   });
 }
 
+/**
+ * Only Takhin, which its backoff config identifies, never drops a dead letter. Kafka 4.4 drops one after a failed write,
+ * omits the job's headers, and ignores the dead-letter configs at `share.version` 1.
+ */
+export function guaranteesLetters(values: GroupConfigs["values"]): boolean {
+  return DEAD_LETTER_TOPIC in values && BACKOFF in values;
+}
+
 export function policyOf({ topic, group }: QueueName, { values, overrides }: GroupConfigs): Policy {
-  const reservesDelivery = !(DEAD_LETTER_TOPIC in values);
+  const reservesDelivery = !guaranteesLetters(values);
   const name = overrides[DEAD_LETTER_TOPIC]?.trim() ?? defaultDeadLetterTopic(group);
   // A job of the dead-letter topic itself is already there.
   const isOff = name === "" || name === topic || overrides[DEAD_LETTER_COPY] === "false";
@@ -73,7 +86,8 @@ export function policyOf({ topic, group }: QueueName, { values, overrides }: Gro
     attempts: Number(values[DELIVERY_LIMIT] ?? ATTEMPTS_DEFAULT) - (reservesDelivery ? 1 : 0),
     reservesDelivery,
     hasBrokerBackoff: BACKOFF in overrides,
-    hasBrokerLetters: DEAD_LETTER_TOPIC in overrides,
+    hasBrokerLetters: !reservesDelivery && DEAD_LETTER_TOPIC in overrides,
+    afterLetter: DEAD_LETTER_TOPIC in overrides ? "accept" : "reject",
     deadLetterTopic: isOff ? null : name,
   };
 }

@@ -20,6 +20,7 @@ import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
+import { requireDeadLetterPrefix } from "./dead_letter_prefix.ts";
 import {
   BACKOFF,
   BACKOFF_MAX,
@@ -28,6 +29,7 @@ import {
   DEAD_LETTER_TOPIC,
   DELIVERY_LIMIT,
   type GroupConfigs,
+  guaranteesLetters,
   LOCK_DURATION,
   OFFSET_RESET,
   type QueueName,
@@ -80,7 +82,8 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
 function withHint(error: KafkaError): KafkaError {
   const isUnknown = error.errorName === "INVALID_CONFIG" &&
     /: Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(error.message);
-  const hint = "this broker does not support backoffMs, backoffMaxMs or deadLetterTopic";
+  const hint =
+    "backoffMs and backoffMaxMs require Takhin; deadLetterTopic requires Takhin or Apache Kafka 4.4";
   return isUnknown ? new KafkaError(error.errorName, `${error.message} (${hint})`) : error;
 }
 
@@ -211,7 +214,7 @@ export async function applyDefaults(
   const isForBroker = DEAD_LETTER_TOPIC in values;
   const name = defaultDeadLetterTopic(group);
   const setUpGroup = async () => {
-    if (!isForBroker && DELIVERY_LIMIT in values && !(DELIVERY_LIMIT in overrides)) {
+    if (!guaranteesLetters(values) && DELIVERY_LIMIT in values && !(DELIVERY_LIMIT in overrides)) {
       await reserveDelivery(cluster, group, Number(values[DELIVERY_LIMIT]));
     }
     await setMissing(cluster, group, { [OFFSET_RESET]: "earliest", [BACKOFF]: BACKOFF_MS_DEFAULT });
@@ -219,6 +222,7 @@ export async function applyDefaults(
   const setUpLetters = async () => {
     if (!(DEAD_LETTER_TOPIC in overrides)) {
       await setUpDeadLetters(cluster, name, topic, options, isForBroker);
+      if (isForBroker) await requireDeadLetterPrefix(cluster, name);
     }
     await setMissing(cluster, group, { [DEAD_LETTER_TOPIC]: name, [DEAD_LETTER_COPY]: true });
   };
@@ -240,21 +244,26 @@ export async function setUpQueue(
   // Without permission to read the configs, a later step fails and names it.
   const current = await readGroupConfigs(cluster, group) ?? { values: {}, overrides: {} };
   const lacksDeadLetters = OFFSET_RESET in current.values && !(DEAD_LETTER_TOPIC in current.values);
+  const reservesDelivery = OFFSET_RESET in current.values && !guaranteesLetters(current.values);
   const isImplied = lacksDeadLetters && options.deadLetterTopic === defaultDeadLetterTopic(group);
   const requested = groupConfigsOf(
     isImplied ? { ...options, deadLetterTopic: undefined } : options,
   );
   const configs = await withoutConflicts(cluster, queue, current, requested, options.groupConfigs);
+  const letterTopic = configs[DEAD_LETTER_TOPIC];
+  if (letterTopic && letterTopic !== current.overrides[DEAD_LETTER_TOPIC]) {
+    await requireDeadLetterPrefix(cluster, letterTopic);
+  }
   if (options.deadLetterTopic !== undefined && DEAD_LETTER_TOPIC in configs) {
     await setUpDeadLetters(cluster, options.deadLetterTopic, topic, options, true);
   }
-  if (lacksDeadLetters && DELIVERY_LIMIT in configs) {
+  if (reservesDelivery && DELIVERY_LIMIT in configs) {
     const attempts = Number(configs[DELIVERY_LIMIT]);
     // Lowering the limit even briefly could discard a job.
     if (Number(current.overrides[DELIVERY_LIMIT]) === attempts + 1) delete configs[DELIVERY_LIMIT];
   }
   await setConfigs(cluster, groupResource(group), configs);
-  if (lacksDeadLetters && DELIVERY_LIMIT in configs) {
+  if (reservesDelivery && DELIVERY_LIMIT in configs) {
     await reserveDelivery(cluster, group, Number(configs[DELIVERY_LIMIT]));
   }
   await awaitConfigs(cluster, group, Object.keys(configs), configs[OFFSET_RESET]);

@@ -12,7 +12,7 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "libraries": ["the scenarios with Apache Kafka"],
   "metadata_snapshots": ["waiting for Apache Kafka to delete the log before its snapshots"],
   "packages": ["tests/system/connect/guide_test.ts", "the installation from a git URL"],
-  "share_groups": ["franz-go", "failover", "rounds 4 and later"],
+  "share_groups": ["franz-go", "failover", "dead-letters", "rounds 4 and later"],
   "streams-faults": ["the check for aborted output, Apache Kafka"],
   "streams-oracle": ["the comparison with RocksDB stores"],
   "streams_groups": ["directory", "failover"],

@@ -9,11 +9,12 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 import { checkFranzGo, checkJava, checkLibrdkafka, CLIENT_CONFIGS } from "../share/clients.ts";
+import { compareDeadLetters } from "../share/dead_letters.ts";
 import { shareFailover } from "../share/failover.ts";
 
 /** At small size, one of the quick sections runs, and none of the slow ones. */
 const QUICK = ["clients", "directory"];
-const SLOW = ["franz-go", "failover"];
+const SLOW = ["franz-go", "failover", "dead-letters"];
 
 /** The first three rounds run at small size. */
 const ROUNDS: readonly ShareRound[] = [
@@ -42,6 +43,9 @@ export async function shareGroups(report: Report, tools: KafkaTools): Promise<vo
     const rounds = report.isSmall ? ROUNDS.slice(0, ROUNDS_SMALL) : ROUNDS;
     if (report.isSmall) report.notRun(`rounds ${ROUNDS_SMALL + 1} and later`);
     await handOverShareState(joinPath(directory, "handover"), rounds, report);
+  }
+  if (sections.has("dead-letters")) {
+    await compareDeadLetters(joinPath(directory, "dead-letters"), report);
   }
   if (sections.has("failover")) await shareFailover(joinPath(directory, "failover"), report, tools);
 }

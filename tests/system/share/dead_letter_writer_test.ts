@@ -188,16 +188,15 @@ Deno.test("dead letters: an unusable topic fails the write and shows in /health 
   assertEquals((await readLetters(client, "jobs")).length, 1);
 });
 
-Deno.test("dead letters: the topic name is validated, and the configs are hidden unless set", async () => {
+Deno.test("dead letters: the group configs are validated and listed as in Kafka", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   const set = (name: string) => setConfigs(client, "group", "g", { [DEAD_LETTER_TOPIC]: name });
-  assertMatch((await set("jobs"))!, /must start with "dlq\."/);
-  assertMatch((await set("__consumer_offsets"))!, /must not start with __/);
-  assertMatch((await set("dlq.a b"))!, /letters, digits/);
+  assertEquals(await set("jobs"), null);
+  assertMatch((await set("__consumer_offsets"))!, /must not start with '__'/);
   assertEquals(await set("dlq.jobs"), null);
   const resources = [{ resourceType: RESOURCE.group, resourceName: "g", configurationKeys: null }];
   const { results: [{ configs }] } = await client.request(DescribeConfigs, 4, { resources });
   const names = configs.map(({ name }) => name).filter((name) => name.startsWith("errors."));
-  assertEquals(names, [DEAD_LETTER_TOPIC]);
+  assertEquals(names.sort(), [DEAD_LETTER_COPY, DEAD_LETTER_TOPIC]);
 });

@@ -9,7 +9,7 @@ import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import { deleteRecords } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
-import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { Queue, type QueueOptions, RejectError } from "../../../sdk/queue/mod.ts";
 import type { AclDraft } from "../../../security/testing/acls.ts";
@@ -55,6 +55,23 @@ Deno.test("queue: without setup(), a large job is dead-lettered with its payload
   const group = configValues(await readConfigs(cluster, groupResource("jobs")));
   const topic = configValues(await readConfigs(cluster, topicResource("dlq.jobs")));
   assertEquals([group["takhin.share.retry.backoff.ms"], topic["retention.ms"]], ["1000", "-1"]);
+});
+
+Deno.test("queue: setup() does not configure a dead-letter topic that lacks the broker's prefix", async () => {
+  await using node = await TestBroker.start({
+    ...CONFIGS,
+    "errors.deadletterqueue.topic.name.prefix": "failed.",
+  });
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await assertRejects(
+    () => queue.setup({ deadLetterTopic: "dlq.x" }),
+    Error,
+    'must start with "failed."',
+  );
+  await queue.setup();
+  const overrides = configValues(await readConfigs(cluster, groupResource("jobs")), "group");
+  assertEquals(overrides["errors.deadletterqueue.topic.name"], undefined);
 });
 
 Deno.test("queue: a handler that never settles times out and frees its slot", async () => {
