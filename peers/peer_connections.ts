@@ -24,6 +24,9 @@ import { PeerUnreachableError } from "./peer_unreachable_error.ts";
 /** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;
 
+/** Nodes do not negotiate, and during a rolling upgrade the other node may reject a later version. */
+const API_VERSIONS_VERSION = 4;
+
 /**
  * A node handles the requests of a connection one at a time. APIs that can block, on a long poll or
  * on lagging replicas, get a dedicated connection to avoid head-of-line blocking.
@@ -122,7 +125,9 @@ export class PeerConnections {
     const connection = await link.opening.catch((error) => {
       throw unreachable(to, error);
     });
-    const { max: version } = parseVersions(api.request.versions);
+    const version = api.key === ApiVersions.key
+      ? API_VERSIONS_VERSION
+      : parseVersions(api.request.versions).max;
     const readTimeoutMs = failFast ? link.readTimeoutMs : Infinity;
     try {
       const response = await connection.request(api, version, body, readTimeoutMs);

@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
+import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { Vote } from "../protocol/messages/52_vote.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import { Envelope } from "../protocol/messages/58_envelope.ts";
@@ -185,4 +186,14 @@ Deno.test("PeerConnections: disconnecting a node fails a request that is still c
   connecting.resolve(connection as unknown as PeerConnection);
   await nextTick();
   assertEquals([connection.isClosed, connection.requests], [true, []]);
+});
+
+Deno.test("PeerConnections: ApiVersions uses a version that nodes of earlier releases accept", async () => {
+  const { opened, peers } = testPeers();
+  const response = peers.request(2, ApiVersions, {});
+  await nextTick();
+  assertEquals(opened[0].requests, [["ApiVersions", 4]]);
+  opened[0].respond();
+  await response;
+  peers.close();
 });
