@@ -283,7 +283,7 @@ Deno.test("cluster: a field that the negotiated version lacks causes UNSUPPORTED
     KafkaError,
   );
   assertEquals(error.errorName, "UNSUPPORTED_VERSION");
-  assert(error.message.includes("Heartbeat is too old"), error.message);
+  assert(error.message.includes("groupInstanceId in Heartbeat"), error.message);
 });
 
 Deno.test("cluster: requireNoError() converts an error code to a KafkaError", () => {

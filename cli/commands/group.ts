@@ -68,13 +68,7 @@ function reportIncomplete(errors: readonly KafkaError[]): number {
 
 /** If the offsets topic is hidden, a fenced broker may or may not have been a coordinator. */
 async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void> {
-  const { nodes } = await readNodes(cluster).catch((error) => {
-    // Brokers before Kafka 4.0 cannot list fenced brokers.
-    if (error instanceof KafkaError && error.errorName === "UNSUPPORTED_VERSION") {
-      return { nodes: [] };
-    }
-    throw error;
-  });
+  const { nodes } = await readNodes(cluster);
   const fenced = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
   if (fenced.length > 0) {
     printError(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);

@@ -29,6 +29,27 @@ export async function describeCluster(
   return { clusterId: response.clusterId, controllerId: response.controllerId, brokers };
 }
 
+/**
+ * Like `describeCluster` with `includeFenced`, for any release. Before Kafka 4.0, a broker that is down is known
+ * only by its replicas, so its host is empty and its rack is null.
+ */
+export async function describeClusterWithFenced(
+  cluster: ClusterClient,
+): ReturnType<typeof describeCluster> {
+  const all = await describeCluster(cluster, { includeFenced: true }).catch(
+    nullOn("UNSUPPORTED_VERSION"),
+  );
+  if (all !== null) return all;
+  const { brokers, ...rest } = await describeCluster(cluster);
+  const { topics } = await cluster.metadata(null);
+  const down = new Set(
+    topics.flatMap(({ partitions }) => partitions.flatMap((each) => each.replicaNodes)),
+  );
+  for (const { id } of brokers) down.delete(id);
+  for (const id of down) brokers.push({ id, host: "", port: -1, rack: null, isFenced: true });
+  return { ...rest, brokers: brokers.sort((a, b) => a.id - b.id) };
+}
+
 /** Returns the brokers by ID. Apache Kafka before 4.0 omits the fenced ones. */
 export async function registeredBrokers(cluster: ClusterClient): Promise<RegisteredBroker[]> {
   const all = await describeCluster(cluster, { includeFenced: true }).catch(
@@ -57,6 +78,11 @@ export function brokerMetadata(
 ): ReturnType<ClusterClient["metadata"]> {
   const topics = names && names.map((name) => ({ name }));
   return cluster.sendToNode(node, Metadata, { topics, allowAutoTopicCreation: false });
+}
+
+/** Throws UNSUPPORTED_VERSION if `unregisterBroker` would. */
+export function requireUnregistration(cluster: ClusterClient): Promise<void> {
+  return cluster.requireApi(UnregisterBroker);
 }
 
 export async function unregisterBroker(cluster: ClusterClient, brokerId: number): Promise<void> {

@@ -36,7 +36,7 @@ Deno.test("groups: the lists of all brokers are merged, sorted and deduplicated"
   assertEquals((await listGroups(client, ALL)).map(({ groupId }) => groupId), ["a"]);
 });
 
-Deno.test("groups: brokers apply the filters, and one that is too old causes UNSUPPORTED_VERSION", async () => {
+Deno.test("groups: brokers apply the filters, and an older broker has only classic groups", async () => {
   await using test = startFakeCluster({ groups: { a: {}, b: { state: "Stable" } } });
   const { client, fake: { brokers: [broker] } } = test;
   const listed = await listGroups(client, { states: ["Stable"], types: ["Classic"] });
@@ -44,13 +44,9 @@ Deno.test("groups: brokers apply the filters, and one that is too old causes UNS
   broker.disconnectAll();
   broker.on(ListGroups, () => ({ groups: [{ groupId: "a" }] }), { min: 0, max: 4 });
   const old = await client.withRetries(() => listGroups(client, { states: ["Empty"], types: [] }));
-  assertEquals(old, [{ groupId: "a", type: "", protocolType: "", state: "" }]);
-  const error = await assertRejects(
-    () => listGroups(client, { states: [], types: ["Classic"] }),
-    KafkaError,
-  );
-  assertEquals(error.errorName, "UNSUPPORTED_VERSION");
-  assert(error.message.includes("ListGroups is too old"), error.message);
+  assertEquals(old, [{ groupId: "a", type: "Classic", protocolType: "", state: "" }]);
+  assertEquals(await listGroups(client, { states: [], types: ["Classic"] }), old);
+  assertEquals(await listGroups(client, { states: [], types: ["Share"] }), []);
 });
 
 Deno.test("groups: list, delete and describe are retried while the coordinator is loading", async () => {

@@ -1,8 +1,9 @@
 /** Checks through Kafka's protocol whether nodes are back in sync, as a rolling restart requires. */
 import type { ClusterClient, Node } from "../cluster.ts";
-import { brokerMetadata, describeCluster } from "./brokers.ts";
+import { brokerMetadata, describeClusterWithFenced } from "./brokers.ts";
 import { describeQuorum } from "./quorum.ts";
 import { listReassignments, partitionLabel } from "./reassignment/layout.ts";
+import { nullOn } from "./requests.ts";
 
 const CONTROLLER_TIMEOUT_MS = 30_000;
 
@@ -24,14 +25,17 @@ export class NodeSyncCheck {
 
   /** Why the nodes are not in sync yet, or null if they are. Call it repeatedly. Throws if a request fails. */
   async pendingReason(): Promise<string | null> {
-    const { voterIds, caughtUpIds } = await this.readQuorum();
-    const { brokers } = await describeCluster(this.cluster, { includeFenced: true });
-    const allIds = new Set([...brokers.map(({ id }) => id), ...voterIds]);
+    // A cluster in ZooKeeper mode has no metadata log.
+    const quorum = await this.readQuorum().catch(nullOn("UNSUPPORTED_VERSION"));
+    const { brokers } = await describeClusterWithFenced(this.cluster);
+    const allIds = new Set([...brokers.map(({ id }) => id), ...quorum?.voterIds ?? []]);
     for (const id of this.nodeIds.length > 0 ? this.nodeIds : allIds) {
       const broker = brokers.find((each) => each.id === id);
       if (!allIds.has(id)) return `node ${id} is neither a registered broker nor a voter`;
       if (broker?.isFenced) return `node ${id} is fenced or down`;
-      if (!caughtUpIds.has(id)) return `node ${id} has not caught up with the metadata log`;
+      if (quorum?.caughtUpIds.has(id) === false) {
+        return `node ${id} has not caught up with the metadata log`;
+      }
       if (broker === undefined) continue;
       const reason = await this.partitionsReason(broker);
       if (reason !== null) return reason;

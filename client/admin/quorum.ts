@@ -6,7 +6,7 @@ import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts
 import { ifAvailable } from "../availability.ts";
 import { type Address, type ClusterClient, requireNoError } from "../cluster.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import { CHANGE_TIMEOUT_MS } from "./requests.ts";
+import { CHANGE_TIMEOUT_MS, nullOn } from "./requests.ts";
 
 /** A healthy quorum elects a leader within this time. */
 const LEADER_MS_MAX = 5_000;
@@ -62,6 +62,24 @@ export function latestReplica(
  */
 export function readQuorum(cluster: ClusterClient): Promise<Quorum | null> {
   return awaitWithTimeout(cluster.clock, LEADER_MS_MAX, ifAvailable(describeQuorum(cluster)));
+}
+
+/** Like `readQuorum`, but also for a cluster in ZooKeeper mode, which has a controller and no quorum. */
+export async function readController(
+  cluster: ClusterClient,
+): Promise<{ quorum: Quorum | null; controller: number | null }> {
+  const kraft = await readQuorum(cluster).then(
+    (quorum) => ({ quorum, controller: quorum?.leaderId ?? null }),
+    nullOn("UNSUPPORTED_VERSION"),
+  );
+  if (kraft !== null) return kraft;
+  const { controllerId } = await cluster.metadata([]);
+  return { quorum: null, controller: controllerId < 0 ? null : controllerId };
+}
+
+/** Throws UNSUPPORTED_VERSION unless the broker's release can change the voters (KIP-853). */
+export function requireVoterChanges(cluster: ClusterClient): Promise<void> {
+  return cluster.requireApi(RemoveRaftVoter);
 }
 
 /** Upgrades `kraft.version` to 1 (KIP-853), which cannot be undone. */

@@ -203,7 +203,10 @@ export class BatchWriter {
       }
       // An abandoned attempt could still read the batch.
       if (attempts === 1) keepAsSpare(batch.buffer);
-      return response;
+      if (response.errorCode !== ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT) return response;
+      const errorMessage = `topic ${topic} has a message format without idempotent writes; ` +
+        "set its message.format.version to 0.11.0 or later";
+      return { ...response, errorMessage };
     } catch (error) {
       if (attemptsInDoubt > 0 || outcome.checkAttempt === undefined) identity.isInvalid = true;
       throw error;

@@ -19,6 +19,7 @@ import { failover } from "./parts/failover.ts";
 import { fiveNodes } from "./parts/five_nodes.ts";
 import { directories } from "./parts/directories.ts";
 import { groups } from "./parts/groups.ts";
+import { kafkaReleases } from "./parts/kafka_releases.ts";
 import { kerberos } from "./parts/kerberos.ts";
 import { authentication } from "./parts/authentication.ts";
 import { libraries } from "./parts/libraries.ts";
@@ -179,6 +180,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 20, full: 25 },
     protects: ["client/producer/", "client/consumer/"],
+  },
+  kafka_releases: {
+    run: kafkaReleases,
+    lane: "parallel",
+    seconds: { small: 15, full: 240 },
+    protects: ["client/versions/"],
   },
   executable: {
     run: executable,

@@ -10,6 +10,8 @@ import { Writer } from "../../protocol/codec/writer.ts";
 import { RequestHeader, ResponseHeader } from "../../protocol/headers.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { WireClient } from "./wire_client.ts";
 
@@ -45,7 +47,11 @@ export class KafkaProxy implements AsyncDisposable {
   private readonly sockets = new Set<WireClient>();
   private readonly accepting = this.accept();
 
-  constructor(private readonly brokerPort: number) {}
+  /** `versionsMax` replaces the advertised APIs. It is indexed by API key, and -1 omits an API. */
+  constructor(
+    private readonly brokerPort: number,
+    private readonly versionsMax?: readonly number[],
+  ) {}
 
   get port(): number {
     return this.listener.addr.port;
@@ -144,15 +150,37 @@ export class KafkaProxy implements AsyncDisposable {
 
   private advertise(header: RequestHeader, response: Uint8Array): Uint8Array {
     const { requestApiKey: key, requestApiVersion: version, correlationId } = header;
-    const api = [Metadata, FindCoordinator].find((api) => api.key === key) as Api | undefined;
+    const apis = [
+      Metadata,
+      FindCoordinator,
+      DescribeCluster,
+      ...this.versionsMax ? [ApiVersions] : [],
+    ];
+    const api = apis.find((api) => api.key === key) as Api | undefined;
     if (api === undefined) return response;
     const body = decodeFrame(api, version, response) as Record<string, object[]>;
-    const field = key === Metadata.key ? "brokers" : "coordinators";
-    const nodes = body[field].map((node) => ({ ...node, port: this.port }));
     const writer = new Writer();
     encode(ResponseHeader, responseHeaderVersion(api, version), { correlationId }, writer);
-    encode(api.response, version, { ...body, [field]: nodes }, writer);
+    encode(api.response, version, { ...body, ...this.advertisedFields(header, body) }, writer);
     return writer.copy();
+  }
+
+  private advertisedFields(header: RequestHeader, body: Record<string, object[]>): object {
+    const { port, versionsMax = [] } = this;
+    if (header.requestApiKey === ApiVersions.key) {
+      const apiKeys = versionsMax.map((maxVersion, apiKey) => ({
+        apiKey,
+        minVersion: 0,
+        maxVersion,
+      }));
+      return {
+        apiKeys: apiKeys.filter(({ maxVersion }) => maxVersion >= 0),
+        finalizedFeatures: [],
+      };
+    }
+    const field = header.requestApiKey === FindCoordinator.key ? "coordinators" : "brokers";
+    if (field === "coordinators" && header.requestApiVersion < 4) return { port };
+    return { [field]: body[field].map((node) => ({ ...node, port })) };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

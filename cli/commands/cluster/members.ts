@@ -2,7 +2,11 @@
  * `cluster add-voter|remove-voter|unregister`: changes the membership of the cluster and its
  * metadata quorum.
  */
-import { registeredBrokers, unregisterBroker } from "../../../client/admin/brokers.ts";
+import {
+  describeCluster,
+  requireUnregistration,
+  unregisterBroker,
+} from "../../../client/admin/brokers.ts";
 import {
   addVoter,
   enableDynamicQuorum,
@@ -10,6 +14,7 @@ import {
   type Quorum,
   readQuorum,
   removeVoter,
+  requireVoterChanges,
 } from "../../../client/admin/quorum.ts";
 import { readNodes } from "../../../client/admin/reassignment/layout.ts";
 import { type ClusterClient, parseAddress } from "../../../client/cluster.ts";
@@ -23,10 +28,12 @@ import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { nodeId } from "./node_id.ts";
 import { printResult } from "./result.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
+import { nullOn } from "../../../client/admin/requests.ts";
 
 const OPTIONS = { ...CONNECT_OPTIONS, json: JSON_OPTION } as const;
 
 async function requireQuorum(cluster: ClusterClient): Promise<Quorum> {
+  await requireVoterChanges(cluster);
   const quorum = await readQuorum(cluster);
   if (quorum !== null) return quorum;
   throw new InputError("no active controller; start a majority of the controllers first");
@@ -121,7 +128,11 @@ async function previewUnregistration(
   args: Arguments,
   broker: number,
 ): Promise<number> {
-  if (!(await registeredBrokers(cluster)).some(({ id }) => id === broker)) {
+  // Before Kafka 4.0, a fenced broker looks like one that is not registered.
+  const all = await describeCluster(cluster, { includeFenced: true }).catch(
+    nullOn("UNSUPPORTED_VERSION"),
+  );
+  if (all?.brokers.every(({ id }) => id !== broker)) {
     throw new KafkaError("BROKER_ID_NOT_REGISTERED");
   }
   const hosted = (await cluster.metadata(null)).topics.flatMap(({ name, partitions }) =>
@@ -149,6 +160,7 @@ export const clusterUnregister: Command = {
   run(args) {
     const brokerId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
+      await requireUnregistration(cluster);
       const { nodes } = await readNodes(cluster);
       if (nodes.find(({ id }) => id === brokerId)?.isUp) {
         throw new InputError(

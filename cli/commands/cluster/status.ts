@@ -16,7 +16,7 @@ import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import {
   latestReplica,
   type Quorum,
-  readQuorum,
+  readController,
   stalledVoters,
 } from "../../../client/admin/quorum.ts";
 import { printStorage, readStorage } from "./storage_status.ts";
@@ -74,7 +74,7 @@ function printNodes(states: readonly NodeStatus[]): void {
   const header = "NODE,ADDRESS,RACK,STATE,QUORUM-ROLE,METADATA-LAG,LEADERS,REPLICAS,OUT-OF-SYNC";
   const rows = states.map((node) => [
     node.id,
-    `${node.host}:${node.port}`,
+    node.host === "" ? null : `${node.host}:${node.port}`,
     node.rack,
     node.isUp ? "up" : "down",
     node.role,
@@ -119,9 +119,9 @@ export const clusterStatus: Command = {
       const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
       const storage = await readStorage(cluster, monitor, registered);
       // Sent last, because it blocks later responses on the connection while it waits for a leader.
-      const quorum = await readQuorum(cluster);
+      const { quorum, controller } = await readController(cluster);
       // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
-      const dead = quorum === null ? await findUnresponsive(monitor, registered) : [];
+      const dead = controller === null ? await findUnresponsive(monitor, registered) : [];
       const nodes = registered.map((node) =>
         dead.includes(node.id) ? { ...node, isUp: false } : node
       );
@@ -133,7 +133,6 @@ export const clusterStatus: Command = {
       const underReplicated = partitions.filter(({ leader, replicas, inSync }) =>
         leader !== null && inSync.length < replicas.length
       );
-      const controller = quorum?.leaderId ?? null;
       const epoch = quorum?.leaderEpoch ?? null;
       const votersNotFetching = (quorum === null ? [] : stalledVoters(quorum))
         .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId }));
@@ -151,12 +150,14 @@ export const clusterStatus: Command = {
       }
       const parts = [
         `cluster ${clusterId}`,
-        quorum === null ? "no controller" : `controller ${controller} (epoch ${epoch})`,
+        controller === null
+          ? "no controller"
+          : `controller ${controller} (${quorum === null ? "ZooKeeper mode" : `epoch ${epoch}`})`,
         pluralize(nodes.length, "node"),
         pluralize(partitions.length, "partition"),
       ];
       printLine(`${parts.join("  ")}\n`);
-      if (quorum === null) {
+      if (controller === null) {
         printError(
           "no active controller: most controllers are unreachable; showing the last known state",
         );

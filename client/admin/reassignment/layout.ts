@@ -3,7 +3,7 @@ import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
 import { type ClusterClient, requireNoError } from "../../cluster.ts";
-import { describeCluster } from "../brokers.ts";
+import { describeClusterWithFenced } from "../brokers.ts";
 import type { PlacedPartition, PlacementNode } from "./placement.ts";
 
 /** How long to wait for the active controller. Without a quorum, no controller ever responds. */
@@ -34,7 +34,7 @@ export interface ClusterPartition extends PlacedPartition {
 export async function readNodes(
   cluster: ClusterClient,
 ): Promise<{ clusterId: string; nodes: ClusterNode[] }> {
-  const { clusterId, brokers } = await describeCluster(cluster, { includeFenced: true });
+  const { clusterId, brokers } = await describeClusterWithFenced(cluster);
   const nodes = brokers.map(({ isFenced, ...broker }) => ({ ...broker, isUp: !isFenced }));
   return { clusterId, nodes };
 }

@@ -9,6 +9,7 @@ import { RejectedRecordError, type SchemaValidation } from "./types.ts";
 import { readConfigs, topicResource } from "../../admin/configs.ts";
 import { nullOn } from "../../admin/requests.ts";
 import { isAuthorized, topicMetadata } from "../../admin/topics.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 
 /** Upper bounds for the bytes that `estimateRecordSize` omits. */
 const BATCH_OVERHEAD_BYTES_MAX = 128;
@@ -22,7 +23,8 @@ export interface ImportTarget {
 /** Throws `KafkaError`. */
 export async function findTarget(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
   const { topicId, partitions } = await cluster.topic(topic);
-  return { topicId: String(topicId), partitionCount: partitions.length };
+  // Without topic IDs, the name still keeps a resume token from matching another topic.
+  return { topicId: topicId === ZERO_UUID ? topic : topicId, partitionCount: partitions.length };
 }
 
 /** Throws TOPIC_AUTHORIZATION_FAILED if the principal may not write to the topic. */

@@ -10,6 +10,8 @@ import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../../protocol/e
 import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopicInfo } from "./layout.ts";
+import { unsupportedFeature } from "../../../client/versions/releases.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 
 /** How long a broker may take to learn of a topic that exists, and of one that it creates automatically. */
 const METADATA_LAG_MS = 1_500;
@@ -62,6 +64,13 @@ export async function describeTopics(
     for (const { name, errorCode, topicId, partitions } of topics) {
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
       requireNoError(errorCode, `Failed to describe topic ${name}: ${errorMessage(errorCode)}`);
+      // Checkpoints and stream times identify a topic by its ID.
+      if (topicId === ZERO_UUID) {
+        throw unsupportedFeature(`topic IDs (topic ${name} has none)`, [
+          "2.8",
+          ", with an inter.broker.protocol.version of at least 2.8",
+        ]);
+      }
       found.set(name!, { topicId, partitions: partitions.length });
     }
   });
