@@ -41,7 +41,7 @@ async function initialize(
   if (enable2Pc && !settings.isTwoPhaseCommitEnabled) {
     throw new KafkaError("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
   }
-  // Kafka 4.3 does not keep prepared transactions either.
+  // Kafka 4.4 does not keep prepared transactions either.
   if (keepPreparedTxn) throw new KafkaError("UNSUPPORTED_VERSION");
   const isValidTimeout = transactionTimeoutMs > 0 && transactionTimeoutMs <= settings.maxTimeoutMs;
   if (!enable2Pc && !isValidTimeout) throw new KafkaError("INVALID_TRANSACTION_TIMEOUT");

@@ -18,7 +18,11 @@ Deno.test("TxnOffsetCommit: version 6 authorizes topics by ID and reports an unk
   for (const keyType of [0, 1]) {
     await admin.request(FindCoordinator, 4, { keyType, coordinatorKeys: ["x"] });
   }
-  await secured.allow({ type: "GROUP", name: "g" }, { type: "TRANSACTIONAL_ID", name: "x" }, {
+  await secured.allow({ type: "GROUP", name: "g" }, {
+    type: "TRANSACTIONAL_ID",
+    name: "x",
+    operation: "WRITE",
+  }, {
     name: "t",
   });
   const alice = await secured.as("alice");
