@@ -110,4 +110,25 @@ export const SCHEMAS: Scenarios = {
     await page.goto(`${fixture.url}/#/schemas?id=${id}`);
     await expectText(page, `Schema ID ${id} not found`);
   },
+
+  "schemas: deleting the registry's topic requires typing its name": async (fixture) => {
+    await register(fixture, "retained-value", { schema: JSON.stringify(FIRST) });
+    const page = await fixture.page("topics/_schemas");
+    // Recent producers would require the confirmation too.
+    await page.route(/topics\/_schemas\?dryRun/, async (route) => {
+      const plan = await (await route.fetch()).json();
+      await route.fulfill({
+        json: { ...plan, usedBy: { ...plan.usedBy, groupCount: 0, activeProducers: 0 } },
+      });
+    });
+    await button(page, "More").click();
+    await page.getByRole("menuitem", { name: "Delete" }).click();
+    await inDialog(page, async (dialog) => {
+      for (const typed of ["", "_schema", "_schemas"]) {
+        await dialog.getByLabel("Type “_schemas” to confirm").fill(typed);
+        assertEquals(await button(dialog, "Delete").isEnabled(), typed === "_schemas", typed);
+      }
+      await button(dialog, "Cancel").click();
+    });
+  },
 };

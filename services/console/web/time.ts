@@ -1,6 +1,5 @@
 /** Formats and parses times in the selected time zone. Times are absolute, never "3 hours ago". */
 import { parseDateTime } from "../../../lib/text/date_time.ts";
-import { useSettings } from "./settings.ts";
 
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
@@ -79,10 +78,4 @@ export function parseTime(text: string, zone: string): number | null {
   // change.
   const guess = asUtc - offsetOf(asUtc, zone);
   return asUtc - offsetOf(guess, zone);
-}
-
-/** Returns a formatter for the selected time zone. */
-export function useTime(): (timestamp: number, withMs?: boolean) => string {
-  const { zone } = useSettings();
-  return (timestamp, withMs) => formatTime(timestamp, zone, withMs);
 }

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "react";
 import { isDark, useSettings } from "../settings.ts";
-import { useTime } from "../time.ts";
+import { useTime } from "../use_time.ts";
 import type { Plot, PlotData } from "./plot.ts";
 
 interface ChartProps {

@@ -4,7 +4,7 @@ import type { Node } from "../../../api/cluster.ts";
 import { count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { nodeName } from "../overview/nodes.tsx";
 import type { StorageProps } from "./log_directories.tsx";
 import { Table, type TableColumn } from "./table.tsx";

@@ -6,7 +6,7 @@ import { duration } from "../../format.ts";
 import { changeQuery, useRoute } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useStateName } from "../../text/states.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import type { Column } from "../../ui/grid.tsx";

@@ -2,7 +2,7 @@
 import type { ConnectorTask } from "../../../api/connectors.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
 import { Callout } from "../../ui/notice.tsx";
 import { type KnownConnector, useConnectorText, WithCode } from "./parts.tsx";

@@ -18,7 +18,7 @@ const useText = texts({
   title: "Snapshots",
   open: "Snapshot tables",
   request: "Request snapshot",
-  tables: "Tables (one schema.table per line)",
+  tables: "Tables (schema.table, comma-separated or one per line)",
   preview: "The task restarts and sends all rows of these tables again. It keeps its position in " +
     "the stream. A paused or stopped connector takes the snapshot when you resume it.",
   done: "Snapshot requested.",
@@ -29,7 +29,7 @@ const useText = texts({
   title: "快照",
   open: "为表创建快照",
   request: "请求快照",
-  tables: "表（每行一个 schema.table）",
+  tables: "表（schema.table，用逗号分隔或每行一个）",
   preview:
     "任务会重启并重新发送这些表的所有行，增量位置保持不变。已暂停或停止的连接器会在恢复后执行快照。",
   done: "已请求快照。",
@@ -46,7 +46,7 @@ interface DialogProps {
 function SnapshotDialog({ resource, onClose }: DialogProps) {
   const text = useText();
   const [input, setInput] = useState("");
-  const tables = input.split("\n").map((line) => line.trim()).filter((line) => line !== "");
+  const tables = input.split(/[\n,]/).map((name) => name.trim()).filter((name) => name !== "");
   const changes: Change[] | null = tables.length > 0
     ? [{ method: "POST", path: resource, body: { tables } }]
     : null;

@@ -3,7 +3,7 @@ import type { ConnectorTask } from "../../../api/connectors.ts";
 import { bytes } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { Button } from "../../ui/button.tsx";
 import { Table, type TableColumn } from "../brokers/table.tsx";
 import { figure, type KnownConnector, lagOf, rateOf, State, useConnectorText } from "./parts.tsx";
@@ -119,10 +119,10 @@ function TaskTable({ connector: { tasks, canAlter, targetState }, commands }: St
       title: common.state,
       isWide: true,
       cell: ({ state, phase }) => (
-        <>
+        <span className="task-parts">
           <State state={state} />
-          {phase !== null && <span className="tag aside">{text.phase(phase)}</span>}
-        </>
+          {phase !== null && <span className="tag">{text.phase(phase)}</span>}
+        </span>
       ),
     },
     { title: text.broker, cell: ({ nodeId }) => figure(nodeId, String) },
@@ -135,7 +135,13 @@ function TaskTable({ connector: { tasks, canAlter, targetState }, commands }: St
     {
       title: text.lastCommit,
       isWide: true,
-      cell: (task) => figure(task.counters?.lastCommitAt, (time) => formatTime(time, false)),
+      cell: (task) => (
+        <span className="task-parts">
+          {figure(task.counters?.lastCommitAt, (time) => formatTime(time, false)).split(" ").map((
+            part,
+          ) => <span key={part}>{part}</span>)}
+        </span>
+      ),
     },
   ];
   const restart: TableColumn<ConnectorTask> = {

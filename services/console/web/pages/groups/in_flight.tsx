@@ -2,7 +2,7 @@
 import type { GroupMember, InFlightRange, ShareDetails } from "../../../api/groups.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
 import { Callout, EmptyState } from "../../ui/notice.tsx";
 import { MemberName } from "./members.tsx";

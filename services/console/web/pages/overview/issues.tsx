@@ -4,7 +4,7 @@ import { useHasRole } from "../../data/me.ts";
 import { linkTo, useRoute } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useNoticeText } from "../../text/notices.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { LinkButton } from "../../ui/button.tsx";
 import { Callout } from "../../ui/notice.tsx";
 

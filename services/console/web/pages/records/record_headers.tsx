@@ -7,7 +7,7 @@ import { useUncached } from "../../data/uncached.ts";
 import { bytes } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { Button } from "../../ui/button.tsx";
 import { LongText } from "../../ui/long_text.tsx";
 import { Callout, ErrorNotice } from "../../ui/notice.tsx";

@@ -6,7 +6,7 @@ import { useResource } from "../../data/resource.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
 import { Callout, ErrorNotice } from "../../ui/notice.tsx";

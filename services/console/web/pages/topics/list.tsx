@@ -157,12 +157,14 @@ function useColumns(topics: readonly Topic[]): Column<Topic>[] {
     title: remoteSize,
     width: "minmax(100px, 1fr)",
     isNumber: true,
-    minGridWidth: 1160,
+    minGridWidth: 820,
     cell: ({ tiering }) => tiering ? knownBytes(tiering.remoteBytes) : "",
   };
-  return columns.flatMap((column) =>
-    column.id === "bytes" ? [{ ...column, title: localSize }, remote] : [column]
-  );
+  return columns.flatMap((column) => {
+    // Most of a tiered topic's data is remote, so a narrow grid omits the cleanup policy instead.
+    if (column.id === "cleanupPolicy") return [{ ...column, minGridWidth: 1160 }];
+    return column.id === "bytes" ? [{ ...column, title: localSize }, remote] : [column];
+  });
 }
 
 /** Numeric columns sort in descending order by default. */

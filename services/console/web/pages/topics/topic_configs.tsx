@@ -2,7 +2,7 @@ import type { TopicDetails, TopicHistory } from "../../../api/topics.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
-import { useTime } from "../../time.ts";
+import { useTime } from "../../use_time.ts";
 import { ConfigValue } from "../../ui/config_value.tsx";
 import { ConfigTable } from "../configs/table.tsx";
 
