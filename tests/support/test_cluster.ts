@@ -37,7 +37,7 @@ export class TestCluster implements AsyncDisposable {
   private constructor(
     private readonly directory: string,
     readonly nodes: readonly TestNode[],
-    private readonly options: Pick<StartOptions, "objectStore">,
+    private readonly options: Pick<StartOptions, "objectStore" | "httpAddress" | "mounts">,
   ) {}
 
   /**
@@ -47,7 +47,7 @@ export class TestCluster implements AsyncDisposable {
   static async start(
     size = 3,
     configsOf: (id: number) => Configs = () => ({}),
-    options: Pick<StartOptions, "objectStore"> = {},
+    options: Pick<StartOptions, "objectStore" | "httpAddress" | "mounts"> = {},
   ): Promise<TestCluster> {
     const nodes = Array.from({ length: size }, (_, i): TestNode => ({
       id: i + 1,

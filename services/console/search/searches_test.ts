@@ -165,3 +165,35 @@ Deno.test("search: a start offset or a selection limits the matches and the byte
     assert(found.searchedRecords < 3_000, `${found.searchedRecords} records were read`);
   }
 });
+
+Deno.test("search: conditions match optional Avro fields, in searches and in exports", async () => {
+  await using api = await start(1);
+  const registry = sharedSerdes(api.node.broker.serviceHost);
+  const row = {
+    type: "record",
+    name: "shop.items.Value",
+    fields: [{ name: "id", type: "int" }, { name: "note", type: ["null", "string"] }],
+  };
+  const fields = [{ name: "after", type: ["null", row] }];
+  const text = JSON.stringify({ type: "record", name: "Envelope", fields });
+  const schema = await registry.resolve({ subject: "orders-value", type: "AVRO", text });
+  const rows = [{ string: "gift" }, null, { string: "gift" }, { string: "sale" }]
+    .map((note, id) => ({ [row.name]: { id, note } }));
+  await produce(
+    api,
+    [...rows, null].map((after) => ({ value: registry.encode(schema, JSON.stringify({ after })) })),
+  );
+  const cases: [condition: string, offsets: number[]][] = [
+    ["$.after.id == 3", [3]],
+    ['$.after.note == "gift"', [0, 2]],
+    ['$.after["shop.items.Value"].id == 3', [3]],
+  ];
+  for (const [condition, expected] of cases) {
+    const filter = { fields: [condition] };
+    const { items } = await search(api, { ...filter, order: "offset" });
+    assertEquals(items.map(({ offset }) => Number(offset)), expected, condition);
+    const { body } = await api.request("POST", "/topics/orders/export?format=jsonl", filter);
+    const lines: string[] = body.trim().split("\n");
+    assertEquals(lines.map((line) => Number(JSON.parse(line).offset)), expected, condition);
+  }
+});

@@ -8,6 +8,7 @@ import {
   synonymsOf,
 } from "../../../client/admin/config_differences.ts";
 import { brokerChangeWarnings, topicResetWarnings } from "../../../client/admin/config_warnings.ts";
+import { configValues } from "../../../client/admin/configs.ts";
 import type { MonitoredCluster } from "../../../client/availability.ts";
 import { CLEANUP_POLICY } from "../../../config/internal_topics.ts";
 import { defaultTopicValue } from "../../../config/topic/topic_config.ts";
@@ -38,6 +39,17 @@ function replicaIds(topic?: TopicImage): number[] {
 
 function replicaConfigs(serviceHost: ServiceHost, name: string): Promise<ConfigsByBroker> {
   return readReplicaConfigs(monitored(serviceHost), name, replicaIds(serviceHost.topics.get(name)));
+}
+
+/** Returns the configs that each partition's leader applies, or null if that leader is unavailable. */
+export async function leaderConfigs(
+  serviceHost: ServiceHost,
+  name: string,
+): Promise<(Readonly<Record<string, string>> | null)[]> {
+  const leaders = serviceHost.topics.get(name)?.partitions.map(({ leader }) => leader) ?? [];
+  const { configs } = await readReplicaConfigs(monitored(serviceHost), name, new Set(leaders));
+  const values = new Map(Array.from(configs, ([id, entries]) => [id, configValues(entries)]));
+  return leaders.map((id) => values.get(id) ?? null);
 }
 
 /** The broker that described the config may have no replica of the topic. */

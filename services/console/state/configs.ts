@@ -4,6 +4,7 @@ import {
   type ConfigEntry,
   type ConfigOrigin,
   type ConfigResource,
+  configValues,
   describeConfigs,
   type DescribedConfigs,
   listConfigResources,
@@ -41,6 +42,8 @@ export function apiSource(source: ConfigOrigin = "unknown"): ConfigSource {
 export const ALL_BROKERS = "default";
 
 const ENTITIES_PER_REQUEST = 50;
+
+const LOG_LEVEL = "takhin.log.level";
 
 export interface Entity {
   readonly kind: ConfigKind;
@@ -246,7 +249,26 @@ async function listEntities(
 }
 
 /**
- * Returns all config overrides and all broker configs, omitting those that the client may not
+ * DescribeConfigs reports every logger as set. This marks a level as a default if it equals the inherited
+ * one: the broker's configured level for the root logger, and the root's level for the others.
+ */
+async function describeLoggers(client: ClusterClient, entity: Entity): Promise<DescribedConfigs[]> {
+  const route = await routeTo(client, entity);
+  const [[loggers], [broker]] = await Promise.all([
+    describeConfigs(route, [resourceOf(entity)]),
+    describeConfigs(route, [brokerResource(Number(entity.name))], { keys: [LOG_LEVEL] }),
+  ]);
+  const configured = configValues(broker.configs)[LOG_LEVEL] ?? brokerConfigKey(LOG_LEVEL)?.default;
+  const { root } = configValues(loggers.configs);
+  const configs = loggers.configs.map((logger): ConfigEntry => {
+    const inherited = logger.name === "root" ? configured.toUpperCase() : root;
+    return logger.value === inherited ? { ...logger, source: "default" } : logger;
+  });
+  return [{ ...loggers, configs }];
+}
+
+/**
+ * Returns all config overrides, broker configs and logger levels, omitting those that the client may not
  * describe.
  */
 export async function allConfigs(
@@ -270,7 +292,10 @@ export async function allConfigs(
     }
   }
   for (const chunk of chunks) {
-    const results = await describe(client, chunk, false).catch((error) => {
+    const described = chunk[0].kind === "broker-logger"
+      ? describeLoggers(client, chunk[0])
+      : describe(client, chunk, false);
+    const results = await described.catch((error) => {
       const isOffline = error instanceof KafkaError &&
         error.errorName === "BROKER_ID_NOT_REGISTERED";
       // Skip brokers that are offline.
@@ -282,7 +307,7 @@ export async function allConfigs(
       const { kind, name: entity } = chunk.find((each) => resourceOf(each).name === name)!;
       for (const each of configs) {
         const config = toConfig(each, { kind, name: entity }, broker);
-        if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
+        if (config.isSet || perBroker.includes(chunk[0])) found.push({ ...config, kind, entity });
       }
     }
     await pacer.yield();

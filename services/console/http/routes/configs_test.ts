@@ -82,3 +82,18 @@ Deno.test("configs: a search omits denied topics, and attributes each override t
   const found = items.map(({ entity, value }: Record<string, string>) => [entity, value]);
   assertEquals(found, [["a", "1000"], ["c", "3000"]]);
 });
+
+Deno.test("configs: a logger is an override only if its level differs from the inherited one", async () => {
+  await using api = await ConsoleNode.start({ "takhin.log.level": "warn" });
+  const search = async (query: string): Promise<string[]> =>
+    (await api.request("GET", `/configs?kind=broker-logger&${query}`)).body.items
+      .map(({ name }: { name: string }) => name);
+  const overridesAfter = async (configs: Record<string, string | null>): Promise<string[]> => {
+    assertEquals((await api.request("PATCH", "/configs/broker-logger/1", { configs })).status, 200);
+    return await search("set=true");
+  };
+  assertEquals(await overridesAfter({ root: "WARN" }), []);
+  assertEquals(await search("q=cleaner"), ["cleaner"]);
+  assertEquals(await overridesAfter({ cleaner: "DEBUG" }), ["cleaner"]);
+  assertEquals(await overridesAfter({ cleaner: null, root: "INFO" }), ["root"]);
+});

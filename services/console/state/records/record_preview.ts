@@ -100,9 +100,10 @@ export async function previewRecords(
 ): Promise<Produced> {
   const encoded = await encodeRecords(context, topic, records, compression);
   await requireWrite(context, topic);
-  const { bytesMax, isCompacted } = await produceConfigs(context, topic);
+  const configsOf = await produceConfigs(context, topic);
   const previews: RecordPreview[] = [];
   for (const [i, record] of encoded.entries()) {
+    const { bytesMax, isCompacted } = configsOf(record.partition);
     if (isCompacted && record.key === null) {
       const field = `records.${i}.key`;
       const message = `${field}: Compacted topic cannot accept message without key.`;

@@ -140,7 +140,10 @@ async function rejectMaskedCompression(
 ): Promise<void> {
   if (!records.some(({ source }) => source?.hasMasks)) return;
   if (records.length === 1 && isPlainCopy(records[0])) return;
-  if (compression === "none" && !(await produceConfigs(context, topic)).isCompressed) return;
+  if (compression === "none") {
+    const configsOf = await produceConfigs(context, topic);
+    if (!records.some(({ partition }) => configsOf(partition).isCompressed)) return;
+  }
   for (const [i, record] of records.entries()) {
     if (!await copiesMaskedBytes(record)) continue;
     const field = `records.${i}.source`;

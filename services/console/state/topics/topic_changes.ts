@@ -27,6 +27,7 @@ import type {
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { differenceWarnings, plannedChanges } from "../config_comparison.ts";
+import { leaderConfigs } from "../config_comparison.ts";
 import { alterEntity, entityConfigs, ignoredConfigWarnings } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
@@ -298,6 +299,20 @@ export interface PurgeRange {
   readonly before?: number;
 }
 
+/** Returns the cleanup policy of the partitions' leaders. One that forbids a purge takes precedence. */
+async function purgePolicy(
+  { serviceHost, cluster }: CallerContext,
+  name: string,
+  partitions: readonly number[],
+): Promise<string> {
+  // This also checks that the caller may describe the topic's configs.
+  const fallback = (await entityConfigs(cluster, { kind: "topic", name }, serviceHost.config))
+    .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
+  const leaders = await leaderConfigs(serviceHost, name);
+  const policies = partitions.flatMap((partition) => leaders[partition]?.["cleanup.policy"] ?? []);
+  return policies.find((policy) => !policy.includes("delete")) ?? policies[0] ?? fallback;
+}
+
 export async function purgeTopic(
   context: CallerContext,
   name: string,
@@ -306,8 +321,8 @@ export async function purgeTopic(
 ): Promise<TopicEmptied> {
   const { serviceHost, cluster } = context;
   const topic = requireTopic(context, name);
-  const policy = (await entityConfigs(cluster, { kind: "topic", name }, serviceHost.config))
-    .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
+  const partitions = selected ?? [...topic.partitions.keys()];
+  const policy = await purgePolicy(context, name, partitions);
   if (findInternalTopic(name, serviceHost.config)?.cleanupPolicy === "compact") {
     const message = `Cannot delete records from ${name} because it is an internal topic`;
     throw new KafkaError("POLICY_VIOLATION", message);
@@ -321,7 +336,6 @@ export async function purgeTopic(
     );
   }
   const offsets = (await topicOffsets(getClusterState(serviceHost).nodes, [topic])).get(name)!;
-  const partitions = selected ?? [...topic.partitions.keys()];
   requireAvailable(name, offsets, partitions);
   const moves = partitions.map((partition) => {
     const [start, end] = [offsets.beginnings[partition]!, offsets.ends[partition]!];
