@@ -33,7 +33,7 @@ export interface NamedMessage {
 
 const coordinatorRecords = [...GROUP_RECORDS, ...SHARE_RECORDS, ...TRANSACTION_RECORDS];
 
-/** All messages of Kafka 4.3.1. */
+/** All messages of Kafka 4.4.0. */
 export const ALL_MESSAGES: readonly NamedMessage[] = [
   ...APIS.flatMap((api): NamedMessage[] => [
     { type: "request", key: api.key, message: api.request },

@@ -1,5 +1,5 @@
 /**
- * Every API of Kafka 4.3.1 by its key.
+ * Every API of Kafka 4.4.0 by its key.
  */
 import type { Api } from "../schema/schema.ts";
 import { Produce } from "./00_produce.ts";

@@ -3,7 +3,7 @@
  *
  * A message is declared as data: an object of fields in wire order, each with the versions that
  * have it. TypeScript types are inferred from it (`Decoded`, `Draft`), and `protocol/codec` turns
- * it into encoders and decoders. Declarations cover the features of Kafka 4.3's definitions:
+ * it into encoders and decoders. Declarations cover the features of Kafka 4.4's definitions:
  * versions, nullability, tags (KIP-482), defaults, fields that can be dropped silently in versions
  * that lack them (`ignorable`), and the one field that keeps its non-compact encoding in flexible
  * versions (`flexible: "none"`, the request header's client ID).

@@ -13,7 +13,7 @@ function isRemoved({ request }: Api): boolean {
   return max < min;
 }
 
-/** Formats the versions in Kafka 4.3.1. An unstable latest version is listed separately. */
+/** Formats the versions in Kafka 4.4.0. An unstable latest version is listed separately. */
 function kafkaVersions({ request }: Api): string {
   const { min, max } = parseVersions(request.versions);
   return request.latestUnstable ? `${range(min, max - 1)}, ${max} unstable` : range(min, max);
@@ -39,9 +39,9 @@ function row(api: Api): string {
 export function protocolMatrix(): string {
   const present = APIS.filter((api) => !isRemoved(api));
   return [
-    `Takhin supports ${API_TABLE.length} of the ${present.length} APIs in Kafka 4.3.1.`,
+    `Takhin supports ${API_TABLE.length} of the ${present.length} APIs in Kafka 4.4.0.`,
     "",
-    "| Key | API | Listeners | Kafka 4.3.1 | Advertised | Supported |",
+    "| Key | API | Listeners | Kafka 4.4.0 | Advertised | Supported |",
     "| --: | --- | --- | --- | --- | --- |",
     ...APIS.map(row),
   ].join("\n");

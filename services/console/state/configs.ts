@@ -149,9 +149,11 @@ function toConfig(described: ConfigEntry, entity: Entity, broker: BrokerConfig):
   };
 }
 
-/** DescribeConfigs lists some of these only once they are set, because Apache Kafka lacks them. */
+/** DescribeConfigs lists some of these only once they are set, because they are internal or the broker is older. */
 const ALWAYS_LISTED: Partial<Record<ConfigKind, ConfigKeys>> = {
-  group: GROUP_CONFIGS,
+  group: Object.fromEntries(
+    Object.entries<ConfigKey>(GROUP_CONFIGS).filter(([, key]) => !key.unused),
+  ),
   topic: DEAD_LETTER_TOPIC_CONFIGS,
 };
 

@@ -1,5 +1,7 @@
 /** `remote.copy.lag.ms` and `remote.copy.lag.bytes`. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import type { Tiering } from "../../../cluster/tiering/tiering.ts";
+import { internalsOf } from "../../sim/core/internals.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
 import { EARLIEST_LOCAL, LATEST, LATEST_TIERED, SEGMENT_BYTES } from "./tiered_topic.ts";
 
@@ -48,4 +50,21 @@ TieredCluster.test("with the longest copy lag, an idle log is still uploaded and
   await cluster.sim.sleep(4000);
   assertEquals(await topic.offsetAt(EARLIEST_LOCAL), await topic.offsetAt(LATEST));
   await topic.assertReadable();
+});
+
+TieredCluster.test("the wait that makes an upload overdue starts at the end of its copy lag", {
+  nodes: 1,
+}, async (cluster) => {
+  const topic = await cluster.topic("t", { ...UNLIMITED, "remote.copy.lag.ms": "5000" });
+  const tiering = internalsOf(cluster.node(1).broker!).replicas.tiering as Tiering;
+  const lag = () =>
+    [...tiering.partitions].find(({ partition }) => partition.topic === "t")!.status.uploadLag!;
+  await topic.write(6);
+  await cluster.sim.sleep(3000);
+  assertEquals(lag().eligibleMs, 0);
+  cluster.store.isDown = true;
+  await cluster.until("the upload has waited", () => lag().eligibleMs! > 1000);
+  assert(lag().ageMs > 5000);
+  cluster.store.isDown = false;
+  await cluster.until("the segment is uploaded", () => lag().eligibleMs === 0);
 });
