@@ -120,7 +120,7 @@ function errorCodesIn(value: unknown): number[] {
 
 Deno.test("dispatcher: an unknown ApiVersions version gets a version 0 response with UNSUPPORTED_VERSION", async () => {
   await using broker = await TestBroker.start();
-  for (const version of [5, 99, 32767, -1]) {
+  for (const version of [6, 99, 32767, -1]) {
     const wire = await broker.connect();
     // The bytes after the header are never parsed.
     await wire.sendFrame(rawRequest(18, version, 4711, 20));
@@ -129,7 +129,7 @@ Deno.test("dispatcher: an unknown ApiVersions version gets a version 0 response 
     const response = decode(ApiVersionsResponse, 0, reader);
     assertEquals(reader.remaining, 0);
     assertEquals(response.errorCode, ErrorCode.UNSUPPORTED_VERSION);
-    assertEquals(ranges(response), [[18, 0, 4]]);
+    assertEquals(ranges(response), [[18, 0, 5]]);
     // The client retries with a supported version on the same connection.
     const retried = await wire.request(ApiVersions, 4, {
       clientSoftwareName: "test",
