@@ -431,6 +431,7 @@ async function restore(args: Arguments): Promise<number> {
       ...SYSTEM,
       ...plan,
       cipher,
+      release: config.string("takhin.initial.release.version"),
       snapshotDirectory,
       dataDirectory,
       nodeId,

@@ -16,6 +16,11 @@ import {
   removeVoter,
   requireVoterChanges,
 } from "../../../client/admin/quorum.ts";
+import {
+  canUnregisterControllers,
+  unregisterController,
+} from "../../../client/admin/features/unregister_controller.ts";
+import { nullOn } from "../../../client/admin/requests.ts";
 import { readNodes } from "../../../client/admin/reassignment/layout.ts";
 import { type ClusterClient, parseAddress } from "../../../client/cluster.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
@@ -28,7 +33,6 @@ import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { nodeId } from "./node_id.ts";
 import { printResult } from "./result.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../../dry_run.ts";
-import { nullOn } from "../../../client/admin/requests.ts";
 
 const OPTIONS = { ...CONNECT_OPTIONS, json: JSON_OPTION } as const;
 
@@ -152,11 +156,51 @@ async function previewUnregistration(
   );
 }
 
+/** A voter stays registered, because feature upgrades must check the levels that it supports. */
+async function unregisterFormerController(cluster: ClusterClient, id: number): Promise<boolean> {
+  if (!await canUnregisterControllers(cluster)) return false;
+  const { currentVoters } = await requireQuorum(cluster);
+  if (currentVoters.some(({ replicaId }) => replicaId === id)) return false;
+  return await unregisterController(cluster, id).catch(nullOn("CONTROLLER_ID_NOT_REGISTERED")) !==
+    null;
+}
+
+async function unregisterOnlyController(
+  cluster: ClusterClient,
+  args: Arguments,
+  id: number,
+): Promise<number> {
+  if (!await canUnregisterControllers(cluster)) {
+    throw new InputError(
+      'unregistering a controller requires the feature levels of Kafka 4.4; see "takhin cluster upgrade-features --help"',
+    );
+  }
+  if ((await requireQuorum(cluster)).currentVoters.some(({ replicaId }) => replicaId === id)) {
+    throw new InputError(`node ${id} is a voter; run "takhin cluster remove-voter ${id}" first`);
+  }
+  if (args.has("dry-run")) {
+    return reportDryRun(
+      args,
+      { controller: id },
+      `Would unregister controller ${id}, if it is registered.`,
+    );
+  }
+  await unregisterController(cluster, id);
+  printResult(args, { unregisteredController: id }, [`Unregistered controller ${id}.`]);
+  return ExitCode.OK;
+}
+
 export const clusterUnregister: Command = {
   name: "cluster unregister",
   summary: "Unregister a broker that has been permanently removed",
   usage: "cluster unregister NODE [OPTION]...",
-  options: { ...OPTIONS, "dry-run": DRY_RUN_OPTION },
+  options: {
+    ...OPTIONS,
+    controller: { summary: "Unregister a stopped controller that is not a broker" },
+    "dry-run": DRY_RUN_OPTION,
+  },
+  notes:
+    "From metadata.version 33, a broker that was removed from the voters is also unregistered as a\ncontroller.",
   run(args) {
     const brokerId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
@@ -167,9 +211,14 @@ export const clusterUnregister: Command = {
           `broker ${brokerId} is running and would register again; stop it first`,
         );
       }
+      if (args.has("controller")) return await unregisterOnlyController(cluster, args, brokerId);
       if (args.has("dry-run")) return await previewUnregistration(cluster, args, brokerId);
       await unregisterBroker(cluster, brokerId);
-      printResult(args, { unregisteredBroker: brokerId }, [`Unregistered broker ${brokerId}.`]);
+      const wasController = await unregisterFormerController(cluster, brokerId);
+      printResult(args, {
+        unregisteredBroker: brokerId,
+        ...wasController && { unregisteredController: brokerId },
+      }, [`Unregistered broker ${brokerId}.`]);
       return ExitCode.OK;
     });
   },
