@@ -11,6 +11,7 @@ import { RequestHeader, ResponseHeader } from "../../protocol/headers.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { WireClient } from "./wire_client.ts";
@@ -168,6 +169,11 @@ export class KafkaProxy implements AsyncDisposable {
   private advertisedFields(header: RequestHeader, body: Record<string, object[]>): object {
     const { port, versionsMax = [] } = this;
     if (header.requestApiKey === ApiVersions.key) {
+      // Before Kafka 4.0, this is the only feature that clients use, and only KRaft has it.
+      const features = (field: string) =>
+        (body[field] as { name: string }[]).filter(({ name }) =>
+          name === "metadata.version" && versionsMax[DescribeQuorum.key] >= 0
+        );
       const apiKeys = versionsMax.map((maxVersion, apiKey) => ({
         apiKey,
         minVersion: 0,
@@ -175,7 +181,8 @@ export class KafkaProxy implements AsyncDisposable {
       }));
       return {
         apiKeys: apiKeys.filter(({ maxVersion }) => maxVersion >= 0),
-        finalizedFeatures: [],
+        finalizedFeatures: features("finalizedFeatures"),
+        supportedFeatures: features("supportedFeatures"),
       };
     }
     const field = header.requestApiKey === FindCoordinator.key ? "coordinators" : "brokers";

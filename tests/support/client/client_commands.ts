@@ -18,6 +18,8 @@ interface Expectation {
   readonly needs?: string;
   /** The command exits with an error, because the test cluster lacks a precondition. */
   readonly fails?: true;
+  /** Whether it succeeds depends on the broker's feature levels. */
+  readonly mayFail?: true;
   /** The command only reads, and is repeated until the previous change has reached the broker. */
   readonly polls?: true;
 }
@@ -97,8 +99,11 @@ export const COMMAND_CASES: readonly CommandCase[] = [
   ["cluster rebalance", /./],
   ["cluster add-voter 9 127.0.0.1:9093", /not an observer/, { needs: "3.9", fails: true }],
   ["cluster remove-voter 1 --dry-run", /only voter/, { needs: "3.9", fails: true }],
-  ["cluster features", /./],
-  ["cluster upgrade-features --dry-run", /./, { needs: "3.3" }],
+  ["cluster features", /metadata\.version=/, { needs: "3.3" }],
+  ["cluster upgrade-features 4.3 --feature group.version --dry-run", /already|group\.version/, {
+    needs: "3.3",
+    mayFail: true,
+  }],
   ["cluster unregister 1 --dry-run", /is running/, { needs: "3.3", fails: true }],
   ["topic delete copy --yes", /copy/],
 ];
@@ -121,13 +126,14 @@ export async function checkCommand(
 ): Promise<void> {
   const { needs = target.release, fails = false, polls = false } = expectation;
   const isTooOld = target.release.localeCompare(needs, "en", { numeric: true }) < 0;
-  const expected = isTooOld ? new RegExp(`needs Apache Kafka ${needs} or later`) : output;
+  const expected = isTooOld ? new RegExp(`Kafka ${needs} or later`) : output;
   const args = line.split(" ").map((each) => each.replace("DIR", target.directory));
   for (let attempt = 1;; attempt++) {
     const { code, out, err } = await run(...args, "--bootstrap-server", target.bootstrap);
     const text = out + err;
-    const isExpected = (code !== 0) === (isTooOld || fails) && expected.test(text) &&
-      text.includes("needs Apache Kafka") === isTooOld;
+    const isExpected = (expectation.mayFail || (code !== 0) === (isTooOld || fails)) &&
+      expected.test(text) &&
+      /Kafka [\d.]+ or later/.test(text) === isTooOld;
     if (isExpected) return;
     assert(
       polls && attempt < POLLS_MAX,
