@@ -127,13 +127,16 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   };
   const hasAudience = config.list(AUDIENCE).length > 0;
   const warnings: string[] = [];
-  if (!hasAudience) {
+  const allowsAnyAudience = config.boolean("sasl.oauthbearer.allow.unverified.audience");
+  if (!hasAudience && allowsAnyAudience) {
+    warnings.push(`OAUTHBEARER accepts tokens for any audience; set ${AUDIENCE}`);
+  } else if (!hasAudience) {
     warnings.push(
       "OAUTHBEARER rejects every token that has an audience, and accepts tokens without one; " +
         `set ${AUDIENCE}`,
     );
   }
-  if (config.text(ISSUER) === null) {
+  if (config.text(ISSUER) === null && !config.boolean("sasl.oauthbearer.allow.unverified.issuer")) {
     warnings.push(`OAUTHBEARER accepts tokens from any issuer; set ${ISSUER}`);
   }
   if (config.text(HANDLER) === UNSECURED_VALIDATOR) {
@@ -146,7 +149,7 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   const userOf = (claims: Claims) => {
     requireExpected(claims);
     // RFC 7519, 4.1.3: a recipient that is not named in "aud" must reject the token.
-    if (!hasAudience && (claims.aud ?? null) !== null) {
+    if (!hasAudience && !allowsAnyAudience && (claims.aud ?? null) !== null) {
       throw new TokenError(`the token has an audience, but ${AUDIENCE} is not set`);
     }
     if (typeof claims.iat !== "number" || claims.iat < 0) {

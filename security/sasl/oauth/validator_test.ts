@@ -37,6 +37,7 @@ function setUp(environment: Strings = {}) {
     ).check;
   return {
     clock,
+    validator,
     kafka: (url: string, options: Strings = {}) =>
       validator({
         "sasl.oauthbearer.jwks.endpoint.url": url,
@@ -62,6 +63,17 @@ async function assertUsers(check: CheckToken, cases: [Claims, string | null][]):
     assertEquals(await userOf(check, token), user, Deno.inspect(claims));
   }
 }
+
+Deno.test("JWT validator: allow.unverified.audience applies only without an expected audience", async () => {
+  await using provider = new IdentityProvider(jwksOf(KEY));
+  const { validator } = setUp();
+  const base = { "sasl.oauthbearer.jwks.endpoint.url": provider.url };
+  const allowing = { ...base, "sasl.oauthbearer.allow.unverified.audience": "true" };
+  const expecting = { ...allowing, "sasl.oauthbearer.expected.audience": "other" };
+  await assertUsers(validator(base, {}), [[{}, null]]);
+  await assertUsers(validator(allowing, {}), [[{}, "alice"]]);
+  await assertUsers(validator(expecting, {}), [[{}, null]]);
+});
 
 Deno.test("JWT validator: both validators reject invalid claims and signatures", async () => {
   const rsa = new SigningKey("rsa", "RS256");
