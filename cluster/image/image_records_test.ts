@@ -146,6 +146,7 @@ const OMITTED_FIELDS: Readonly<Record<string, readonly string[]>> = {
 /** Record types that never appear in a snapshot, and why. */
 const OMITTED_TYPES: Partial<Record<MetadataRecordType, string>> = {
   UnregisterBrokerRecord: "the broker is removed",
+  UnregisterControllerRecord: "the controller is removed",
   PartitionChangeRecord: "merged into PartitionRecord",
   FenceBrokerRecord: "merged into RegisterBrokerRecord",
   UnfenceBrokerRecord: "merged into RegisterBrokerRecord",
