@@ -3,6 +3,8 @@ import { configValues, describeConfigs, groupResource } from "../../client/admin
 import { defaultDeadLetterTopic } from "../../client/admin/dead_letter_topic.ts";
 import { failedTo } from "../../client/admin/requests.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
+import { unsupportedFeature } from "../../client/versions/releases.ts";
+import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 
 export const OFFSET_RESET = "share.auto.offset.reset";
 export const DELIVERY_LIMIT = "share.delivery.count.limit";
@@ -60,6 +62,10 @@ export function readGroupConfigs(
   return cluster.withRetries(async () => {
     const [{ error, configs }] = await describeConfigs(cluster, [groupResource(group)], {
       keys: KEYS,
+    }).catch((error) => {
+      // Group configs are older than share groups, so their error would name too low a version.
+      const isTooOld = codeOf(error) === ErrorCode.UNSUPPORTED_VERSION;
+      throw isTooOld ? unsupportedFeature("share groups", ["4.2"]) : error;
     });
     if (error?.errorName === "GROUP_AUTHORIZATION_FAILED") return null;
     if (error !== null) throw failedTo(`describe the configs of group ${group}`, error);
