@@ -3,6 +3,7 @@
  * committed only after its record was written to the output.
  */
 import { describeGroup } from "../../client/admin/groups.ts";
+import { nullOn } from "../../client/admin/requests.ts";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
 import { type Assigned, Consumer } from "../../client/consumer/consumer.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
@@ -232,7 +233,12 @@ export class GroupReader {
       return false;
     }
     // During a rebalance, an assignment can be empty or partial although more partitions will follow.
-    const { state, members } = await describeGroup(this.cluster, this.options.groupId);
+    const group = await describeGroup(this.cluster, this.options.groupId).catch(
+      nullOn("GROUP_ID_NOT_FOUND"),
+    );
+    // A classic member joins in the background, so a new group may not exist yet.
+    if (group === null) return false;
+    const { state, members } = group;
     const member = members.find(({ memberId }) => memberId === consumer.memberId);
     return state === "Stable" && member !== undefined &&
       (member.assignment?.get(topic) ?? []).every((each) => this.owned.get(each)?.isEnded);

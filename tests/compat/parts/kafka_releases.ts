@@ -148,7 +148,7 @@ async function checkZooKeeperMode(report: Report): Promise<void> {
   await checkCommands(report, target, [["cluster rebalance --replication-factor 2", /./]]);
   await first.stop();
   await checkCommands(report, target, [
-    ["cluster status", /controller 2[^]*\n1 .* down/, { polls: true }],
+    ["cluster status", /controller 2[^]*\n +1 .* down/, { polls: true }],
     ["cluster wait --timeout 3", /node 1 is fenced or down/, { fails: true }],
   ]);
 }

@@ -2,6 +2,8 @@
 import { COMMAND_TABLE } from "../../../cli/command_table.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
+import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
+import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
 import {
   checkCommand,
   COMMAND_CASES,
@@ -21,6 +23,10 @@ const RELEASES: Readonly<Record<string, string>> = {
     "2 3 2 2 1 0 0 0 1 1 0 0 - - - 2 - 1 - - 1 0 - - 0 0 1 - - 0 - 0 0 - 0 0 - - - - 0 0",
 };
 
+function versionsOf(release: string): number[] {
+  return RELEASES[release].split(" ").map((each) => each === "-" ? -1 : Number(each));
+}
+
 /** These need a Takhin node, or only save the address. */
 const NOT_FOR_KAFKA = /^(api-key|snapshot|debug|profile) /;
 
@@ -35,7 +41,7 @@ Deno.test("older brokers: every command that connects to a broker has a case", a
   assertEquals(missing, []);
 });
 
-for (const [release, versions] of Object.entries(RELEASES)) {
+for (const release of Object.keys(RELEASES)) {
   Deno.test(`older brokers: commands and streams work with the API versions of Kafka ${release}`, async (t) => {
     await using directory = await TemporaryDirectory.create();
     await using node = await TestBroker.start({
@@ -45,7 +51,7 @@ for (const [release, versions] of Object.entries(RELEASES)) {
     });
     await using proxy = new KafkaProxy(
       node.port,
-      versions.split(" ").map((each) => each === "-" ? -1 : Number(each)),
+      versionsOf(release),
     );
     const target = { bootstrap: `127.0.0.1:${proxy.port}`, release, directory: directory.path };
     await writeCommandInputs(target);
@@ -53,3 +59,15 @@ for (const [release, versions] of Object.entries(RELEASES)) {
     await t.step("streams", () => countAcrossRestart(target.bootstrap));
   });
 }
+
+Deno.test("older brokers: consume --group waits until its first join has created the group", async () => {
+  await using node = await TestBroker.start(APPLICATION_CONFIGS);
+  await using proxy = new KafkaProxy(node.port, versionsOf("3.9"));
+  const server = ["--bootstrap-server", `127.0.0.1:${proxy.port}`];
+  await run("topic", "create", "orders", ...server);
+  const allowJoins = proxy.intercept("", JoinGroup, () => "disconnect");
+  const described = proxy.once("", DescribeGroups, allowJoins);
+  const { code, err } = await run("consume", "orders", "--group", "billing", ...server);
+  assertEquals(code, 0, err);
+  await described;
+});
