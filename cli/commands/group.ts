@@ -43,6 +43,7 @@ import { type Cell, table } from "../format/table.ts";
 import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
 import { DRY_RUN_OPTION, NOTHING_CHANGED } from "../dry_run.ts";
 import { requireGroupDeletable } from "../../client/admin/data_loss/permissions.ts";
+import { nullOn } from "../../client/admin/requests.ts";
 
 /**
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
@@ -68,7 +69,7 @@ function reportIncomplete(errors: readonly KafkaError[]): number {
 
 /** If the offsets topic is hidden, a fenced broker may or may not have been a coordinator. */
 async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void> {
-  const { nodes } = await readNodes(cluster);
+  const nodes = (await readNodes(cluster).catch(nullOn("UNSUPPORTED_VERSION")))?.nodes ?? [];
   const fenced = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
   if (fenced.length > 0) {
     printError(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
