@@ -9,9 +9,15 @@ import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/file_names.ts";
+import { PREVIOUS_KAFKA_VERSION } from "../../support/processes/kafka.ts";
 import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
-import { type RunningNode, startKafka, startTakhin } from "../../support/processes/running_node.ts";
+import {
+  type RunningNode,
+  startKafka,
+  startKafkaRelease,
+  startTakhin,
+} from "../../support/processes/running_node.ts";
 import { describeKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
 import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
@@ -43,6 +49,15 @@ const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
   end,
 });
 
+const previousKafka = (end: Round["end"]): Round => ({
+  by: "Kafka",
+  start: (site) => startKafkaRelease(PREVIOUS_KAFKA_VERSION, site),
+  end,
+});
+
+/** The sequence in which Takhin creates the cluster with the previous release's feature levels. */
+const PREVIOUS_LEVELS = "created-by-takhin-for-4.3";
+
 /** The sequence with `kraft.version` 1, as in Kafka's quickstart. The others have static voters. */
 const DYNAMIC_QUORUM = "dynamic-quorum";
 
@@ -71,6 +86,8 @@ const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
     kafka("stop"),
   ],
   [DYNAMIC_QUORUM]: [kafka("stop", "--standalone"), takhin("stop"), kafka("stop")],
+  "created-by-kafka-4.3": [previousKafka("kill"), takhin("stop"), previousKafka("stop")],
+  [PREVIOUS_LEVELS]: [takhin("stop"), previousKafka("stop"), takhin("stop")],
 };
 
 /**
@@ -130,6 +147,7 @@ class Handover {
     const settings = {
       ...KINDS_CONFIG,
       ...(name === DYNAMIC_QUORUM && dynamicQuorum),
+      ...(name === PREVIOUS_LEVELS && { "takhin.initial.release.version": "4.3" }),
       "log.dirs": logDirs.join(","),
       "takhin.http.address": this.httpAddress,
       "takhin.log.scrub.interval.ms": "1000",
