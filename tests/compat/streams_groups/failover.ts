@@ -32,7 +32,8 @@ export async function survivesKills(report: Report, tools: KafkaTools): Promise<
   await createTopics(cluster.bootstrap, tools);
   const input = new Input(cluster, joinPath(directory, "input"), CHANGELOG);
   await using first = new Instance("first", directory, cluster, SETTINGS);
-  await using second = new Instance("second", directory, cluster, SETTINGS);
+  const staticMember = { ...SETTINGS, "group.instance.id": "second" };
+  await using second = new Instance("second", directory, cluster, staticMember);
 
   await report.checkInOrder({
     "two instances share the tasks and keep standbys of each other's stores": async () => {
@@ -42,6 +43,13 @@ export async function survivesKills(report: Report, tools: KafkaTools): Promise<
         .flatMap(({ partitions }) => partitions);
       requireTrue(standbys.length === PARTITIONS, `the standby partitions are ${standbys}`);
     },
+    "a static member restarts": () =>
+      input.writeDuring(async () => {
+        await second.stop();
+        await second.start("leave");
+        const { members } = await stableGroup(cluster.bootstrap, ["first", "second"]);
+        requireTrue(members[1].instanceId !== null, "the member has no instance ID");
+      }),
     "counting resumes after each node is killed": async () => {
       const details: string[] = [];
       for (let i = 0; i < NODES; i++) {
