@@ -7,7 +7,7 @@ import { DeleteShareGroupOffsets } from "../../../../protocol/messages/92_delete
 import { LATEST } from "../groups/levels.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { ShareMember } from "./members.ts";
-import { Queue, setStartOffset } from "./setup.ts";
+import { DESCRIBE_OPTIONS, Queue, setStartOffset } from "./setup.ts";
 
 const UNKNOWN_TOPIC = "share-none";
 
@@ -43,7 +43,7 @@ async function describing(client: ScenarioClient): Promise<void> {
   await client.send("no groups", DescribeShareGroupOffsets, { groups: [] });
   await client.send("several groups", DescribeShareGroupOffsets, {
     groups: [groupId, other.groupId, groupId].map((groupId) => ({ groupId, topics: null })),
-  });
+  }, DESCRIBE_OPTIONS);
 }
 
 async function altering(client: ScenarioClient): Promise<void> {
