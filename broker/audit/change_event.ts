@@ -13,7 +13,7 @@ const AUDITED_FIELDS = new Set(
     "mechanism principalType principalName brokerId voterId configs entity ops configOperation " +
     "remove partitionIndex offset replicas path electionType matchingAcls renewers tokenId " +
     "ownerPrincipalType ownerPrincipalName producerId transactionResult topicName " +
-    "startOffset")
+    "startOffset controllerId")
     .split(" "),
 );
 
