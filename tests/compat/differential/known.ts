@@ -64,12 +64,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     label:
-      /^(IncrementalAlterConfigs|DescribeClientQuotas|DescribeUserScramCredentials|ConsumerGroupHeartbeat) .*permissions \d+, as /,
+      /^((Incremental)?AlterConfigs|DescribeClientQuotas|DescribeUserScramCredentials|ConsumerGroupHeartbeat) .*permissions \d+, as /,
     path: /errorMessage$/,
     reason: "an authorization error names the missing permission",
   },
   {
-    label: /^StreamsGroupHeartbeat .*permissions/,
+    label: /^StreamsGroup(Heartbeat|TopologyDescriptionUpdate) .*permissions/,
     path: /^errorMessage$/,
     reason: "an authorization error names the missing permission",
   },
@@ -123,6 +123,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       /^ConsumerGroup(Heartbeat|Describe) .* instances: (wrong member|unknown instance|described)/,
     path: /./,
     reason: "when a member changes its instance id, the old id is released immediately",
+  },
+  {
+    label: /^ConsumerGroup(Heartbeat|Describe) \S+ assignors: .*(three|four|change)/,
+    path: /(group|assignment|member)Epoch$/,
+    reason: "while two assignors have equally many votes, Kafka bumps the epoch on every heartbeat",
   },
   {
     label: /^DescribeTopicPartitions .* name 0$/,
