@@ -61,6 +61,13 @@ export function canonicalValue(name: string, key: ConfigKey, text: string): stri
   }
 }
 
+/** Whether `canonicalValue` would remove duplicates from this value. */
+export function hasDuplicateElements(name: string, key: ConfigKey, text: string): boolean {
+  if (key.type !== "list" || REPEATING_LISTS.has(name)) return false;
+  const elements = listOf(text).map((element) => element.trim());
+  return new Set(elements).size < elements.length;
+}
+
 type Fail = (problem: string) => never;
 
 function notANumber({ type }: ConfigKey, text: string): string {

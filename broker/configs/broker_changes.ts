@@ -9,7 +9,7 @@ import {
   type BrokerConfigName,
   type BrokerNumberName,
 } from "../../config/broker/mod.ts";
-import { canonicalValue, ConfigError, listOf } from "../../config/parse.ts";
+import { canonicalValue, ConfigError, hasDuplicateElements, listOf } from "../../config/parse.ts";
 import { STARTUP_ONLY_KEYS } from "../../config/startup_keys.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ConfigOperation } from "../../cluster/controller/configs.ts";
@@ -124,6 +124,20 @@ function listAfter(
     ? [...old, ...operands.filter((value) => !old.includes(value))]
     : old.filter((value) => !operands.includes(value));
   return changed.join(",");
+}
+
+/**
+ * Throws INVALID_REQUEST if a changed list of Kafka's has duplicates. Earlier releases stored such
+ * lists, so an unchanged one still applies and does not block other changes.
+ */
+export function rejectDuplicateElements(values: ConfigValues, changed: Iterable<string>): void {
+  for (const name of changed) {
+    const key = brokerConfigKey(name);
+    if (key === undefined || name.startsWith("takhin.")) continue;
+    if (hasDuplicateElements(name, key, values.get(name) ?? "")) {
+      throw new KafkaError("INVALID_REQUEST", `Configuration ${name} must not list a value twice`);
+    }
+  }
 }
 
 /**

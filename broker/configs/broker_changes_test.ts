@@ -2,7 +2,12 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { ConfigOperation } from "../../cluster/controller/configs.ts";
-import { applicableValues, checkBrokerChange, valuesAfter } from "./broker_changes.ts";
+import {
+  applicableValues,
+  checkBrokerChange,
+  rejectDuplicateElements,
+  valuesAfter,
+} from "./broker_changes.ts";
 
 const config = new BrokerConfig(checkBrokerConfigs([["num.io.threads", "8"]]));
 
@@ -47,6 +52,13 @@ Deno.test("dynamic configs: appending to an unset list starts from its default",
     "log.cleanup.policy": { append: "compact" },
   });
   assertEquals(policy, "delete,compact");
+});
+
+Deno.test("dynamic configs: duplicates in a list are rejected only if that list changes", () => {
+  const values = valuesOf({ "log.cleanup.policy": "compact, compact", "log.retention.ms": "5" });
+  assertThrows(() => rejectDuplicateElements(values, values.keys()), KafkaError, "twice");
+  rejectDuplicateElements(values, ["log.retention.ms"]);
+  assertEquals(applicableValues(values, true), values);
 });
 
 Deno.test("dynamic configs: only lists can be appended to", () => {

@@ -5,7 +5,7 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 import { allFailed, alterResources, checkKeys, requireStoredType } from "../configs/alter.ts";
 import { isAddressedBroker } from "../configs/node_name.ts";
-import { checkBrokerChange } from "../configs/broker_changes.ts";
+import { checkBrokerChange, rejectDuplicateElements } from "../configs/broker_changes.ts";
 import { forward } from "../dispatch/forwarding.ts";
 
 export const alterConfigs = apiHandler({
@@ -23,6 +23,7 @@ export const alterConfigs = apiHandler({
           if (isAddressedBroker(name, context)) {
             const values = new Map(configs.map(({ name, value }) => [name, value!]));
             checkBrokerChange(values, name !== "", config);
+            rejectDuplicateElements(values, values.keys());
           }
         } else requireStoredType(type);
         const operations = new Map(configs.map(({ name, value }) => [name, { set: value! }]));

@@ -11,7 +11,12 @@ import {
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { allFailed, alterResources, checkKeys, requireStoredType } from "../configs/alter.ts";
 import { isAddressedBroker, requireThisNode } from "../configs/node_name.ts";
-import { applicableValues, checkBrokerChange, valuesAfter } from "../configs/broker_changes.ts";
+import {
+  applicableValues,
+  checkBrokerChange,
+  rejectDuplicateElements,
+  valuesAfter,
+} from "../configs/broker_changes.ts";
 import { alterLoggers } from "../configs/loggers.ts";
 import { operationOf, OperationType } from "../configs/operations.ts";
 import { forward } from "../dispatch/forwarding.ts";
@@ -36,6 +41,7 @@ function preprocess(resource: Resource, validateOnly: boolean, context: RequestC
     const stored = configsOf(services.image, type, name);
     const values = valuesAfter(applicableValues(stored, name !== ""), operations);
     checkBrokerChange(values, name !== "", services.config);
+    rejectDuplicateElements(values, operations.keys());
   }
   return { resource: { type, name }, operations };
 }
