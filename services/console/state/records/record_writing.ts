@@ -135,7 +135,7 @@ function isPlainCopy(record: EncodedRecord): boolean {
 async function rejectMaskedCompression(
   context: CallerContext,
   topic: string,
-  records: readonly EncodedRecord[],
+  records: readonly PendingRecord[],
   compression: string,
 ): Promise<void> {
   if (!records.some(({ source }) => source?.hasMasks)) return;
