@@ -33,7 +33,7 @@ export const CLIENT_LIBRARIES = {
  * Declarations that the libraries' `api.d.ts` files import.
  * @type {readonly string[]}
  */
-export const SHARED_TYPES = ["sdk/connection.d.ts"];
+export const SHARED_TYPES = ["sdk/codecs.d.ts", "sdk/connection.d.ts"];
 
 /**
  * The main modules of workers and child processes.

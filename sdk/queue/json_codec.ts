@@ -11,8 +11,8 @@ import {
   isSet,
   isTypedArray,
 } from "node:util/types";
-import { json } from "../streams/codecs/json.ts";
-import { isPlainObject } from "../streams/codecs/json_text.ts";
+import { json } from "../codecs/json.ts";
+import { isPlainObject } from "../codecs/json_text.ts";
 import type { Codec } from "./api.d.ts";
 
 /** Whether a class instance has its content in internal slots or private fields, which JSON cannot see. */

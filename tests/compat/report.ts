@@ -1,6 +1,6 @@
 /** Reports check results: one line per check, the totals, and a JSON summary. */
 import { hash } from "node:crypto";
-import { messageOf } from "../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../sdk/runtime/thrown.ts";
 import { FULL_SIZE_ONLY } from "./full_size_only.ts";
 import { cached } from "./paths.ts";
 import { rotated } from "./rotation.ts";

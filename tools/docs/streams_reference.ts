@@ -51,7 +51,9 @@ export function formatDeclarations(source: string): string {
 const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
 
 export function streamsReference(): string {
-  const [, ...parts] = read("sdk/streams/api.d.ts").split(SECTION_MARKER);
+  const parts = ["sdk/codecs.d.ts", "sdk/streams/api.d.ts"].flatMap((path) =>
+    read(path).split(SECTION_MARKER).slice(1)
+  );
   const sections = parts.map((part): Section => {
     const titleEnd = part.indexOf("\n");
     return { title: part.slice(0, titleEnd), body: formatDeclarations(part.slice(titleEnd)) };

@@ -3,7 +3,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { Calls } from "../../runtime/calls.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { Duration } from "../api.d.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { delay } from "../runtime/waiting.ts";
 
 const PROBE_INTERVAL_MS = 1_000;

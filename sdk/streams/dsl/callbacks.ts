@@ -1,5 +1,5 @@
 /** Checks the application's functions. After that, the DSL and the operators treat keys and values as `unknown`. */
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import type { Fold } from "../operators/aggregate.ts";
 import type { UserFunction } from "../operators/stateless.ts";
 

@@ -1,7 +1,7 @@
 /** Follows the codecs of keys and values through the operators, so that most stores and topics need none of their own. */
 import type { Codec } from "../api.d.ts";
-import { describe } from "../codecs/describe.ts";
-import { requireCodec } from "../codecs/topic.ts";
+import { describe } from "../../codecs/describe.ts";
+import { requireCodec } from "../../codecs/topic.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { CodecUse } from "../model/plan.ts";
 

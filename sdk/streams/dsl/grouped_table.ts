@@ -1,5 +1,5 @@
 import type { Codec } from "../api.d.ts";
-import { codec as codecs } from "../codecs/codecs.ts";
+import { codec as codecs } from "../../codecs/codecs.ts";
 import { aggregateChanges, type Fold } from "../operators/aggregate.ts";
 import { changeCodec } from "../operators/change_codec.ts";
 import { regroup } from "../operators/regroup.ts";

@@ -1,7 +1,7 @@
 /** Declares the stores and the operators of the processor API. */
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Codec, Store } from "../api.d.ts";
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { StorePlan } from "../model/plan.ts";
 import { createProcessor, type ProcessorSpec } from "../processing/processor_api.ts";

@@ -1,6 +1,6 @@
 /** Declares the topics that a topology reads. Each topic has one consumer position, and so is read in one way. */
 import { requireKnownOptions } from "../../runtime/options.ts";
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { CodecUse, StorePlan } from "../model/plan.ts";
 import { chain, dropNullKeys, dropTombstones } from "../operators/stateless.ts";

@@ -1,8 +1,8 @@
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { AsyncOptions, SessionWindows, TimeWindows } from "../api.d.ts";
-import { codec as codecs } from "../codecs/codecs.ts";
-import { describe } from "../codecs/describe.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { codec as codecs } from "../../codecs/codecs.ts";
+import { describe } from "../../codecs/describe.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { aggregateStream, type Fold } from "../operators/aggregate.ts";
 import * as stateless from "../operators/stateless.ts";
 import { parseWindows } from "../windows/definitions.ts";

@@ -1,6 +1,6 @@
 /** The joins of a stream: with a table, a global table or another stream. */
 import type { JoinWindow } from "../api.d.ts";
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import type { StorePlan } from "../model/plan.ts";
 import { lookupJoin } from "../operators/lookup_join.ts";
 import { storeLookup } from "../operators/tables.ts";

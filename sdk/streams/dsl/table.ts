@@ -1,6 +1,6 @@
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Codec } from "../api.d.ts";
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import type { StorePlan } from "../model/plan.ts";
 import { chain, passThrough, type Step } from "../operators/stateless.ts";
 import { joinLookup, joinUpdates } from "../operators/table_join.ts";

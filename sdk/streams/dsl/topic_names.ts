@@ -1,5 +1,5 @@
 import { TOPIC_NAME_LENGTH_MAX, topicNameProblem } from "../../../protocol/topic_name.ts";
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import { TopologyError } from "../model/errors.ts";
 
 /** Throws `TypeError` unless `name` can be part of a topic name. */

@@ -1,5 +1,5 @@
 import type { Codec, SessionWindows, TimeWindows } from "../api.d.ts";
-import { codec as codecs } from "../codecs/codecs.ts";
+import { codec as codecs } from "../../codecs/codecs.ts";
 import type { StorePlan } from "../model/plan.ts";
 import type { Fold } from "../operators/aggregate.ts";
 import { passThrough } from "../operators/stateless.ts";

@@ -4,7 +4,7 @@
  */
 import type { Codec } from "../api.d.ts";
 import type { Codecs, CodecUse, TopologyPlan } from "../model/plan.ts";
-import { allocateDedicated, poolable, pooledEncoder } from "../model/pooled_encoders.ts";
+import { allocateDedicated, poolable, pooledEncoder } from "../../codecs/pooled_encoders.ts";
 import type { KeyMismatches } from "./mismatches.ts";
 
 /** Keys have few shapes, unless their property names are data. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { codec } from "../codecs/codecs.ts";
+import { codec } from "../../codecs/codecs.ts";
 import { PropertyOrders } from "./property_order.ts";
 
 Deno.test("property orders conflict only for the same names at the same path", () => {

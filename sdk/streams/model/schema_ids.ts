@@ -6,9 +6,6 @@ import { schemaIdHeader, withoutSchemaId } from "../../../client/schema_registry
 import type { Codec } from "../api.d.ts";
 import type { RawHeaders } from "./plan.ts";
 
-/** The header of an input key or value. It is not a parameter of `decode`, which a user's codec may wrap. */
-export const schemaIdHeaders = new WeakMap<Uint8Array, Uint8Array>();
-
 /** The decoded key or value that a forwarded header arrived with. */
 const origins = new WeakMap<Uint8Array, { readonly data: unknown; readonly format: string }>();
 

@@ -1,5 +1,5 @@
 /** The operators of a stream that keep no state. */
-import { describe } from "../codecs/describe.ts";
+import { describe } from "../../codecs/describe.ts";
 import { type CodecUse, type Forward, message, type OperatorContext } from "../model/plan.ts";
 
 /** An operator with one input and one output. It is called whenever a task starts. */

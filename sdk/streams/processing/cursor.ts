@@ -1,5 +1,6 @@
 import type { DroppedRecord } from "../api.d.ts";
-import { messageOf, ProcessingError } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
+import { ProcessingError } from "../model/errors.ts";
 
 /** What a task is executing. An exception leaves it unchanged, so it then names the operator that threw. */
 export class Cursor {

@@ -1,10 +1,11 @@
 /** The input queues of a task. They decode records, and choose the next one as Kafka's `PartitionGroup` does. */
 import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
 import type { SourcePlan } from "../model/plan.ts";
-import { inputHeaders, schemaIdHeaders } from "../model/schema_ids.ts";
+import { schemaIdHeaders } from "../../codecs/registry/schema_id_headers.ts";
+import { inputHeaders } from "../model/schema_ids.ts";
 import type { InputHead, InputOrder, InputRecord, TaskHost } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
 import { Fifo } from "./fifo.ts";

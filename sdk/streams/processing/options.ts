@@ -1,6 +1,6 @@
 /** The options that an application and the test driver share. */
 import type { ProcessingOptions } from "../api.d.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { show } from "./records.ts";

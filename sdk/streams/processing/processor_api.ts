@@ -8,7 +8,7 @@ import type {
   StreamRecord,
   Timer,
 } from "../api.d.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { type Forward, message, type Operator, type OperatorContext } from "../model/plan.ts";
 import type { RawHeaders, StorePlan } from "../model/plan.ts";
 import {

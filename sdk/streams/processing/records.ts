@@ -1,8 +1,8 @@
 /** Conversions between records as users see them and as bytes. */
 import type { Codec, Header } from "../api.d.ts";
-import { pooledCopy } from "../model/bytes.ts";
+import { pooledCopy } from "../../runtime/bytes.ts";
 import type { Codecs, RawHeaders } from "../model/plan.ts";
-import { pooledEncoder } from "../model/pooled_encoders.ts";
+import { pooledEncoder } from "../../codecs/pooled_encoders.ts";
 
 export const NO_HEADERS: readonly never[] = Object.freeze([]);
 

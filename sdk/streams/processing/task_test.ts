@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { Codec } from "../api.d.ts";
-import { codec } from "../codecs/codecs.ts";
+import { codec } from "../../codecs/codecs.ts";
 import { ProcessingError } from "../model/errors.ts";
 import { Harness, map, mapAsync, microtasks, PARTITION, processor } from "./testing/harness.ts";
 import { type Setup, sink, source, START_MS, STRINGS, textOf } from "./testing/harness.ts";

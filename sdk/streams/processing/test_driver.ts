@@ -11,7 +11,7 @@ import type {
   TestOptions,
   Topic,
 } from "../api.d.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import type { OutputRecord } from "../model/task.ts";

@@ -6,7 +6,7 @@ import { keepingAlive } from "../../runtime/clock.ts";
 import type { Application, StartOptions } from "../api.d.ts";
 import { CallDeadline } from "../cluster/call_deadline.ts";
 import { prepareApplication } from "../cluster/prepare.ts";
-import { bindCodecs } from "../codecs/binding.ts";
+import { bindCodecs } from "./codec_binding.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import type { StateStorage, TaskState } from "../model/stores.ts";
 import { memoryStorage } from "../state/memory_storage.ts";

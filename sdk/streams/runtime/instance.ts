@@ -11,7 +11,7 @@ import type { PreparedApplication } from "../cluster/prepare.ts";
 import { KeyMismatches } from "../keys/mismatches.ts";
 import { isJson, withOrderChecks } from "../keys/property_order.ts";
 import { checkStoredKeys } from "../keys/stored_keys.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import type { StorePlan, TopologyPlan } from "../model/plan.ts";
 import type { TaskState } from "../model/stores.ts";
 import { createQueries } from "../processing/queries.ts";

@@ -2,7 +2,7 @@
 import { portableClock } from "../../runtime/clock.ts";
 import type { Assignment, Membership } from "../cluster/membership.ts";
 import type { OrderPlan } from "../time/order_plan.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import { CommitSchedule } from "./commit_schedule.ts";
 import type { Committer } from "./committer.ts";
 import type { Context } from "./context.ts";

@@ -2,7 +2,7 @@
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { deleteRecords } from "../../../client/admin/topics.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import type { Reporter } from "./reporter.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;

@@ -6,7 +6,7 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { FetchedBatches, FetchPosition } from "../../../client/consumer/fetch.ts";
 import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import { type DecodedFetch, type InputQueue, RECORDS_PER_TAKE } from "../model/input_queue.ts";
 import type { RawHeaders } from "../model/plan.ts";
 import type { InputRecord } from "../model/task.ts";

@@ -1,7 +1,7 @@
 /** Logs an instance's problems without flooding the log, and tracks the operations that are being retried. */
 import { portableClock } from "../../runtime/clock.ts";
 import type { DroppedRecord, DropReason } from "../api.d.ts";
-import { messageOf } from "../model/errors.ts";
+import { messageOf } from "../../runtime/thrown.ts";
 import { isRecoverable } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 import { abortable, delay } from "./waiting.ts";

@@ -4,7 +4,7 @@ import { parseCompression } from "../../runtime/compression.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Logger, StartOptions } from "../api.d.ts";
 import { START_OPTIONS } from "../cluster/start_options.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { parseProcessingOptions, type ProcessingSettings } from "../processing/options.ts";
 

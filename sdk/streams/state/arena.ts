@@ -4,7 +4,7 @@
  * has its entries moved and is reused.
  */
 import { copyRange } from "../../../lib/bytes.ts";
-import { copyOf } from "../model/bytes.ts";
+import { copyOf } from "../../runtime/bytes.ts";
 import type { KeyValueEntry, StoredValue } from "../model/stores.ts";
 import type { Order } from "./key_layout.ts";
 

@@ -1,5 +1,5 @@
 /** A hash table of byte keys and values with sorted indexes. Unlike `Map`, it is not limited to 2^24 entries. */
-import { hashOf } from "../model/bytes.ts";
+import { hashOf } from "../../runtime/bytes.ts";
 import type { KeyValueEntry, StoredValue } from "../model/stores.ts";
 import { Arena } from "./arena.ts";
 import type { Entries, KeyRange } from "./backend.ts";

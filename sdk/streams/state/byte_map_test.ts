@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { NO_BYTES } from "../model/bytes.ts";
+import { NO_BYTES } from "../../runtime/bytes.ts";
 import { rangeAfter } from "./backend.ts";
 import { ByteMap } from "./byte_map.ts";
 import { BY_BYTES } from "./key_layout.ts";

@@ -12,7 +12,7 @@ import {
   readUint64,
   writeUint32,
   writeUint64,
-} from "../model/bytes.ts";
+} from "../../runtime/bytes.ts";
 import type { StoreKind } from "../model/stores.ts";
 
 const TIME_BYTES = 8;

@@ -3,7 +3,7 @@
  * segment ends a key and has its value. A segment of full length has the ID of the node with the rest of the key.
  */
 import { concatenate, copyRange } from "../../../lib/bytes.ts";
-import { allocate, NO_BYTES, readUint64, writeUint64 } from "../model/bytes.ts";
+import { allocate, NO_BYTES, readUint64, writeUint64 } from "../../runtime/bytes.ts";
 import type { Database } from "./lmdb.ts";
 
 const NODE_BYTES = 8;

@@ -1,4 +1,4 @@
-import { allocate, NO_BYTES, pooledCopy } from "../model/bytes.ts";
+import { allocate, NO_BYTES, pooledCopy } from "../../runtime/bytes.ts";
 import type {
   Change,
   KeyValueBytes,

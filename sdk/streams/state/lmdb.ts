@@ -1,5 +1,5 @@
 /** The wrapper of the `lmdb` package, an optional peer dependency that is loaded on first use. */
-import { compareRanges, copyOf, NO_BYTES } from "../model/bytes.ts";
+import { compareRanges, copyOf, NO_BYTES } from "../../runtime/bytes.ts";
 
 /** Only address space. LMDB grows it on demand, but each time maps the file again. */
 const MAP_BYTES = 2 ** 30;

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { asBuffer, copyRange } from "../../../lib/bytes.ts";
-import { allocate, copyOf, NO_BYTES } from "../model/bytes.ts";
+import { allocate, copyOf, NO_BYTES } from "../../runtime/bytes.ts";
 import type {
   Change,
   KeyValueEntry,

@@ -1,4 +1,4 @@
-import { copyOf, NO_BYTES } from "../model/bytes.ts";
+import { copyOf, NO_BYTES } from "../../runtime/bytes.ts";
 import type {
   Change,
   StoredValue,

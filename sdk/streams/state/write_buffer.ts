@@ -1,5 +1,5 @@
 /** The uncommitted writes to one store. It reads as `puts` plus the committed entries that are not in `deletes`. */
-import { NO_BYTES } from "../model/bytes.ts";
+import { NO_BYTES } from "../../runtime/bytes.ts";
 import type { Change, KeyValueEntry, StoredValue } from "../model/stores.ts";
 import { type Entries, type KeyRange, rangeAfter } from "./backend.ts";
 import { ByteMap, NO_ID } from "./byte_map.ts";

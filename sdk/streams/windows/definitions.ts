@@ -1,7 +1,7 @@
 /** Creates and validates window definitions. Invalid options throw `TypeError`. */
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Duration, JoinWindow, SessionWindows, TimeWindows, WindowOptions } from "../api.d.ts";
-import { toMilliseconds } from "../model/duration.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 
 /** Each window of a record costs a read, a write and an update, all without yielding to the event loop. */
 const WINDOWS_PER_RECORD_MAX = 10_000;

@@ -1,4 +1,4 @@
-import { allocate, writeUint64 } from "../model/bytes.ts";
+import { allocate, writeUint64 } from "../../runtime/bytes.ts";
 import type { WindowEntry } from "../model/stores.ts";
 
 interface Held {

@@ -9,7 +9,7 @@
  * stream time, that would depend on timing, so the record is emitted exactly when its window closes (ADR 47).
  */
 import type { Codec } from "../api.d.ts";
-import { pooledCopy } from "../model/bytes.ts";
+import { pooledCopy } from "../../runtime/bytes.ts";
 import {
   type Forward,
   type Message,

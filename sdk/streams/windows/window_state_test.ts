@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { JoinWindow } from "../api.d.ts";
-import { codec } from "../codecs/codecs.ts";
+import { codec } from "../../codecs/codecs.ts";
 import {
   type Codecs,
   type Forward,

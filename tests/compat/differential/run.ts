@@ -1,5 +1,5 @@
 /** Runs the suites of one set, repeats those that differ, and reports one check per suite. */
-import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../sdk/runtime/thrown.ts";
 import { CheckError, type Report } from "../report.ts";
 import { type Brokers, withLiveKafka, withRecordedKafka } from "./brokers.ts";
 import { CaseMismatchError, Comparison, REQUEST_PATH } from "./comparison.ts";

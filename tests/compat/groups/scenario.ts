@@ -3,7 +3,7 @@
  * and another joins, one is killed and replaced, and the broker is restarted gracefully and then
  * killed. Finally the group consumes and commits all records.
  */
-import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../sdk/runtime/thrown.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { BrokerUnderTest } from "../tested_broker.ts";

@@ -12,7 +12,7 @@ import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
-import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../sdk/runtime/thrown.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { readPartition } from "../../support/records.ts";
 import { addTopics } from "../../support/topics.ts";

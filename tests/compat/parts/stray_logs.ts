@@ -6,7 +6,7 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
-import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../sdk/runtime/thrown.ts";
 import { removeInventory } from "../../../storage/integrity/inventory.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { addTopics, produceRecords } from "../../support/topics.ts";

@@ -4,8 +4,8 @@ import { AVRO_MAPPING_CONFIG } from "../../../connect/converters/avro/avro_optio
 import { compileReader as connectReader } from "../../../connect/converters/avro/avro_reader.ts";
 import { parseAvroSchema as connectSchema } from "../../../connect/converters/avro/avro_text.ts";
 import { DataError } from "../../../connect/data/errors.ts";
-import { compileReader as streamsReader } from "../../../sdk/streams/codecs/avro/reader.ts";
-import { parseAvroSchema as streamsSchema } from "../../../sdk/streams/codecs/avro/schema.ts";
+import { compileReader as streamsReader } from "../../../sdk/codecs/avro/reader.ts";
+import { parseAvroSchema as streamsSchema } from "../../../sdk/codecs/avro/schema.ts";
 import { parseAvroSchema as registrySchema } from "../../../services/registry/schemas/avro/avro_schema.ts";
 import {
   InvalidSchemaError,

@@ -4,7 +4,7 @@ import { DataError } from "../../../connect/data/errors.ts";
 import { parseString } from "../../../connect/data/parse_string.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { JsonSource, JsonSyntaxError } from "../../../lib/text/json_source.ts";
-import { parseJson as streamsJson } from "../../../sdk/streams/codecs/json_text.ts";
+import { parseJson as streamsJson } from "../../../sdk/codecs/json_text.ts";
 import { parseLongBody } from "../../../services/proxy/http/long_body.ts";
 import { parseJson as commentedJson } from "../../../services/registry/schemas/avro/json.ts";
 import { parseJson as registryJson } from "../../../services/registry/schemas/json/json_text.ts";

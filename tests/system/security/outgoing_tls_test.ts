@@ -42,6 +42,6 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     // It runs only on Node.js and Bun.
     "sdk/runtime/node_connect.ts",
     // On Deno, it uses the runtime only without TLS.
-    "sdk/streams/codecs/registry/transport.ts",
+    "sdk/codecs/registry/transport.ts",
   ]);
 });

@@ -1,5 +1,5 @@
 /** Builds plans that have topics and definitions, but no operators. */
-import { codec } from "../../codecs/codecs.ts";
+import { codec } from "../../../codecs/codecs.ts";
 import type { Codec } from "../../api.d.ts";
 import type { Definition, SubtopologyPlan, TopologyPlan } from "../../model/plan.ts";
 

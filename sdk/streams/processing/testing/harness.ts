@@ -1,7 +1,7 @@
 /** Runs a task on hand-built operators, with a host that a test controls. */
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import type { DroppedRecord, ProcessorContext, StreamRecord } from "../../api.d.ts";
-import { codec } from "../../codecs/codecs.ts";
+import { codec } from "../../../codecs/codecs.ts";
 import { type AsyncNode, type Codecs, type Edge, message } from "../../model/plan.ts";
 import type { NodePlan, SourcePlan, StorePlan, SyncNode } from "../../model/plan.ts";
 import type { TaskState } from "../../model/stores.ts";

@@ -1,6 +1,6 @@
 /** Runs many random cases on the real runtime, and prints the failures and what the passed cases cover. */
 import { parseArgs } from "node:util";
-import { messageOf } from "../../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../../sdk/runtime/thrown.ts";
 import { sleep } from "../../../support/sleep.ts";
 import { Coverage } from "../oracle/coverage.ts";
 import { type CaseReport, runCase, startTakhin } from "./run_case.ts";

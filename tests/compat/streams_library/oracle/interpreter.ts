@@ -8,7 +8,7 @@ import {
   Topology,
   tumbling,
 } from "../../../../sdk/streams/mod.ts";
-import { messageOf } from "../../../../sdk/streams/model/errors.ts";
+import { messageOf } from "../../../../sdk/runtime/thrown.ts";
 import {
   type Case,
   type Input,

@@ -1,5 +1,5 @@
 /** Operations on ranges of bytes that are faster than the built-in ones for short keys and values. */
-import { copyRange } from "../../../lib/bytes.ts";
+import { copyRange } from "../../lib/bytes.ts";
 
 const POOL_BYTES = 8192;
 

@@ -1,8 +1,8 @@
 /** The formats of a registry codec's payload. */
-import type { RegisteredSchema } from "../../../../client/schema_registry/registry_client.ts";
-import type { AvroType } from "../../../../lib/avro/types.ts";
-import { requireKnownOptions } from "../../../runtime/options.ts";
-import type { AvroOptions, JsonSchemaOptions, StandardSchema } from "../../api.d.ts";
+import type { RegisteredSchema } from "../../../client/schema_registry/registry_client.ts";
+import type { AvroType } from "../../../lib/avro/types.ts";
+import { requireKnownOptions } from "../../runtime/options.ts";
+import type { AvroOptions, JsonSchemaOptions, StandardSchema } from "../../codecs.d.ts";
 import { compileReader } from "../avro/reader.ts";
 import { parseAvroSchema } from "../avro/schema.ts";
 import { compileWriter } from "../avro/writer.ts";

@@ -1,5 +1,5 @@
 /** Compiles a writer's and a reader's Avro schema to a function that decodes values (schema resolution). */
-import { AvroInput } from "../../../../lib/avro/input.ts";
+import { AvroInput } from "../../../lib/avro/input.ts";
 import {
   type ArrayType,
   type AvroType,
@@ -10,7 +10,7 @@ import {
   type RecordType,
   simpleName,
   type UnionType,
-} from "../../../../lib/avro/types.ts";
+} from "../../../lib/avro/types.ts";
 import { decodeUtf8 } from "../utf8.ts";
 import { defaultOf, DEPTH_MAX, isWrappedUnion, unitOf } from "./schema.ts";
 import { compileWriter } from "./writer.ts";

@@ -1,11 +1,11 @@
 /** Compiles an Avro schema to a function that checks and encodes values. */
-import { AvroOutput } from "../../../../lib/avro/output.ts";
+import { AvroOutput } from "../../../lib/avro/output.ts";
 import {
   type AvroType,
   fullName,
   type RecordType,
   type UnionType,
-} from "../../../../lib/avro/types.ts";
+} from "../../../lib/avro/types.ts";
 import { describe, formatPath } from "../describe.ts";
 import { isPlainObject } from "../json_text.ts";
 import { encodeUtf8 } from "../utf8.ts";

@@ -1,7 +1,7 @@
 /** The JSON codec. Whatever it encodes, it decodes to an equal value, because stores rely on that. */
-import { requireKnownOptions } from "../../runtime/options.ts";
-import type { Codec, JsonOptions, StandardSchema } from "../api.d.ts";
-import { poolable } from "../model/pooled_encoders.ts";
+import { requireKnownOptions } from "../runtime/options.ts";
+import type { Codec, JsonOptions, StandardSchema } from "../codecs.d.ts";
+import { poolable } from "./pooled_encoders.ts";
 import { formatPath } from "./describe.ts";
 import { findUnsupported, isPlainObject, parseJson, unsupportedError } from "./json_text.ts";
 import { validatorOf } from "./standard_schema.ts";

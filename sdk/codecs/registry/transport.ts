@@ -6,13 +6,13 @@ import {
   REGISTRY_RESPONSE_BYTES_MAX,
   type RegistryResponse,
   type RegistryTransport,
-} from "../../../../client/schema_registry/registry_client.ts";
-import { backoffMs } from "../../../../lib/async/backoff.ts";
-import type { Clock } from "../../../../lib/async/clock.ts";
-import { systemRandom } from "../../../../lib/random.ts";
-import { requireKnownOptions, requireNotBlank } from "../../../runtime/options.ts";
-import type { SchemaRegistryOptions } from "../../api.d.ts";
-import { toMilliseconds } from "../../model/duration.ts";
+} from "../../../client/schema_registry/registry_client.ts";
+import { backoffMs } from "../../../lib/async/backoff.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { requireKnownOptions, requireNotBlank } from "../../runtime/options.ts";
+import type { SchemaRegistryOptions } from "../../codecs.d.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const BACKOFF_MS_MIN = 100;
@@ -84,7 +84,7 @@ interface Outgoing {
 async function defaultFetch(url: string, request: Outgoing): Promise<Response> {
   if (typeof Deno === "undefined" || !url.startsWith("https:")) return await fetch(url, request);
   // This module loads only on Deno.
-  const { httpRequest } = await import("../../../../lib/net/http_client.ts");
+  const { httpRequest } = await import("../../../lib/net/http_client.ts");
   return await httpRequest(url, {
     ...request,
     followsRedirects: false,

@@ -1,13 +1,13 @@
 /** Maps Avro types and their defaults to JavaScript. The values of logical types have the underlying type. */
-import { AvroParser, excerpt, textOf } from "../../../../lib/avro/parse.ts";
-import { type AvroType, type Field, fullName, type UnionType } from "../../../../lib/avro/types.ts";
+import { AvroParser, excerpt, textOf } from "../../../lib/avro/parse.ts";
+import { type AvroType, type Field, fullName, type UnionType } from "../../../lib/avro/types.ts";
 import {
   integerOf,
   isArray,
   isObject,
   type JsonNode,
   JsonNumber,
-} from "../../../../lib/text/json_tree.ts";
+} from "../../../lib/text/json_tree.ts";
 
 /** The maximum nesting of records. It is the same in both directions, so that whatever is read can be stored. */
 export const DEPTH_MAX = 500;

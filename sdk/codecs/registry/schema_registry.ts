@@ -1,10 +1,10 @@
 import {
   RegistryClient,
   type RegistryFailure,
-} from "../../../../client/schema_registry/registry_client.ts";
-import { portableClock } from "../../../runtime/clock.ts";
-import { requireKnownOptions } from "../../../runtime/options.ts";
-import type { SchemaRegistry, SchemaRegistryOptions } from "../../api.d.ts";
+} from "../../../client/schema_registry/registry_client.ts";
+import { portableClock } from "../../runtime/clock.ts";
+import { requireKnownOptions } from "../../runtime/options.ts";
+import type { SchemaRegistry, SchemaRegistryOptions } from "../../codecs.d.ts";
 import { avroFormat, jsonFormat } from "./formats.ts";
 import { type Registry, registryCodec } from "./registry_codec.ts";
 import { createTransport } from "./transport.ts";

@@ -1,6 +1,6 @@
 /** Strict UTF-8. The default replacement character would merge different keys into one. */
-import { copyRange } from "../../../lib/bytes.ts";
-import { type Allocate, allocateDedicated } from "../model/pooled_encoders.ts";
+import { copyRange } from "../../lib/bytes.ts";
+import { type Allocate, allocateDedicated } from "./pooled_encoders.ts";
 
 /** Up to this length, a loop over ASCII is several times faster than a call into the runtime. */
 const LOOP_CHARACTERS_MAX = 64;

@@ -1,21 +1,7 @@
 /** Calls `Codec.bind` for each topic and store of a topology. */
-import type { Codec, CodecTarget } from "../api.d.ts";
-import { messageOf } from "../model/errors.ts";
+import type { CodecTarget } from "../api.d.ts";
 import type { Codecs, CodecUse, TopologyPlan } from "../model/plan.ts";
-import { requireCodec } from "./topic.ts";
-
-async function bind(codec: Codec<unknown>, target: CodecTarget): Promise<Codec<unknown>> {
-  if (codec.bind === undefined) return codec;
-  const subject = `the ${target.part} codec of topic "${target.topic}"`;
-  try {
-    const bound = await codec.bind(target);
-    requireCodec("The result of bind()", bound);
-    return bound;
-  } catch (cause) {
-    const reason = messageOf(cause);
-    throw new Error(`Failed to prepare ${subject}: ${reason}`, { cause });
-  }
-}
+import { bindCodec } from "../../codecs/binding.ts";
 
 /** Returns the bound codecs of a use, which must be one of the plan's own source, sink or store objects. */
 export async function bindCodecs(plan: TopologyPlan): Promise<(use: CodecUse) => Codecs> {
@@ -31,8 +17,8 @@ export async function bindCodecs(plan: TopologyPlan): Promise<(use: CodecUse) =>
   for (const [codecs, use] of uses) {
     const { topic } = codecs;
     bound.set(codecs, {
-      key: await bind(codecs.key, { topic, part: "key", use }),
-      value: await bind(codecs.value, { topic, part: "value", use }),
+      key: await bindCodec(codecs.key, { topic, part: "key", use }),
+      value: await bindCodec(codecs.value, { topic, part: "value", use }),
     });
   }
   return (use) => {

@@ -1,6 +1,6 @@
 /** The built-in codecs. The binary ones are big-endian, like Java's. */
-import type { Codec, Codecs } from "../api.d.ts";
-import { poolable } from "../model/pooled_encoders.ts";
+import type { Codec, Codecs } from "../codecs.d.ts";
+import { poolable } from "./pooled_encoders.ts";
 import { describe } from "./describe.ts";
 import { json } from "./json.ts";
 import { isInexact } from "./json_text.ts";

@@ -1,8 +1,8 @@
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
-import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { fc } from "../../../lib/testing/fast_check.ts";
-import type { Codec, StandardSchema } from "../api.d.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
+import type { Codec, StandardSchema } from "../codecs.d.ts";
 import { json } from "./json.ts";
 
 const read = <T>(codec: Codec<T>, text: string) => codec.decode(new TextEncoder().encode(text));

@@ -1,6 +1,6 @@
-import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import type { Codec } from "../api.d.ts";
-import { pooledEncoder } from "../model/pooled_encoders.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import type { Codec } from "../codecs.d.ts";
+import { pooledEncoder } from "./pooled_encoders.ts";
 import { codec } from "./codecs.ts";
 
 /** The lengths lie on both sides of each limit at which the UTF-8 conversion changes its method. */

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
-import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
-import { fc } from "../../../../lib/testing/fast_check.ts";
+import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import { fc } from "../../../lib/testing/fast_check.ts";
 import { compileReader } from "./reader.ts";
 import { DEPTH_MAX, parseAvroSchema } from "./schema.ts";
 import { compileWriter } from "./writer.ts";

@@ -1,5 +1,5 @@
-import { topicNameProblem } from "../../../protocol/topic_name.ts";
-import type { Codec, Topic } from "../api.d.ts";
+import { topicNameProblem } from "../../protocol/topic_name.ts";
+import type { Codec, Topic } from "../codecs.d.ts";
 import { describe } from "./describe.ts";
 
 /** Throws `TypeError` unless `value` is a codec. `subject` names its use, such as `The key codec of topic "orders"`. */

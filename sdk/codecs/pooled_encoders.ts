@@ -2,7 +2,7 @@
  * Lets operators encode into pooled memory, because a dedicated buffer costs more than encoding most values. Other
  * callers of `Codec.encode` get a dedicated one, since they may use its `buffer` property.
  */
-import { allocate } from "./bytes.ts";
+import { allocate } from "../runtime/bytes.ts";
 
 export type Allocate = (length: number) => Uint8Array;
 type Encode<T> = (value: T) => Uint8Array;

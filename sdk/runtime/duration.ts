@@ -1,4 +1,4 @@
-import type { Duration } from "../api.d.ts";
+import type { Duration } from "../codecs.d.ts";
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   ms: 1,

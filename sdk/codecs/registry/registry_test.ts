@@ -1,16 +1,11 @@
 /** Failures of the registry. tests/system/streams_library/registry_test.ts uses a real one. */
 import { z } from "zod";
-import { HttpClientError } from "../../../../lib/net/http_client.ts";
-import {
-  assert,
-  assertEquals,
-  assertRejects,
-  assertThrows,
-} from "../../../../lib/testing/assert.ts";
-import { authority, certificate } from "../../../../lib/testing/certificates.ts";
-import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
-import { keepingAlive } from "../../../runtime/clock.ts";
-import type { SchemaRegistryOptions } from "../../api.d.ts";
+import { HttpClientError } from "../../../lib/net/http_client.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
+import { authority, certificate } from "../../../lib/testing/certificates.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { keepingAlive } from "../../runtime/clock.ts";
+import type { SchemaRegistryOptions } from "../../codecs.d.ts";
 import { DECODERS_MAX } from "./registry_codec.ts";
 import { schemaRegistry } from "./schema_registry.ts";
 import { createTransport } from "./transport.ts";

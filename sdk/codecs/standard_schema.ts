@@ -1,5 +1,5 @@
 /** Validation with a Standard Schema (https://standardschema.dev). */
-import type { StandardSchema } from "../api.d.ts";
+import type { StandardSchema } from "../codecs.d.ts";
 import { describe, formatPath } from "./describe.ts";
 
 const ISSUES_SHOWN_MAX = 5;

@@ -2,17 +2,17 @@
 import type {
   RegisteredSchema,
   RegistryClient,
-} from "../../../../client/schema_registry/registry_client.ts";
+} from "../../../client/schema_registry/registry_client.ts";
 import {
   schemaDataOf,
   type SchemaId,
   schemaIdOf,
   schemaIdPrefix,
-} from "../../../../client/schema_registry/wire_format.ts";
-import { concatenate } from "../../../../lib/bytes.ts";
-import { keepingAlive } from "../../../runtime/clock.ts";
-import type { Codec, CodecTarget } from "../../api.d.ts";
-import { schemaIdHeaders } from "../../model/schema_ids.ts";
+} from "../../../client/schema_registry/wire_format.ts";
+import { concatenate } from "../../../lib/bytes.ts";
+import { keepingAlive } from "../../runtime/clock.ts";
+import type { Codec, CodecTarget } from "../../codecs.d.ts";
+import { schemaIdHeaders } from "./schema_id_headers.ts";
 import type { Decode, Format } from "./formats.ts";
 
 /** No registry assigns this ID. The test driver uses it, because it does not bind codecs. */

@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
-import { assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
-import { fc } from "../../../lib/testing/fast_check.ts";
-import type { Codec } from "../api.d.ts";
-import type { TopologyPlan } from "../model/plan.ts";
-import { bindCodecs } from "./binding.ts";
+import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
+import type { Codec } from "../codecs.d.ts";
+import type { TopologyPlan } from "../streams/model/plan.ts";
+import { bindCodecs } from "../streams/runtime/codec_binding.ts";
 import { codec } from "./codecs.ts";
 import { topic } from "./topic.ts";
 

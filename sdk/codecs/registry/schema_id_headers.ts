@@ -1,0 +1,9 @@
+/** The schema ID header of an input key or value. It is not a parameter of `decode`, which a user's codec may wrap. */
+
+/** Each library has its own copy of this module, and must be able to use the codecs of the other. */
+const SHARED = Symbol.for("takhin.schemaIdHeaders");
+
+type Headers = WeakMap<Uint8Array, Uint8Array>;
+
+export const schemaIdHeaders: Headers = (globalThis as { [SHARED]?: Headers })[SHARED] ??=
+  new WeakMap();
