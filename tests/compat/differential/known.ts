@@ -69,7 +69,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "an authorization error names the missing permission",
   },
   {
-    label: /^StreamsGroup(Heartbeat|TopologyDescriptionUpdate) .*permissions/,
+    label: /^StreamsGroupHeartbeat .*permissions/,
     path: /^errorMessage$/,
     reason: "an authorization error names the missing permission",
   },
