@@ -1,0 +1,58 @@
+/** The errors that `takhin/client` exports. `api.d.ts` documents them. */
+import { messageOf } from "../runtime/thrown.ts";
+import type { ConsumerRecord } from "./api.d.ts";
+
+export type Outcome = "failed" | "unknown";
+
+export interface ErrorDetails {
+  readonly outcome: Outcome;
+  readonly retriable: boolean;
+  readonly cause?: unknown;
+}
+
+export class ClientError extends Error {
+  override name = "ClientError";
+  readonly outcome: Outcome;
+  readonly retriable: boolean;
+
+  constructor(readonly code: string, message: string, { outcome, retriable, cause }: ErrorDetails) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.outcome = outcome;
+    this.retriable = retriable;
+  }
+}
+
+type RawRecords = readonly ConsumerRecord<Uint8Array, Uint8Array>[];
+
+export class RecordError extends ClientError {
+  override name = "RecordError";
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** Private, so that logging the error does not print the records. */
+  readonly #records: RawRecords;
+
+  constructor(
+    code: "DECODE_FAILED" | "HANDLER_FAILED",
+    records: RawRecords,
+    readonly attempt: number,
+    cause: unknown,
+  ) {
+    const [{ topic, partition, offset }] = records;
+    const isDecoding = code === "DECODE_FAILED";
+    super(
+      code,
+      `Failed to ${isDecoding ? "decode" : "handle"} ${topic}-${partition} at offset ${offset}: ` +
+        `${messageOf(cause)}. Fix the cause, or let onError retry, skip or pause.`,
+      { outcome: isDecoding ? "failed" : "unknown", retriable: false, cause },
+    );
+    this.topic = topic;
+    this.partition = partition;
+    this.offset = offset;
+    this.#records = records;
+  }
+
+  get records(): RawRecords {
+    return this.#records;
+  }
+}
