@@ -7,7 +7,10 @@ import {
   groupResource,
   topicResource,
 } from "../../client/admin/configs.ts";
-import { defaultDeadLetterTopic } from "../../client/admin/dead_letter_topic.ts";
+import {
+  defaultDeadLetterTopic,
+  requireDeadLetterPrefix,
+} from "../../client/admin/dead_letter_topic.ts";
 import { failedTo, viaBroker } from "../../client/admin/requests.ts";
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
 import {
@@ -20,7 +23,6 @@ import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
-import { requireDeadLetterPrefix } from "./dead_letter_prefix.ts";
 import {
   BACKOFF,
   BACKOFF_MAX,
