@@ -1,13 +1,13 @@
 /** `group configs|alter`. */
 import { groupResource } from "../../client/admin/configs.ts";
-import { allGroupConfigs } from "../../client/admin/group_configs.ts";
+import { allGroupConfigs, validateGroupEdits } from "../../client/admin/group_configs.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
-import { applyConfigOptions, configChangeLines } from "./topic.ts";
+import { applyConfigOptions, configChangeLines, editsFrom } from "./topic.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 export const groupShowConfigs: Command = {
@@ -58,6 +58,7 @@ export const groupAlter: Command = {
       throw new ArgumentError("nothing to alter; specify --config or --delete-config");
     }
     return withCluster(args, async (cluster) => {
+      await validateGroupEdits(cluster, editsFrom(args));
       const changes = await applyConfigOptions(cluster, groupResource(groupId), args);
       if (args.has("dry-run")) {
         const lines = [`Would alter group ${groupId}.`, ...configChangeLines(changes)];

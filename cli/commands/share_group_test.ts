@@ -117,3 +117,14 @@ Deno.test("group describe: a streams group shows its topology, tasks and lag", a
   assertMatch(lines((await group("members", "app")).out)[1], /process-1 +\d+ +0_0,0_1 +- /);
   assertEquals((await bundledGroups(client))[0].offsets, [["jobs", 0, 6]]);
 });
+
+Deno.test("group alter: rejects a dead-letter topic name that the broker would not write to", async () => {
+  await using test = await start();
+  const alter = (name: string, ...flags: string[]) =>
+    test.group("alter", "workers", "-c", `errors.deadletterqueue.topic.name=${name}`, ...flags);
+  assertMatch((await alter("failed")).err, /must start with "dlq\."/);
+  assertMatch((await alter("failed", "--dry-run")).err, /must start with "dlq\."/);
+  assertMatch((await alter("dlq.a/b")).err, /letters, digits/);
+  assertMatch((await test.group("configs", "workers")).out, /topic\.name +default +-\n/);
+  assertEquals((await alter("")).code, 0);
+});

@@ -301,7 +301,7 @@ export async function applyConfigOptions(
   };
 }
 
-function editsFrom(args: Arguments): ConfigEdit[] {
+export function editsFrom(args: Arguments): ConfigEdit[] {
   return [...configsFrom(args), ...args.texts("delete-config").map((key) => [key, null] as const)];
 }
 

@@ -1,15 +1,17 @@
-/** Reads the configs of a group. A group need not exist to have configs. */
+/** Reads and validates the configs of a group. A group need not exist to have configs. */
+import { DEAD_LETTER_TOPIC, deadLetterNameProblem } from "../../config/dead_letter_configs.ts";
 import { GROUP_CONFIGS } from "../../config/group_configs.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ClusterClient } from "../cluster.ts";
 import {
+  type ConfigEdit,
   configValues,
   describeConfigs,
   groupResource,
   listConfigResources,
   readConfigs,
 } from "./configs.ts";
-import { deadLetterTopic } from "./dead_letter_topic.ts";
+import { deadLetterTopic, requireDeadLetterPrefix } from "./dead_letter_topic.ts";
 import { requireAll } from "./requests.ts";
 
 export interface GroupConfig {
@@ -70,4 +72,18 @@ export async function visibleDeadLetterTopic(
     if (!isDenied) throw error;
     return { deadLetterTopic: null, isDeadLetterTopicKnown: false };
   }
+}
+
+/** Throws INVALID_CONFIG for a dead-letter topic name that brokers store but never write to, which stalls the group. */
+export async function validateGroupEdits(
+  cluster: ClusterClient,
+  edits: readonly ConfigEdit[],
+): Promise<void> {
+  const name = edits.find(([key]) => key === DEAD_LETTER_TOPIC)?.[1]?.trim();
+  if (!name) return;
+  const problem = deadLetterNameProblem(name, "");
+  if (problem !== null) {
+    throw new KafkaError("INVALID_CONFIG", `Invalid dead-letter topic ${name}: ${problem}`);
+  }
+  await requireDeadLetterPrefix(cluster, name);
 }

@@ -54,7 +54,7 @@ export function copiesRecords(groupId: string, { image, config }: Metadata): boo
   return groupConfigText(DEAD_LETTER_COPY, overrides, config) === "true";
 }
 
-/** The prefix may have changed since the group's config was validated. */
+/** As in Kafka, a group's config accepts any name that does not start with `__`, so each write checks it. */
 export function requireAllowedName(name: string, config: BrokerConfig): void {
   const problem = findInternalTopic(name, config) === undefined
     ? deadLetterNameProblem(name, config.string(DEAD_LETTER_PREFIX))

@@ -10,6 +10,7 @@ import {
   listConfigResources,
   writeConfigs,
 } from "../../../client/admin/configs.ts";
+import { validateGroupEdits } from "../../../client/admin/group_configs.ts";
 import { type RequestSender, requireAll, viaBroker } from "../../../client/admin/requests.ts";
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
@@ -354,6 +355,7 @@ export async function alterEntity(
   validateOnly: boolean,
 ): Promise<void> {
   if (Object.keys(values).length === 0) return;
+  if (entity.kind === "group") await validateGroupEdits(client, Object.entries(values));
   const route = await routeTo(client, entity);
   await writeConfigs(route, resourceOf(entity), Object.entries(values), { validateOnly });
 }

@@ -97,3 +97,15 @@ Deno.test("configs: a logger is an override only if its level differs from the i
   assertEquals(await overridesAfter({ cleaner: "DEBUG" }), ["cleaner"]);
   assertEquals(await overridesAfter({ cleaner: null, root: "INFO" }), ["root"]);
 });
+
+Deno.test("configs: rejects a dead-letter topic name that the broker would not write to", async () => {
+  await using api = await ConsoleNode.start({
+    "errors.deadletterqueue.topic.name.prefix": "dead-",
+  });
+  const statuses = [];
+  for (const name of ["dlq.jobs", "dead-a b", "dead-jobs", "", null]) {
+    const configs = { "errors.deadletterqueue.topic.name": name };
+    statuses.push((await api.request("PATCH", "/configs/group/workers", { configs })).status);
+  }
+  assertEquals(statuses, [409, 409, 200, 200, 200]);
+});
