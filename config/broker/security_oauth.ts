@@ -159,9 +159,11 @@ export const SECURITY_OAUTH_CONFIGS = {
     doc: "Maximum backoff before retrying a failed JWKS request, in milliseconds.",
   }),
   "sasl.oauthbearer.allow.unverified.audience": boolean(false, {
-    doc: "Whether tokens for any audience are accepted if no expected audience is set.",
+    doc: "Whether tokens for any audience are accepted if no expected audience is set. " +
+      "An explicit false requires an expected audience.",
   }),
   "sasl.oauthbearer.allow.unverified.issuer": boolean(false, {
-    doc: "Suppresses the warning that any issuer is accepted if no expected issuer is set.",
+    doc: "Suppresses the warning that any issuer is accepted if no expected issuer is set. " +
+      "An explicit false requires an expected issuer.",
   }),
 } as const satisfies ConfigKeys;

@@ -104,6 +104,16 @@ function signedValidator(
   };
 }
 
+/** The default of false only causes a warning, so that configurations from before Kafka 4.4 still start. */
+function rejectIfVerificationRequired(config: ListenerConfig, claim: "audience" | "issuer"): void {
+  const key = `sasl.oauthbearer.allow.unverified.${claim}` as const;
+  if (!config.isSet(key) || config.boolean(key)) return;
+  config.reject(
+    key,
+    `is false, but no ${claim} is expected; set sasl.oauthbearer.expected.${claim}`,
+  );
+}
+
 /** The equivalent of Kafka's `BrokerJwtValidator`. */
 function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): TokenValidator {
   const { config } = options;
@@ -126,6 +136,8 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
     headers: () => ({ accept: "application/json, application/jwk-set+json" }),
   };
   const hasAudience = config.list(AUDIENCE).length > 0;
+  if (!hasAudience) rejectIfVerificationRequired(config, "audience");
+  if (config.text(ISSUER) === null) rejectIfVerificationRequired(config, "issuer");
   const warnings: string[] = [];
   const allowsAnyAudience = config.boolean("sasl.oauthbearer.allow.unverified.audience");
   if (!hasAudience && allowsAnyAudience) {

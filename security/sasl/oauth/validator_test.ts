@@ -1,7 +1,8 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
+import { ConfigError } from "../../../config/parse.ts";
 import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
-import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
@@ -73,6 +74,22 @@ Deno.test("JWT validator: allow.unverified.audience applies only without an expe
   await assertUsers(validator(base, {}), [[{}, null]]);
   await assertUsers(validator(allowing, {}), [[{}, "alice"]]);
   await assertUsers(validator(expecting, {}), [[{}, null]]);
+});
+
+Deno.test("JWT validator: an explicit allow.unverified=false requires the expected claim", async () => {
+  await using provider = new IdentityProvider(jwksOf(KEY));
+  const { validator } = setUp();
+  for (const prefix of ["", "listener.name.external."]) {
+    for (const claim of ["audience", "issuer"]) {
+      const expected = `sasl.oauthbearer.expected.${claim}`;
+      const strict = {
+        "sasl.oauthbearer.jwks.endpoint.url": provider.url,
+        [`${prefix}sasl.oauthbearer.allow.unverified.${claim}`]: "false",
+      };
+      assertThrows(() => validator(strict, {}), ConfigError, expected);
+      await assertUsers(validator({ ...strict, [expected]: "other" }, {}), [[{}, null]]);
+    }
+  }
 });
 
 Deno.test("JWT validator: both validators reject invalid claims and signatures", async () => {
