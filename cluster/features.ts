@@ -17,7 +17,6 @@ const IBP_3_6_IV1 = 13;
 const IBP_3_7_IV2 = 17;
 const IBP_4_0_IV1 = 23;
 export const IBP_4_3_IV0 = 30;
-const IBP_4_4_IV1 = 32;
 const IBP_4_4_IV2 = 33;
 
 /** The ranges advertised in ApiVersions and in registrations, the same as Kafka 4.4.0's. */
@@ -101,11 +100,6 @@ export function areDirectoriesAssigned(image: MetadataImage): boolean {
 /** Whether directories can be cordoned, so that they get no new replicas (KIP-1066). */
 export function isCordoningSupported(image: MetadataImage): boolean {
   return metadataVersion(image) >= IBP_4_3_IV0;
-}
-
-/** Whether every node matches ACL hosts that are CIDR ranges (KIP-1276). */
-export function areCidrAclsSupported(image: MetadataImage): boolean {
-  return metadataVersion(image) >= IBP_4_4_IV1;
 }
 
 /** Whether the metadata log may hold UnregisterControllerRecord. */

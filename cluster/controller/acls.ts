@@ -21,8 +21,6 @@ import {
 } from "../../security/acl.ts";
 import { matchesAcl } from "../../security/acl_filter.ts";
 import { aclHostProblem } from "../../security/acl_host.ts";
-import { areCidrAclsSupported, UPGRADE_REMEDY } from "../features.ts";
-import type { MetadataImage } from "../image/metadata_image.ts";
 import {
   type ApiError,
   apiError,
@@ -76,18 +74,6 @@ function validateAcl(creation: Creation): string | null {
   return null;
 }
 
-function hostError(host: string, image: MetadataImage): ApiError | null {
-  // An older node would ignore the ACL, even if it denies access.
-  if (host.includes("/") && !areCidrAclsSupported(image)) {
-    return apiError(
-      "UNSUPPORTED_VERSION",
-      `CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher. ${UPGRADE_REMEDY}`,
-    );
-  }
-  const problem = aclHostProblem(host);
-  return problem === null ? null : apiError("INVALID_REQUEST", problem);
-}
-
 /** Kafka returns an empty message, not null, on success. */
 const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 
@@ -108,8 +94,8 @@ export function* createAcls(
     const acl = { ...rest, patternType };
     const content = bindingKey(acl);
     if (!existing.has(content)) {
-      const error = hostError(acl.host, image);
-      if (error !== null) return error;
+      const hostProblem = aclHostProblem(acl.host);
+      if (hostProblem !== null) return apiError("INVALID_REQUEST", hostProblem);
       existing.add(content);
       const { resourceType, resourceName, principal, host, operation, permissionType } = acl;
       records.push(metadataRecord("AccessControlEntryRecord", 0, {

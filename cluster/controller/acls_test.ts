@@ -71,7 +71,7 @@ Deno.test("CreateAcls: rejects a malformed CIDR host", () => {
   );
 });
 
-Deno.test("CreateAcls: a new CIDR host requires metadata.version 32, and a stored one stays valid", () => {
+Deno.test("CreateAcls: accepts a CIDR host at every metadata.version, but not an empty host", () => {
   for (const metadataVersion of [30, 31, 32, 33]) {
     const cluster = new TestController({ metadataVersion });
     const stored = { ...createAcl("", {}), id: idOf(1), host: "10.0.0.0/8" };
@@ -87,7 +87,7 @@ Deno.test("CreateAcls: a new CIDR host requires metadata.version 32, and a store
     );
     assertEquals(
       results!.map(({ errorCode }) => errorName(errorCode!)),
-      ["NONE", metadataVersion < 32 ? "UNSUPPORTED_VERSION" : "NONE", "INVALID_REQUEST"],
+      ["NONE", "NONE", "INVALID_REQUEST"],
     );
   }
 });
