@@ -133,7 +133,8 @@ function listAfter(
 export function rejectDuplicateElements(values: ConfigValues, changed: Iterable<string>): void {
   for (const name of changed) {
     const key = brokerConfigKey(name);
-    if (key === undefined || name.startsWith("takhin.")) continue;
+    // Kafka removes `config.providers` before it validates the values.
+    if (key === undefined || name.startsWith("takhin.") || name === "config.providers") continue;
     if (hasDuplicateElements(name, key, values.get(name) ?? "")) {
       throw new KafkaError("INVALID_REQUEST", `Configuration ${name} must not list a value twice`);
     }

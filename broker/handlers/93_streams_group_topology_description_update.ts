@@ -15,9 +15,9 @@ export const streamsGroupTopologyDescriptionUpdate = apiHandler({
       "The broker has no streams group topology description plugin configured.",
     );
   },
-  failed({ code: errorCode, detail }) {
+  failed({ code: errorCode, message }) {
     // Kafka sends no message with a denial.
     const isDenied = errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED;
-    return { errorCode, errorMessage: isDenied ? null : detail };
+    return { errorCode, errorMessage: isDenied ? null : message };
   },
 });

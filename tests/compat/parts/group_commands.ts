@@ -109,7 +109,7 @@ const INVALID_RESETS: readonly ToolCommand[] = [
   { line: `${reset} --group other --shift-by 1 --topic trades`, expected: /no current committed/ },
   {
     line: `${audit} --from-file FILES/broken.csv`,
-    expected: /JsonProcessing|MismatchedInput|Cannot/,
+    expected: /No reset plan for group audit/,
   },
   { line: `${audit} --from-file FILES/missing.csv`, expected: /missing\.csv/ },
   { line: `${audit} --to-earliest`, expected: /reset scopes should be defined/ },
