@@ -100,6 +100,8 @@ export const STREAMS_REQUESTS: readonly Scenario[] = [
       const member = new StreamsMember(client, client.unique("group"), "a");
       await member.join("joins", fields);
       await member.heartbeat("continues");
+      // Kafka describes the configured topology only after its next write.
+      await member.heartbeat("changes its rack", { rackId: "moved" });
       await member.describeGroup("described");
     }, VERSIONS)
   ),
