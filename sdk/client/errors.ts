@@ -1,4 +1,6 @@
 /** The errors that `takhin/client` exports. `api.d.ts` documents them. */
+import { isRetriableError } from "../../client/cluster.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { messageOf } from "../runtime/thrown.ts";
 import type { ConsumerRecord } from "./api.d.ts";
 
@@ -20,6 +22,32 @@ export class ClientError extends Error {
     this.outcome = outcome;
     this.retriable = retriable;
   }
+}
+
+/**
+ * What an unsuccessful call may have done. `"repeatable"` is an unknown outcome of a call that is safe to
+ * repeat, such as a commit.
+ */
+export type Effect = Outcome | "repeatable";
+
+export function detailsOf(effect: Effect, isTransient: boolean, cause: unknown): ErrorDetails {
+  const outcome = effect === "failed" ? "failed" : "unknown";
+  return { outcome, retriable: isTransient && effect !== "unknown", cause };
+}
+
+/** Translates an error of `client/`. A `ClientError` or an invalid argument is returned unchanged. */
+export function toClientError(operation: string, error: unknown, effect: Effect): Error {
+  if (error instanceof ClientError || error instanceof TypeError || error instanceof RangeError) {
+    return error;
+  }
+  const source = error instanceof Error && error.cause instanceof KafkaError ? error.cause : error;
+  const isTransient = isRetriableError(source);
+  const fallback = isTransient ? "NETWORK_EXCEPTION" : "UNEXPECTED";
+  return new ClientError(
+    source instanceof KafkaError ? source.errorName : fallback,
+    `${operation} failed: ${messageOf(error)}`,
+    detailsOf(effect, isTransient, error),
+  );
 }
 
 type RawRecords = readonly ConsumerRecord<Uint8Array, Uint8Array>[];

@@ -19,9 +19,15 @@ export function requireTimeout<T extends number | undefined>(value: T): T {
   throw new RangeError(`Invalid timeoutMs ${value}: use a positive number of milliseconds`);
 }
 
+/** `cause` is what `Calls.interrupt` was given, and undefined after a timeout. */
+type Interrupt = (reason: string, cause?: unknown) => void;
+
+/** Returns a function that stops watching. */
+type Watch = (interrupt: Interrupt) => () => void;
+
 export class Calls {
   /** The functions that interrupt the pending calls. */
-  private readonly pending = new Set<(reason: string) => void>();
+  private readonly pending = new Set<Interrupt>();
   private idle: PromiseWithResolvers<void> | null = null;
 
   constructor(private readonly clock: Clock) {}
@@ -29,22 +35,26 @@ export class Calls {
   /**
    * Settles like `work`, unless the deadline or `close` comes first. It then rejects with the result of `abandon`,
    * which must also stop the work. If `progressMs` returns a monotonic time after the call, the timeout counts from then.
+   * `watch` can interrupt the call for other reasons, but not synchronously.
    */
   limit<T>(
     timeoutMs: number,
     work: Promise<T>,
-    abandon: (reason: string) => unknown,
+    abandon: (reason: string, cause?: unknown) => unknown,
     progressMs?: () => number | undefined,
+    watch?: Watch,
   ): Promise<T> {
     const { clock, pending } = this;
     if (pending.size === 0) void keepingAlive((this.idle = Promise.withResolvers()).promise);
     return new Promise((resolve, reject) => {
       const settle = <V>(finish: (value: V) => void, value: V) => {
         timer.cancel();
+        unwatch?.();
         finish(value);
         if (pending.delete(interrupt) && pending.size === 0) this.idle!.resolve();
       };
-      const interrupt = (reason: string) => settle(reject, abandon(reason));
+      const interrupt: Interrupt = (reason, cause) => settle(reject, abandon(reason, cause));
+      const unwatch = watch?.(interrupt);
       const startMs = clock.monotonic();
       let dueMs = startMs + timeoutMs;
       let hadGrace = false;
@@ -76,6 +86,11 @@ export class Calls {
   /** Waits for the pending calls, and interrupts those that remain after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     if (this.pending.size > 0) await awaitWithTimeout(this.clock, timeoutMs, this.idle!.promise);
-    for (const interrupt of this.pending) interrupt("was interrupted by the timeout of close()");
+    this.interrupt("was interrupted by the timeout of close()");
+  }
+
+  /** Ends all pending calls. */
+  interrupt(reason: string, cause?: unknown): void {
+    for (const interrupt of [...this.pending]) interrupt(reason, cause);
   }
 }

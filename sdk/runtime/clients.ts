@@ -16,6 +16,10 @@ import { requireKnownOptions, requireNotBlank } from "./options.ts";
 
 export const CONNECTION_OPTIONS = ["bootstrapServers", "clientId", "tls", "sasl"] as const;
 
+export type RetryOptions = Pick<ClusterOptions, "retryTimeoutMs" | "requestTimeoutMs"> & {
+  readonly onRetry?: (error: Error) => void;
+};
+
 const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
 
 const MECHANISMS: readonly string[] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
@@ -130,11 +134,20 @@ function requireValidSasl(sasl: SaslOptions): void {
   }
 }
 
+function observed(connect: Connect, onError: (error: unknown) => void): Connect {
+  return (options) =>
+    connect(options).catch((error) => {
+      onError(error);
+      throw error;
+    });
+}
+
 /** Returns a function that creates a client. Throws if an option is invalid. */
 export function clientFactory(
   options: ConnectionOptions,
   defaultClientId: string,
-): (retries?: Pick<ClusterOptions, "retryTimeoutMs">) => ClusterClient {
+  onConnectError?: (error: unknown) => void,
+): (retries?: RetryOptions) => ClusterClient {
   const { bootstrapServers = DEFAULT_BOOTSTRAP_SERVERS, clientId = defaultClientId } = options;
   const { sasl } = options;
   if (typeof bootstrapServers !== "string") {
@@ -147,7 +160,8 @@ export function clientFactory(
   const transport = (typeof Deno === "undefined" ? nodeConnect : denoConnect)(
     tls && withDecryptedKey(tls),
   );
-  const connect = sasl === undefined ? transport : withSasl(transport, sasl);
+  const open = sasl === undefined ? transport : withSasl(transport, sasl);
+  const connect = onConnectError === undefined ? open : observed(open, onConnectError);
   return (retries) =>
     new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect, ...retries });
 }
