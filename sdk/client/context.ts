@@ -65,7 +65,10 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
     requireKnownOptions(kind, options, [...CONNECTION_OPTIONS, "timeout", ...names]);
     this.timeoutMs = toMilliseconds("timeout", options.timeout ?? DEFAULT_TIMEOUT_MS, 1);
     this.clientId = options.clientId ?? `takhin-${kind.toLowerCase()}`;
-    this.createCluster = clientFactory(options, this.clientId, (error) => this.checkDenial(error));
+    this.createCluster = clientFactory(options, this.clientId, {
+      unref: true,
+      onConnectError: (error) => this.checkDenial(error),
+    });
   }
 
   /** Returns a new cluster client, which `close` closes. By default, it retries until then. */

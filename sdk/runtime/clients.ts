@@ -24,14 +24,27 @@ const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
 
 const MECHANISMS: readonly string[] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
 
-function denoConnect(tls: TlsOptions | null): Connect {
-  if (tls === null) return Deno.connect;
+export interface SocketOptions {
+  /** The sockets do not keep the process alive, so the caller must while it waits for them. */
+  readonly unref?: boolean;
+  readonly onConnectError?: (error: unknown) => void;
+}
+
+function denoConnect(tls: TlsOptions | null, unref: boolean): Connect {
+  const connectTcp = Deno.connect;
+  const open: Connect = async (options) => {
+    const socket = await connectTcp(options);
+    // A simulated socket has no such method.
+    if (unref) socket.unref?.();
+    return socket;
+  };
+  if (tls === null) return open;
   const { ca = null, cert, key } = tls;
   const identity = cert === undefined ? null : { certificates: cert, key: key! };
   return async (options) => {
     // This module loads only on Deno.
     const { secureAsClient } = await import("../../lib/tls/tls_client.ts");
-    const socket = await Deno.connect(options);
+    const socket = await open(options);
     const settings = { authorities: ca, identity, checksHost: true };
     return await closingOnAbort(
       socket,
@@ -146,7 +159,7 @@ function observed(connect: Connect, onError: (error: unknown) => void): Connect 
 export function clientFactory(
   options: ConnectionOptions,
   defaultClientId: string,
-  onConnectError?: (error: unknown) => void,
+  { unref = false, onConnectError }: SocketOptions = {},
 ): (retries?: RetryOptions) => ClusterClient {
   const { bootstrapServers = DEFAULT_BOOTSTRAP_SERVERS, clientId = defaultClientId } = options;
   const { sasl } = options;
@@ -159,6 +172,7 @@ export function clientFactory(
   if (sasl !== undefined) requireValidSasl(sasl);
   const transport = (typeof Deno === "undefined" ? nodeConnect : denoConnect)(
     tls && withDecryptedKey(tls),
+    unref,
   );
   const open = sasl === undefined ? transport : withSasl(transport, sasl);
   const connect = onConnectError === undefined ? open : observed(open, onConnectError);

@@ -48,7 +48,7 @@ class StreamSocket implements Socket {
   }
 }
 
-export function nodeConnect(tls: TlsOptions | null): Connect {
+export function nodeConnect(tls: TlsOptions | null, unref = false): Connect {
   return ({ hostname: host, port, signal }) =>
     new Promise((resolve, reject) => {
       const name = tls?.servername ?? host;
@@ -79,6 +79,7 @@ export function nodeConnect(tls: TlsOptions | null): Connect {
       stream.once("close", () => reject(new Error("the broker closed the connection")));
       stream.once(tls === null ? "connect" : "secureConnect", () => {
         signal?.removeEventListener("abort", abort);
+        if (unref) stream.unref();
         resolve(new StreamSocket(stream));
       });
     });
