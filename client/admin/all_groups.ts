@@ -1,5 +1,4 @@
 /** Lists and describes the groups of all coordinators, using batched requests to each broker. */
-import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { ErrorCode, isRetriable } from "../../protocol/errors.ts";
 import {
@@ -21,6 +20,9 @@ import {
   type ListedGroup,
   listGroupsOn,
 } from "./groups.ts";
+
+/** Importing the name from `config/` would add the broker's configs to `takhin/client`. */
+const GROUP_METADATA_TOPIC = "__consumer_offsets";
 
 const GROUPS_PER_REQUEST = 200;
 
