@@ -49,6 +49,8 @@ export interface ClusterOptions {
   readonly requestTimeoutMs?: number;
   /** How long an operation is retried, like `delivery.timeout.ms` (default: 20 attempts in about 5 seconds). */
   readonly retryTimeoutMs?: number;
+  /** Called with each error that `withRetries` retries. */
+  readonly onRetry?: (error: Error) => void;
   readonly clock?: Clock;
   readonly random?: Random;
   /** Opens connections (default: the operating system's network). */
@@ -237,6 +239,15 @@ export class ClusterClient {
     negotiateVersion((await this.onAny(this.candidates(), (broker) => broker)).result, api);
   }
 
+  /** Returns the version in which a broker would receive a request. */
+  async versionOn<Q extends Fields, S extends Fields>(node: Node, api: Api<Q, S>): Promise<number> {
+    const opening = this.broker(node);
+    return negotiateVersion(
+      await (this.stalls?.watch(addressKey(node), 0, opening) ?? opening),
+      api,
+    );
+  }
+
   /** Returns the controller of a cluster in ZooKeeper mode. It is not cached, because it can move. */
   private async controller(): Promise<Address> {
     const { controllerId } = await this.metadata([]);
@@ -402,6 +413,10 @@ export class ClusterClient {
       topics: names === null ? null : names.map((name) => ({ name })),
       allowAutoTopicCreation,
     });
+    if (response.errorCode === ErrorCode.REBOOTSTRAP_REQUIRED) {
+      this.rebootstrap();
+      throw new ConnectionError("the broker requires a new connection to the bootstrap servers");
+    }
     for (const { nodeId, host, port } of response.brokers) {
       this.addresses.set(nodeId, { host, port });
     }
@@ -424,6 +439,7 @@ export class ClusterClient {
           : this.clock.monotonic() >= deadlineMs;
         if (!isRetriableError(error) || isExhausted || this.closed) throw error;
         this.lastRetry = { error, atMs: this.clock.monotonic() };
+        this.options.onRetry?.(error);
         // The previous transaction's markers are still being written, and the routes are valid.
         if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
         const delayMs = deadlineMs === null
@@ -432,6 +448,15 @@ export class ClusterClient {
         await sleep(this.clock, delayMs);
       }
     }
+  }
+
+  /** Discards all discovered brokers (KIP-1102). If they are merely unreachable, `candidates` suffices. */
+  private rebootstrap(): void {
+    for (const { connection } of this.brokers.values()) connection.close();
+    this.brokers.clear();
+    this.addresses.clear();
+    this.preferred = null;
+    this.invalidateRoutes();
   }
 
   private invalidateRoutes(): void {

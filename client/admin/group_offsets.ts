@@ -6,6 +6,8 @@ import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts"
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import { type ClusterClient, isRetriableError, type Node, requireNoError } from "../cluster.ts";
 import type { TopicPartition } from "../consumer/fetch.ts";
+import type { MemberIdentity } from "../consumer/group_session.ts";
+import { topicLayouts } from "../consumer/topic_layouts.ts";
 
 /**
  * The last version that identifies topics by name. With topic IDs, OffsetFetch omits the offsets of
@@ -122,6 +124,8 @@ export function retryOnCoordinatorError(results: readonly { readonly errorCode: 
 /** An offset to commit, with optional metadata. */
 export interface OffsetAndMetadata extends PartitionOffset {
   readonly metadata?: string;
+  /** The leader epoch of the last consumed record, with which the next owner detects truncation (KIP-320). */
+  readonly leaderEpoch?: number | null;
   /** If all offsets have one, the commit fails with UNKNOWN_TOPIC_ID for a topic that was recreated. */
   readonly topicId?: string;
 }
@@ -135,37 +139,75 @@ export function commitOffsets(
   cluster: ClusterClient,
   groupId: string,
   offsets: readonly OffsetAndMetadata[],
-  member: { readonly memberId: string; readonly epoch: number } = { memberId: "", epoch: -1 },
+  member?: MemberIdentity,
+): Promise<FailedCommit[]> {
+  return cluster.withRetries(() => sendCommit(cluster, groupId, offsets, member));
+}
+
+/** One attempt of `commitOffsets`. */
+async function sendCommit(
+  cluster: ClusterClient,
+  groupId: string,
+  offsets: readonly OffsetAndMetadata[],
+  member: MemberIdentity = { memberId: "", epoch: -1 },
 ): Promise<FailedCommit[]> {
   const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, topicOffsets]) => ({
     name,
     topicId: topicOffsets.find(({ topicId }) => topicId !== undefined)?.topicId,
-    partitions: topicOffsets.map(({ partition, offset, metadata = "" }) => ({
+    partitions: topicOffsets.map(({ partition, offset, leaderEpoch, metadata = "" }) => ({
       partitionIndex: partition,
       committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch ?? -1,
       committedMetadata: metadata,
     })),
   }));
   const names = new Map(topics.map(({ topicId, name }) => [topicId, name]));
-  return cluster.withRetries(async () => {
-    const response = await cluster.sendToCoordinator(
-      groupId,
-      OffsetCommit,
-      { groupId, generationIdOrMemberEpoch: member.epoch, memberId: member.memberId, topics },
-      names.has(undefined) ? TOPIC_NAMES_VERSION_MAX : undefined,
-    );
-    const failed = response.topics.flatMap(({ name, topicId, partitions }) =>
-      partitions
-        .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
-        .map(({ partitionIndex: partition, errorCode }) => ({
-          topic: name || names.get(topicId)!,
-          partition,
-          errorCode,
-        }))
-    );
-    retryOnCoordinatorError(failed);
-    return failed;
-  });
+  const response = await cluster.sendToCoordinator(
+    groupId,
+    OffsetCommit,
+    { groupId, generationIdOrMemberEpoch: member.epoch, memberId: member.memberId, topics },
+    names.has(undefined) ? TOPIC_NAMES_VERSION_MAX : undefined,
+  );
+  const failed = response.topics.flatMap(({ name, topicId, partitions }) =>
+    partitions
+      .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+      .map(({ partitionIndex: partition, errorCode }) => ({
+        topic: name || names.get(topicId)!,
+        partition,
+        errorCode,
+      }))
+  );
+  retryOnCoordinatorError(failed);
+  return failed;
+}
+
+/**
+ * One attempt of `commitOffsets` that also protects a re-created topic if the coordinator accepts only topic names.
+ * The IDs are then compared with fresh metadata, which leaves a window of one round trip.
+ */
+export async function sendCommitByTopicId(
+  cluster: ClusterClient,
+  groupId: string,
+  offsets: readonly OffsetAndMetadata[],
+  member?: MemberIdentity,
+): Promise<FailedCommit[]> {
+  const ids = new Map(offsets.map(({ topic, topicId }) => [topic, topicId]));
+  const hasOneIdPerTopic = offsets.every(({ topic, topicId }) =>
+    topicId && topicId === ids.get(topic)
+  );
+  const version = await cluster.versionOn(await cluster.coordinator(groupId), OffsetCommit);
+  if (hasOneIdPerTopic && version > TOPIC_NAMES_VERSION_MAX) {
+    return await sendCommit(cluster, groupId, offsets, member);
+  }
+  const layouts = await topicLayouts(cluster, [...ids.keys()], "throw");
+  const isCurrent = ({ topic, topicId }: OffsetAndMetadata) =>
+    topicId === undefined || topicId === layouts.get(topic)?.topicId;
+  const current = offsets.filter(isCurrent);
+  return [
+    ...current.length === 0 ? [] : await sendCommit(cluster, groupId, current, member),
+    ...offsets.filter((each) => !isCurrent(each))
+      .map(({ topic, partition }) => ({ topic, partition, errorCode: ErrorCode.UNKNOWN_TOPIC_ID })),
+  ];
 }
 
 /** Throws `KafkaError`: GROUP_SUBSCRIBED_TO_TOPIC if a member still consumes the topic. */

@@ -40,6 +40,8 @@ export interface ClassicMemberOptions {
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   readonly assignor: ClassicAssignor;
+  /** Less preferred assignors, for groups whose members lack `assignor`. */
+  readonly otherAssignors?: readonly ClassicAssignor[];
   /** Called if the member must rejoin. If `isLost`, other members may already own its partitions. */
   readonly onRejoin: (isLost: boolean) => void;
   /** Creates the error for a code that rejoining does not resolve (default: `KafkaError`). */
@@ -50,12 +52,15 @@ export class ClassicMember {
   /** Empty until the coordinator has assigned one. */
   memberId = "";
   generation = -1;
+  /** The monotonic time of the last SyncGroup request. */
+  syncSentMs = -Infinity;
 
   constructor(private readonly options: ClassicMemberOptions) {}
 
   /** Sends JoinGroup and SyncGroup. Returns null if the member must join again. */
   async join(subscription: MemberSubscription): Promise<MemberAssignment | null> {
-    const { cluster, groupId, sessionTimeoutMs, rebalanceTimeoutMs, assignor } = this.options;
+    const { cluster, groupId, sessionTimeoutMs, rebalanceTimeoutMs } = this.options;
+    const assignors = [this.options.assignor, ...this.options.otherAssignors ?? []];
     const metadata = versioned(encodeBytes(Subscription, 0, subscription));
     const joined = await cluster.sendToCoordinator(groupId, JoinGroup, {
       groupId,
@@ -63,7 +68,7 @@ export class ClassicMember {
       rebalanceTimeoutMs,
       memberId: this.memberId,
       protocolType: PROTOCOL_TYPE,
-      protocols: [{ name: assignor.name, metadata }],
+      protocols: assignors.map(({ name }) => ({ name, metadata })),
     });
     const { memberId, generationId } = joined;
     if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
@@ -75,7 +80,9 @@ export class ClassicMember {
     const members = new Map(
       joined.members.map((each) => [each.memberId, decode(Subscription, 0, body(each.metadata))]),
     );
+    const assignor = assignors.find(({ name }) => name === joined.protocolName) ?? assignors[0];
     const assignments = joined.leader === memberId ? [...await assignor.assign(members)] : [];
+    this.syncSentMs = cluster.clock.monotonic();
     const synced = await cluster.sendToCoordinator(groupId, SyncGroup, {
       groupId,
       generationId,

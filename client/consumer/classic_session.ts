@@ -1,60 +1,68 @@
-/** The consumer's fallback for clusters and groups that support only the classic group protocol. */
+/** A session under the classic group protocol, with eager rebalancing. */
+import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { ClusterClient } from "../cluster.ts";
-import { ClassicMember, type MemberAssignment, type MemberSubscription } from "./classic_member.ts";
+import { assignPartitions, STRATEGIES } from "./assignors.ts";
+import { type ClassicAssignor, ClassicMember } from "./classic_member.ts";
 import {
   type MemberIdentity,
   NO_PARTITIONS,
   REBALANCE_TIMEOUT_MS,
   type Session,
+  SESSION_TIMEOUT_MS,
   type SessionOptions,
 } from "./group_session.ts";
+import {
+  hasNewPartitions,
+  METADATA_REFRESH_MS,
+  type TopicLayouts,
+  topicLayouts,
+} from "./topic_layouts.ts";
 
-/** The assignor that every Kafka client supports. */
-const RANGE = "range";
-
-const SESSION_TIMEOUT_MS = 45_000;
 const HEARTBEAT_MS = 3_000;
 
-async function assignRange(
-  cluster: ClusterClient,
-  members: ReadonlyMap<string, MemberSubscription>,
-): Promise<Map<string, MemberAssignment>> {
-  const subscribed = new Set([...members.values()].flatMap(({ topics }) => topics));
-  const metadata = await cluster.metadata([...subscribed]);
-  const assigned = new Map<string, MemberAssignment>();
-  for (const id of members.keys()) assigned.set(id, { assignedPartitions: [] });
-  for (const { errorCode, name: topic, partitions: { length: count } } of metadata.topics) {
-    if (errorCode !== 0 || topic === null) continue;
-    const subscribers = [...members].filter(([, { topics }]) => topics.includes(topic))
-      .map(([id]) => id).sort();
-    const each = Math.floor(count / subscribers.length);
-    const remainder = count % subscribers.length;
-    let next = 0;
-    for (const [i, id] of subscribers.entries()) {
-      const length = each + (i < remainder ? 1 : 0);
-      const partitions = Array.from({ length }, (_, j) => next + j);
-      if (length > 0) assigned.get(id)!.assignedPartitions.push({ topic, partitions });
-      next += length;
-    }
-  }
-  return assigned;
+function groupError(groupId: string, errorCode: number): KafkaError {
+  const message = errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    ? `cannot join group ${groupId}: its members do not all support the assignor ` +
+      `${STRATEGIES.join(" or ")}; add one to their partition.assignment.strategy, ` +
+      "or use another group"
+    : undefined;
+  return new KafkaError(errorName(errorCode), message);
 }
 
 export class ClassicSession implements Session {
+  readonly heartbeatMs: number;
   private readonly member: ClassicMember;
   private topics: readonly string[] = [];
   private hasJoined = false;
+  private isLost = false;
+  private hasLeft = false;
+  /** The topics as of the last rebalance. The group leader also watches those of the other members. */
+  private watched: readonly string[] = [];
+  private layouts: TopicLayouts = new Map();
+  private checkedMs = -Infinity;
+  /** A follower's JoinGroup starts a rebalance only if its subscription differs, so this counts topic changes. */
+  private userData: Uint8Array | null = null;
 
   constructor(private readonly options: SessionOptions) {
-    const { cluster, groupId } = options;
+    const { cluster, groupId, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options;
+    const [assignor, ...otherAssignors] = STRATEGIES.map((name): ClassicAssignor => ({
+      name,
+      assign: async (members) => {
+        await this.watch([...new Set([...members.values()].flatMap(({ topics }) => topics))]);
+        return assignPartitions(name, members, this.layouts);
+      },
+    }));
+    this.heartbeatMs = Math.min(HEARTBEAT_MS, sessionTimeoutMs / 3);
     this.member = new ClassicMember({
       cluster,
       groupId,
-      sessionTimeoutMs: SESSION_TIMEOUT_MS,
-      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
-      assignor: { name: RANGE, assign: (members) => assignRange(cluster, members) },
+      sessionTimeoutMs,
+      rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? REBALANCE_TIMEOUT_MS,
+      assignor,
+      otherAssignors,
+      errorOf: (errorCode) => groupError(groupId, errorCode),
       onRejoin: (isLost) => {
-        if (isLost) this.member.memberId = "";
+        this.isLost ||= isLost;
         this.hasJoined = false;
       },
     });
@@ -70,22 +78,63 @@ export class ClassicSession implements Session {
   }
 
   async exchange(): Promise<number> {
-    const { member, options: { cluster, onAssignment } } = this;
-    if (this.hasJoined) {
-      return await cluster.withRetries(() => member.heartbeat()) ? HEARTBEAT_MS : 0;
-    }
+    if (!this.hasJoined) await this.join();
+    else if (await this.keepAlive() && this.hasJoined) await this.checkTopics();
+    return this.hasJoined ? this.heartbeatMs : 0;
+  }
+
+  private async join(): Promise<void> {
+    const { member, options: { cluster, onAssignment, onRenewed } } = this;
     // Rebalancing is eager: the member revokes all its partitions before it joins.
-    await onAssignment(NO_PARTITIONS, member.memberId === "");
-    const joined = await cluster.withRetries(() => member.join({ topics: [...this.topics] }));
-    if (joined === null) return 0;
-    this.hasJoined = true;
+    await onAssignment(NO_PARTITIONS, this.isLost);
+    const { topics, userData } = this;
+    const joined = await cluster.withRetries(async () => {
+      await this.watch(topics);
+      return this.hasLeft ? null : await member.join({ topics: [...topics], userData });
+    });
+    if (joined === null) return;
+    this.hasJoined = topics === this.topics;
+    this.isLost = false;
+    onRenewed?.(member.syncSentMs);
     await onAssignment(
       new Map(joined.assignedPartitions.map(({ topic, partitions }) => [topic, partitions])),
     );
-    return HEARTBEAT_MS;
   }
 
-  async leave(): Promise<void> {
-    if (this.member.memberId !== "") await this.member.leave();
+  private async watch(topics: readonly string[]): Promise<void> {
+    const { cluster } = this.options;
+    this.layouts = await topicLayouts(cluster, topics, "omit");
+    this.watched = topics;
+    this.checkedMs = cluster.clock.monotonic();
+  }
+
+  private async checkTopics(): Promise<void> {
+    const { cluster, metadataRefreshMs = METADATA_REFRESH_MS } = this.options;
+    if (cluster.clock.monotonic() < this.checkedMs + metadataRefreshMs) return;
+    this.checkedMs = cluster.clock.monotonic();
+    const found = await cluster.withRetries(() => topicLayouts(cluster, this.watched, "omit"));
+    if (![...found].some(([topic, now]) => hasNewPartitions(this.layouts.get(topic), now))) return;
+    this.userData = Uint8Array.of((this.userData?.[0] ?? 0) + 1);
+    this.hasJoined = false;
+  }
+
+  keepAlive(): Promise<boolean> {
+    const { cluster, onRenewed } = this.options;
+    return cluster.withRetries(async () => {
+      const sentMs = cluster.clock.monotonic();
+      await this.member.heartbeat();
+      // REBALANCE_IN_PROGRESS also renews the session.
+      if (!this.isLost) onRenewed?.(sentMs);
+      return !this.isLost;
+    });
+  }
+
+  reset(): void {
+    this.hasJoined = false;
+  }
+
+  async leave(cluster?: ClusterClient): Promise<void> {
+    this.hasLeft = true;
+    if (this.member.memberId !== "") await this.member.leave(cluster);
   }
 }

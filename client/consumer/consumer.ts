@@ -3,34 +3,28 @@
  * offsets.
  */
 import { type Clock, sleep } from "../../lib/async/clock.ts";
-import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { ClusterClient } from "../cluster.ts";
 import {
   commitOffsets,
   type CommittedOffset,
   committedOffsets,
+  type FailedCommit,
   type OffsetAndMetadata,
   partitionName,
+  sendCommitByTopicId,
 } from "../admin/group_offsets.ts";
-import { ClassicSession } from "./classic_session.ts";
-import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
+import type { FetchPosition, TopicPartition } from "./fetch.ts";
 import { type FetchedPartition, Fetcher, type FetcherOptions } from "./fetcher.ts";
-import {
-  type Assigned,
-  ConsumerSession,
-  type MemberIdentity,
-  NO_PARTITIONS,
-  type Session,
-} from "./group_session.ts";
+import { type Assigned, type MemberIdentity, NO_PARTITIONS } from "./group_session.ts";
+import { Membership, type MembershipOptions } from "./membership.ts";
+import { noResetPolicyError, type PositionOptions, Positions } from "./positions.ts";
 import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
 
 export type { Assigned };
 
 const PATTERN_REFRESH_MS = 60_000;
-
-/** The backoff after a failed heartbeat. */
-const RETRY_BACKOFF_MS = 1_000;
 
 /** The size limit of a fetch response, unless its first batch is larger (`fetch.max.bytes`). */
 const FETCH_BYTES_MAX = 1024 * 1024;
@@ -42,44 +36,34 @@ const POLL_CHECK_MS = 100;
 
 /** The attempt limit for a commit that fails with a stale member epoch. */
 const COMMIT_ATTEMPTS_MAX = 5;
-
-/**
- * These errors mean that the cluster or the group does not support the consumer protocol (KIP-848).
- */
-const NEEDS_CLASSIC: readonly ErrorName[] = ["UNSUPPORTED_VERSION", "GROUP_ID_NOT_FOUND"];
+const COMMIT_BACKOFF_MS = 100;
 
 /** A pattern that matches whole topic names. */
 export interface Pattern {
   matches(topic: string): boolean;
 }
 
-export interface ConsumerOptions extends Pick<FetcherOptions, "shouldRetry"> {
-  readonly cluster: ClusterClient;
+export interface ConsumerOptions
+  extends
+    MembershipOptions,
+    PositionOptions,
+    Pick<FetcherOptions, "shouldRetry" | "partitionBytesMax"> {
   /**
    * A separate client for fetches (default: `cluster`). A broker handles a connection's requests in order, so
    * a commit or heartbeat would otherwise wait for a fetch that has no records yet.
    */
   readonly fetchCluster?: ClusterClient;
-  readonly groupId: string;
-  /**
-   * `group.instance.id`, under the consumer protocol only. A new consumer evicts the member that has this ID, so it
-   * does not wait for a crashed predecessor's session timeout. That member fails with UNRELEASED_INSTANCE_ID.
-   */
-  readonly instanceId?: string;
-  /** Caps the coordinator's heartbeat interval, which speeds up rebalances. */
-  readonly heartbeatMsMax?: number;
-  readonly clock?: Clock;
-  /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
-  readonly isolation?: Isolation;
+  /** `fetch.max.bytes` (default: 1 MiB). */
+  readonly fetchBytesMax?: number;
   /** Lists aborted transactions under read_uncommitted too, for `pollBatches`. `poll` then omits them. */
   readonly includeAborted?: boolean;
-  /** Called before a position that is not in the log is reset to `initial`. */
+  /** Called before a position that is not in the log is reset to `initial`, unless `onPositionLost` is set. */
   readonly onOutOfRange?: (position: FetchPosition) => void;
   /**
-   * Returns the start position for a partition without a committed offset, or null if that is an
-   * error.
+   * Makes the session expire locally if no heartbeat succeeds for the session timeout. Called as soon as that happens
+   * or the member is fenced, even while another listener runs. `onRevoked` follows. It must not throw.
    */
-  readonly initial: () => StartPosition | null;
+  readonly onLost?: (partitions: readonly TopicPartition[]) => void;
   /**
    * Called with the retained partitions before the others are revoked, which is the last chance to
    * commit, unless `isLost`: the member was then fenced. If it fails, the next poll throws the error.
@@ -87,8 +71,6 @@ export interface ConsumerOptions extends Pick<FetcherOptions, "shouldRetry"> {
   readonly onRevoked?: (retained: Assigned, isLost: boolean) => Promise<void>;
   /** Called with the group's newly assigned partitions before they are fetched. It fails like `onRevoked`. */
   readonly onAssigned?: (added: readonly TopicPartition[]) => Promise<void>;
-  /** Whether to wait for offsets that an open transaction has committed (KIP-447; default: false). */
-  readonly requireStable?: boolean;
   /** How often a pattern subscription is matched against the cluster's topics (default: 60,000). */
   readonly patternRefreshMs?: number;
 }
@@ -128,13 +110,20 @@ function includes(assigned: Assigned, { topic, partition }: TopicPartition): boo
   return assigned.get(topic)?.includes(partition) === true;
 }
 
+function intersection(a: Assigned, b: Assigned): Assigned {
+  const common = new Map<string, number[]>();
+  for (const [topic, all] of a) {
+    const partitions = all.filter((partition) => includes(b, { topic, partition }));
+    if (partitions.length > 0) common.set(topic, partitions);
+  }
+  return common;
+}
+
 export class Consumer implements AsyncDisposable {
   private mode: Subscription = { kind: "none" };
   private topics: readonly string[] = [];
   private matchedMs = -Infinity;
-  private session: Session | null = null;
-  private heartbeatLoop: Promise<void> | null = null;
-  private wake: (() => void) | null = null;
+  private membership: Membership | null = null;
   private failure: Error | null = null;
   private assigned: Assigned = NO_PARTITIONS;
   /**
@@ -144,6 +133,11 @@ export class Consumer implements AsyncDisposable {
   private readonly needsReset = new Set<string>();
   /** Tracks the assigned partitions whose position is known. */
   private readonly fetcher: Fetcher;
+  /** Null unless `onPositionLost` is set. */
+  private readonly checked: Positions | null;
+  /** The partitions that the caller has paused, and those that wait for a rebalance listener. */
+  private readonly paused = new Set<string>();
+  private readonly held = new Set<string>();
   private readonly clock: Clock;
 
   constructor(private readonly options: ConsumerOptions) {
@@ -155,9 +149,12 @@ export class Consumer implements AsyncDisposable {
       isolation,
       includeAborted,
       shouldRetry,
-      bytesMax: FETCH_BYTES_MAX,
+      checksLineage: options.onPositionLost !== undefined,
+      bytesMax: options.fetchBytesMax ?? FETCH_BYTES_MAX,
+      partitionBytesMax: options.partitionBytesMax,
       retryBackoffMs: FETCH_BACKOFF_MS,
     });
+    this.checked = options.onPositionLost ? new Positions(options, this.fetcher) : null;
   }
 
   /** The subscribed topics, sorted. */
@@ -171,12 +168,21 @@ export class Consumer implements AsyncDisposable {
 
   /** Null unless the consumer has started to join its group. */
   get memberId(): string | null {
-    return this.session?.identity.memberId ?? null;
+    return this.membership?.identity?.memberId ?? null;
   }
 
   /** Identifies this member in `TransactionalProducer.sendOffsets`. */
   get groupMetadata(): GroupMetadata {
-    return { groupId: this.options.groupId, member: this.session?.identity };
+    const { groupId } = this.options;
+    if (groupId === null) {
+      throw new SubscriptionError("Committing offsets requires a consumer group");
+    }
+    return { groupId, member: this.membership?.identity };
+  }
+
+  /** Returns false, after calling `onLost`, if the assigned partitions are lost. It only reads the clock. */
+  checkSession(): boolean {
+    return this.membership?.check() ?? true;
   }
 
   /** The next offset to fetch in each partition whose position is known. */
@@ -212,8 +218,7 @@ export class Consumer implements AsyncDisposable {
 
   private setTopics(topics: readonly string[]): void {
     this.topics = topics;
-    this.session?.subscribe(topics);
-    this.wake?.();
+    this.membership?.subscribe(topics);
   }
 
   /** Assigns partitions manually, without group membership. Throws `SubscriptionError`. */
@@ -224,27 +229,29 @@ export class Consumer implements AsyncDisposable {
   }
 
   private setAssignment(assigned: Assigned): void {
+    for (const partition of toTopicPartitions(this.assigned)) {
+      if (!includes(assigned, partition)) this.rewind(partition);
+    }
     this.assigned = assigned;
     this.needsReset.clear();
-    for (const position of this.fetcher.positions) {
-      if (!includes(assigned, position)) this.fetcher.unassign(position);
-    }
+  }
+
+  /** Discards a position. The next poll continues at the committed offset, or else at the start position. */
+  rewind(partition: TopicPartition): void {
+    if (this.checked === null) this.fetcher.unassign(partition);
+    else this.checked.drop(partition);
   }
 
   /** Leaves the group and clears the assignment. */
   async unsubscribe(): Promise<void> {
-    const { session } = this;
     this.mode = { kind: "none" };
     this.topics = [];
-    if (session !== null) {
-      if (this.assigned.size > 0) await this.options.onRevoked?.(NO_PARTITIONS, false);
-      this.session = null;
-      this.wake?.();
-      // Abandon a request that is still waiting for other members.
-      await Promise.race([this.heartbeatLoop, sleep(this.clock, RETRY_BACKOFF_MS)]);
-      await session.leave();
+    try {
+      await this.membership?.leave();
+    } finally {
+      this.membership = null;
+      this.setAssignment(NO_PARTITIONS);
     }
-    this.setAssignment(NO_PARTITIONS);
   }
 
   private async matchTopics(pattern: Pattern): Promise<void> {
@@ -263,57 +270,68 @@ export class Consumer implements AsyncDisposable {
    */
   async join(): Promise<void> {
     if (this.mode.kind === "pattern") await this.matchTopics(this.mode.pattern);
-    if (this.session !== null || this.topics.length === 0) return;
-    const onAssignment = async (assigned: Assigned, isLost = false) => {
-      const revoked = toTopicPartitions(this.assigned).filter((each) => !includes(assigned, each));
-      if (revoked.length > 0) {
-        // The positions must not move while the listener commits them.
-        for (const partition of revoked) this.fetcher.pause(partition);
-        await this.options.onRevoked?.(assigned, isLost).catch((error) => this.failure = error);
-        for (const partition of revoked) this.fetcher.resume(partition);
-      }
-      const added = toTopicPartitions(assigned).filter((each) => !includes(this.assigned, each));
-      this.setAssignment(assigned);
-      const { onAssigned } = this.options;
-      if (added.length === 0 || onAssigned === undefined) return;
-      for (const partition of added) this.fetcher.pause(partition);
-      await onAssigned(added).catch((error) => this.failure = error);
-      for (const partition of added) this.fetcher.resume(partition);
-    };
-    const { cluster, groupId, instanceId } = this.options;
-    let session: Session = new ConsumerSession({ cluster, groupId, instanceId, onAssignment });
-    session.subscribe(this.topics);
-    this.session = session;
+    if (this.checked !== null) await this.checked.observe(this.topics);
+    if (this.membership !== null || this.topics.length === 0) return;
+    const { onLost } = this.options;
+    const membership = this.membership = new Membership(this.options, {
+      expiresLocally: onLost !== undefined,
+      hasPartitions: () => this.assigned.size > 0,
+      revoke: (retained, isLost) => this.revoke(retained, isLost),
+      assign: (assigned) => this.accept(assigned),
+      onLost: () => {
+        const lost = toTopicPartitions(this.assigned);
+        this.setPaused(this.held, lost, true);
+        if (lost.length > 0) onLost?.(lost);
+      },
+      onError: (error) => {
+        this.failure = error as Error;
+      },
+    });
+    membership.subscribe(this.topics);
     try {
-      while (await session.exchange() === 0);
+      await membership.start();
     } catch (error) {
-      this.session = null;
-      if (!(error instanceof KafkaError) || !NEEDS_CLASSIC.includes(error.errorName)) throw error;
-      session = new ClassicSession({ cluster, groupId, onAssignment });
-      session.subscribe(this.topics);
-      this.session = session;
+      this.membership = null;
+      throw error;
     }
-    this.heartbeatLoop = this.sendHeartbeats(session);
   }
 
-  /** Sends heartbeats until the session is replaced or closed. */
-  private async sendHeartbeats(session: Session): Promise<void> {
-    while (this.session === session && !this.options.cluster.isClosed) {
-      let waitMs = RETRY_BACKOFF_MS;
-      try {
-        waitMs = Math.min(await session.exchange(), this.options.heartbeatMsMax ?? Infinity);
-      } catch (error) {
-        this.failure = error as Error;
-      }
-      if (waitMs === 0 || this.session !== session) continue;
-      await new Promise<void>((resolve) => {
-        const timer = this.clock.schedule(waitMs, resolve);
-        this.wake = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-      this.wake = null;
+  private async revoke(retained: Assigned, isLost: boolean): Promise<void> {
+    const revoked = toTopicPartitions(this.assigned).filter((each) => !includes(retained, each));
+    // The positions must not move while the listener commits them.
+    this.setPaused(this.held, revoked, true);
+    try {
+      if (revoked.length > 0) await this.options.onRevoked?.(retained, isLost);
+    } finally {
+      this.setAssignment(intersection(this.assigned, retained));
+      this.setPaused(this.held, revoked, false);
+      this.setPaused(this.paused, revoked, false);
+    }
+  }
+
+  private async accept(assigned: Assigned): Promise<void> {
+    const added = toTopicPartitions(assigned).filter((each) => !includes(this.assigned, each));
+    this.setAssignment(assigned);
+    if (added.length === 0) return;
+    this.setPaused(this.held, added, true);
+    try {
+      await this.options.onAssigned?.(added);
+    } finally {
+      if (this.checkSession()) this.setPaused(this.held, added, false);
+    }
+  }
+
+  private setPaused(
+    cause: Set<string>,
+    partitions: readonly TopicPartition[],
+    isPaused: boolean,
+  ): void {
+    for (const each of partitions) {
+      const name = partitionName(each.topic, each.partition);
+      if (isPaused) cause.add(name);
+      else cause.delete(name);
+      if (this.paused.has(name) || this.held.has(name)) this.fetcher.pause(each);
+      else this.fetcher.resume(each);
     }
   }
 
@@ -346,6 +364,7 @@ export class Consumer implements AsyncDisposable {
     for (;;) {
       const { fetched, remainingMs } = await this.fetch(deadlineMs);
       if (fetched.length > 0 || remainingMs === 0) return fetched;
+      this.throwFailure();
     }
   }
 
@@ -356,11 +375,11 @@ export class Consumer implements AsyncDisposable {
 
   /** Stops fetching an assigned partition until it is resumed or revoked. */
   pause(partition: TopicPartition): void {
-    if (includes(this.assigned, partition)) this.fetcher.pause(partition);
+    if (includes(this.assigned, partition)) this.setPaused(this.paused, [partition], true);
   }
 
   resume(partition: TopicPartition): void {
-    this.fetcher.resume(partition);
+    this.setPaused(this.paused, [partition], false);
   }
 
   private async startPoll(): Promise<void> {
@@ -380,11 +399,15 @@ export class Consumer implements AsyncDisposable {
     for (const position of outOfRange) {
       // A seek may have replaced the position meanwhile.
       if (this.fetcher.position(position) !== position.offset) continue;
+      if (this.checked !== null) {
+        this.checked.invalidate(position);
+        continue;
+      }
       this.fetcher.unassign(position);
       this.needsReset.add(partitionName(position.topic, position.partition));
       this.options.onOutOfRange?.(position);
     }
-    return { fetched, remainingMs };
+    return { fetched: this.checkSession() ? fetched : [], remainingMs };
   }
 
   /** Decodes fetched batches, and advances the positions of the partitions that are still assigned afterward. */
@@ -403,6 +426,7 @@ export class Consumer implements AsyncDisposable {
   private async findPositions(): Promise<void> {
     const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
     const missing = toTopicPartitions(this.assigned).filter(isMissing);
+    if (this.checked !== null) return await this.checked.update(missing);
     if (missing.length === 0) return;
     const committed = await this.committed();
     const found = await Promise.all(missing.map(async ({ topic, partition }) => {
@@ -424,14 +448,8 @@ export class Consumer implements AsyncDisposable {
   private async initialOffset(topic: string, partition: number): Promise<number> {
     const { cluster, isolation } = this.options;
     const position = this.options.initial();
-    if (position !== null) {
-      return await resolvePosition(cluster, topic, partition, position, isolation);
-    }
-    const name = partitionName(topic, partition);
-    throw new KafkaError(
-      "OFFSET_OUT_OF_RANGE",
-      `Undefined offset with no reset policy for partitions: [${name}]`,
-    );
+    if (position === null) throw noResetPolicyError({ topic, partition });
+    return await resolvePosition(cluster, topic, partition, position, isolation);
   }
 
   /** Sets the position of an assigned partition. Throws `SubscriptionError`. */
@@ -445,28 +463,34 @@ export class Consumer implements AsyncDisposable {
     const offset = isAbsolute
       ? to.offset
       : await resolvePosition(this.options.cluster, topic, partition, to, this.options.isolation);
-    this.fetcher.seek({ topic, partition }, offset);
+    // The partition may have been revoked during the lookup.
+    if (!includes(this.assigned, { topic, partition })) return;
+    (this.checked ?? this.fetcher).seek({ topic, partition }, offset);
   }
 
   /** Returns the group's committed offsets, keyed by `partitionName`. */
   committed(): Promise<Map<string, CommittedOffset>> {
     const { cluster, groupId, requireStable } = this.options;
+    if (groupId === null) return Promise.resolve(new Map());
     return committedOffsets(cluster, groupId, { requireStable });
   }
 
   /** Commits the next offsets to consume. Throws `KafkaError`. */
   async commit(offsets: readonly OffsetAndMetadata[]): Promise<void> {
-    if (offsets.length === 0) return;
-    const { cluster, groupId } = this.options;
+    const { groupId } = this.options;
+    if (offsets.length === 0 || groupId === null) return;
     for (let attempt = 1;; attempt++) {
-      const failed = await commitOffsets(cluster, groupId, offsets, this.session?.identity);
+      const failed = await this.sendCommit(groupId, offsets);
       if (failed.length === 0) return;
-      const [{ topic, partition, errorCode }] = failed;
+      // A deleted topic must not hide the error of another.
+      const { topic, partition, errorCode } = failed.find((each) =>
+        each.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID
+      ) ?? failed[0];
       const isStale = errorCode === ErrorCode.STALE_MEMBER_EPOCH;
       if (isStale && attempt < COMMIT_ATTEMPTS_MAX) {
         // The new epoch has already arrived, or will with the next heartbeat.
-        this.wake?.();
-        await sleep(this.clock, RETRY_BACKOFF_MS / 10);
+        this.membership?.wake();
+        await sleep(this.clock, COMMIT_BACKOFF_MS);
         continue;
       }
       const name = errorName(errorCode);
@@ -476,6 +500,24 @@ export class Consumer implements AsyncDisposable {
         `Offset commit failed on partition ${partitionName(topic, partition)}: ${reason}`,
       );
     }
+  }
+
+  private sendCommit(
+    groupId: string,
+    offsets: readonly OffsetAndMetadata[],
+  ): Promise<FailedCommit[]> {
+    const { cluster } = this.options;
+    const member = this.membership?.identity;
+    if (this.checked === null) return commitOffsets(cluster, groupId, offsets, member);
+    this.checked.onCommit(offsets);
+    return cluster.withRetries(async () => {
+      // The coordinator does not check ownership, so this commit could overwrite the next owner's.
+      const unowned = this.checkSession()
+        ? offsets.filter((each) => !includes(this.assigned, each))
+        : offsets;
+      if (unowned.length === 0) return await sendCommitByTopicId(cluster, groupId, offsets, member);
+      return unowned.map((each) => ({ ...each, errorCode: ErrorCode.REBALANCE_IN_PROGRESS }));
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

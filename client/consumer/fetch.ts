@@ -38,6 +38,12 @@ export interface FetchPosition extends TopicPartition {
   readonly offset: number;
 }
 
+/** The epochs with which the leader detects stale metadata and truncation (KIP-320). */
+export interface FetchEpochs {
+  readonly currentLeaderEpoch?: number;
+  readonly lastFetchedEpoch?: number;
+}
+
 type TopicResponse = Decoded<typeof Fetch.response>["responses"][number];
 
 /** The producer and first offset of an aborted transaction. */
@@ -64,7 +70,7 @@ export function offsetOutOfRangeError({ topic, partition, offset }: FetchPositio
 /** Sends a Fetch request for partitions that have the same leader. The caller checks the partitions' error codes. */
 export async function sendFetch(
   cluster: ClusterClient,
-  positions: readonly FetchPosition[],
+  positions: readonly (FetchPosition & FetchEpochs)[],
   topicIds: ReadonlyMap<string, { readonly topicId: string }>,
   options: FetchOptions,
 ): Promise<readonly TopicResponse[]> {
@@ -75,8 +81,12 @@ export async function sendFetch(
     ([topic, topicPositions]) => ({
       topic,
       topicId: topicIds.get(topic)!.topicId,
-      partitions: topicPositions.map(({ partition, offset }) => ({
+      partitions: topicPositions.map((
+        { partition, offset, currentLeaderEpoch = -1, lastFetchedEpoch = -1 },
+      ) => ({
         partition,
+        currentLeaderEpoch,
+        lastFetchedEpoch,
         fetchOffset: offset,
         partitionMaxBytes: partitionBytesMax,
       })),

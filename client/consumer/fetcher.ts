@@ -16,6 +16,13 @@ import {
   toFetchedBatches,
   type TopicPartition,
 } from "./fetch.ts";
+import {
+  advanceLineage,
+  divergenceOffset,
+  fetchEpochs,
+  type InvalidPosition,
+  type Lineage,
+} from "./lineage.ts";
 import { withAbortedTransactions } from "./transactions.ts";
 
 const RETRY_BACKOFF_MS = 250;
@@ -27,6 +34,8 @@ export interface FetcherOptions extends FetchOptions {
   readonly clock?: Clock;
   /** Lists aborted transactions under read_uncommitted too, which can cost a second request. */
   readonly includeAborted?: boolean;
+  /** Also reports a position as out of range if its log was truncated or its topic was re-created. */
+  readonly checksLineage?: boolean;
   readonly retryBackoffMs?: number;
   /**
    * Called after a retriable error, with the number of consecutive failures. If it returns false, `poll` throws the
@@ -47,16 +56,22 @@ export interface PollResult {
   /** Call `advance` for each; otherwise the same records are fetched again. */
   readonly fetched: readonly FetchedPartition[];
   /** Positions that are not in the log. Call `seek` or `unassign` for each. */
-  readonly outOfRange: readonly FetchPosition[];
+  readonly outOfRange: readonly InvalidPosition[];
 }
 
-const OUT_OF_RANGE = Symbol("out of range");
+interface OutOfRange {
+  readonly invalid: Pick<InvalidPosition, "divergedAt" | "hasOtherTopicId">;
+}
 
-type Outcome = FetchedPartition | typeof OUT_OF_RANGE | { readonly error: unknown };
+type Outcome = FetchedPartition | OutOfRange | { readonly error: unknown };
+
+/** A partition's part of a response. A number is an error code. */
+type Result = FetchedBatches | OutOfRange | number;
 
 /** `seek` replaces this object, which discards the response to any request that is in flight. */
 interface PartitionState extends FetchPosition {
   readonly name: string;
+  lineage: Lineage;
   /** Set while a request is in flight, and during the backoff after it failed. */
   isBusy: boolean;
   failures: number;
@@ -93,9 +108,18 @@ export class Fetcher implements Disposable {
   }
 
   /** Sets the next offset to fetch, and assigns the partition if necessary. */
-  seek({ topic, partition }: TopicPartition, offset: number): void {
+  seek({ topic, partition }: TopicPartition, offset: number, lineage: Lineage = {}): void {
     const name = partitionName(topic, partition);
-    const state = { topic, partition, offset, name, isBusy: false, failures: 0, outcome: null };
+    const state = {
+      topic,
+      partition,
+      offset,
+      name,
+      lineage,
+      isBusy: false,
+      failures: 0,
+      outcome: null,
+    };
     this.partitions.set(name, state);
     this.changed.resolve();
   }
@@ -103,6 +127,11 @@ export class Fetcher implements Disposable {
   /** The next offset to fetch; undefined if the partition is not assigned. */
   position({ topic, partition }: TopicPartition): number | undefined {
     return this.partitions.get(partitionName(topic, partition))?.offset;
+  }
+
+  /** The ID of the topic that the position belongs to, if `checksLineage` is set and it is known. */
+  topicId({ topic, partition }: TopicPartition): string | undefined {
+    return this.partitions.get(partitionName(topic, partition))?.lineage.topicId;
   }
 
   get positions(): FetchPosition[] {
@@ -135,7 +164,10 @@ export class Fetcher implements Disposable {
     if (state === undefined || !this.isActive(state)) return false;
     // A partition that had records moves to the end of the request, so that the size limit starves no other.
     if (nextOffset > state.offset) this.partitions.delete(state.name);
-    this.seek(state, nextOffset);
+    const lineage = this.options.checksLineage
+      ? advanceLineage(state.lineage, fetched.batches.bytes, state.offset, nextOffset)
+      : state.lineage;
+    this.seek(state, nextOffset, lineage);
     return true;
   }
 
@@ -178,14 +210,15 @@ export class Fetcher implements Disposable {
   /** Takes the outcomes of completed requests. An error is thrown first, and the rest stay for the next call. */
   private collect(): PollResult {
     const fetched: FetchedPartition[] = [];
-    const outOfRange: FetchPosition[] = [];
+    const outOfRange: InvalidPosition[] = [];
     const states = [...this.partitions.values()];
     for (const state of states) {
       if (!this.isActive(state)) state.outcome = null;
       const { topic, partition, offset, outcome } = state;
       if (outcome === null) continue;
-      if (outcome === OUT_OF_RANGE) outOfRange.push({ topic, partition, offset });
-      else if ("batches" in outcome) fetched.push(outcome);
+      if ("invalid" in outcome) {
+        outOfRange.push({ topic, partition, offset, ...state.lineage, ...outcome.invalid });
+      } else if ("batches" in outcome) fetched.push(outcome);
       else {
         for (const each of states) if (each.outcome === outcome) each.outcome = null;
         throw outcome.error;
@@ -212,11 +245,25 @@ export class Fetcher implements Disposable {
         this.fail(states, error);
       }
     }
-    const ready = fetchable.filter((state) => topics.has(state.topic) && this.isActive(state));
+    const ready = fetchable.filter((state) =>
+      topics.has(state.topic) && this.isActive(state) &&
+      this.checkTopicId(state, topics.get(state.topic)!)
+    );
     const byLeader = Map.groupBy(ready, ({ name }) => leaders.get(name) ?? NO_LEADER);
     for (const [leader, states] of byLeader) {
       if (!this.busyLeaders.has(leader)) void this.fetchFrom(leader, states, topics);
     }
+  }
+
+  /** Binds a position to the first topic ID that it is used with. Returns false if the topic now has another. */
+  private checkTopicId(state: PartitionState, { topicId }: TopicMetadata): boolean {
+    if (!this.options.checksLineage) return true;
+    if (state.lineage.topicId === undefined) state.lineage = { topicId };
+    if (state.lineage.topicId === topicId) return true;
+    state.outcome = { invalid: { hasOtherTopicId: true } };
+    this.options.cluster.invalidateTopic(state.topic);
+    this.changed.resolve();
+    return false;
   }
 
   private async fetchFrom(leader: number, states: PartitionState[], topics: Topics): Promise<void> {
@@ -240,14 +287,23 @@ export class Fetcher implements Disposable {
     const { cluster, isolation, includeAborted } = this.options;
     const byName = new Map(states.map((state) => [state.name, state]));
     const names = new Map(Array.from(topics, ([name, { topicId }]) => [topicId, name]));
-    const results = new Map<PartitionState, FetchedBatches | number>();
-    const responses = await sendFetch(cluster, states, topics, this.options);
+    const results = new Map<PartitionState, Result>();
+    const positions = this.options.checksLineage
+      ? states.map(({ topic, partition, offset, lineage }) => (
+        { topic, partition, offset, ...fetchEpochs(lineage, topics.get(topic)!, partition) }
+      ))
+      : states;
+    const responses = await sendFetch(cluster, positions, topics, this.options);
     for (const { topic, topicId, partitions } of responses) {
       // Version 13 and later identify a topic only by its ID.
       const name = topic || (names.get(topicId) ?? "");
       for (const data of partitions) {
         const state = byName.get(partitionName(name, data.partitionIndex));
-        if (state !== undefined) {
+        if (state === undefined) continue;
+        if (data.errorCode === 0 && data.divergingEpoch.endOffset >= 0) {
+          const divergedAt = divergenceOffset(state.lineage, data.divergingEpoch);
+          results.set(state, { invalid: { divergedAt } });
+        } else {
           results.set(state, data.errorCode || toFetchedBatches(data, state));
         }
       }
@@ -255,7 +311,7 @@ export class Fetcher implements Disposable {
     await this.confirmOutOfRange(results, topics);
     if (!includeAborted || isolation === "committed") return results;
     await Promise.all(Array.from(results, async ([state, batches]) => {
-      if (typeof batches === "number") return;
+      if (typeof batches === "number" || "invalid" in batches) return;
       try {
         results.set(state, await withAbortedTransactions(cluster, state, batches));
       } catch (error) {
@@ -269,7 +325,7 @@ export class Fetcher implements Disposable {
 
   /** A deposed leader lacks the newest records, so its OFFSET_OUT_OF_RANGE must not reset a position. */
   private async confirmOutOfRange(
-    results: Map<PartitionState, FetchedBatches | number>,
+    results: Map<PartitionState, Result>,
     topics: Topics,
   ): Promise<void> {
     const { cluster } = this.options;
@@ -287,7 +343,7 @@ export class Fetcher implements Disposable {
 
   private complete(
     states: readonly PartitionState[],
-    results: ReadonlyMap<PartitionState, FetchedBatches | number>,
+    results: ReadonlyMap<PartitionState, Result>,
     topics: Topics,
   ): void {
     const failed: PartitionState[] = [];
@@ -306,7 +362,8 @@ export class Fetcher implements Disposable {
       }
       state.isBusy = false;
       state.failures = 0;
-      if (typeof result === "number") state.outcome = OUT_OF_RANGE;
+      if (typeof result === "number") state.outcome = { invalid: {} };
+      else if (result !== undefined && "invalid" in result) state.outcome = result;
       else if (result !== undefined) {
         const { topicId } = topics.get(topic)!;
         state.outcome = { topic, topicId, partition, offset, batches: result };

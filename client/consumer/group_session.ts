@@ -14,26 +14,41 @@ export const NO_PARTITIONS: Assigned = new Map();
 /** How long a member may take to revoke its partitions. */
 export const REBALANCE_TIMEOUT_MS = 60_000;
 
+export const SESSION_TIMEOUT_MS = 45_000;
+
 /** Identifies the member in offset commits. */
 export interface MemberIdentity {
   readonly memberId: string;
   readonly epoch: number;
 }
 
-export interface SessionOptions {
+export interface SessionTimings {
+  /** How long a revocation may take before the coordinator removes the member (default: 60,000). */
+  readonly rebalanceTimeoutMs?: number;
+  /** Default: 45,000, or the group's config under the consumer protocol, where this sets only the local expiry. */
+  readonly sessionTimeoutMs?: number;
+  /** How often to check for new topics and partitions, unless the coordinator does (default: 5,000). */
+  readonly metadataRefreshMs?: number;
+}
+
+export interface SessionOptions extends SessionTimings {
   readonly cluster: ClusterClient;
   readonly groupId: string;
-  /** Only `ConsumerSession` uses it; see `ConsumerOptions.instanceId`. */
+  /** Only `ConsumerSession` uses it; see `MembershipOptions.instanceId`. */
   readonly instanceId?: string;
   /**
    * Called with the member's new assignment. Revoked partitions are released to other members once
    * it resolves. If `isLost`, the member was fenced and other members may already own them.
    */
   readonly onAssignment: (assigned: Assigned, isLost?: boolean) => Promise<void>;
+  /** Called with the monotonic send time of each request that renewed the session. */
+  readonly onRenewed?: (sentMs: number) => void;
 }
 
 export interface Session {
-  readonly identity: MemberIdentity;
+  /** Undefined without a group. */
+  readonly identity: MemberIdentity | undefined;
+  readonly heartbeatMs: number;
   /** Replaces the subscription. */
   subscribe(topics: readonly string[]): void;
   /**
@@ -41,12 +56,19 @@ export interface Session {
    * milliseconds. Throws `KafkaError`.
    */
   exchange(): Promise<number>;
-  /** Leaves the group. */
-  leave(): Promise<void>;
+  /** Sends a heartbeat that releases nothing, while `onAssignment` is pending. Returns false if the member was fenced. */
+  keepAlive(): Promise<boolean>;
+  /** Makes the next `exchange` rejoin without any partitions. */
+  reset(): void;
+  /** Leaves the group, through `cluster` if a pending request may block the session's connection. */
+  leave(cluster?: ClusterClient): Promise<void>;
 }
 
 /** Errors after which the member has lost its partitions and must rejoin. */
 const REJOIN_ERRORS: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
+
+/** The heartbeat interval until the coordinator has specified one. */
+const INITIAL_HEARTBEAT_MS = 1_000;
 
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
@@ -56,11 +78,19 @@ interface OwnedPartitions {
   readonly partitions: number[];
 }
 
+function union(a: readonly OwnedPartitions[], b: readonly OwnedPartitions[]): OwnedPartitions[] {
+  return Array.from(Map.groupBy([...a, ...b], ({ topicId }) => topicId), ([topicId, same]) => ({
+    topicId,
+    partitions: [...new Set(same.flatMap(({ partitions }) => partitions))],
+  }));
+}
+
 /**
  * The consumer protocol (KIP-848): the coordinator computes assignments and delivers them in
  * heartbeat responses.
  */
 export class ConsumerSession implements Session {
+  heartbeatMs = INITIAL_HEARTBEAT_MS;
   private readonly memberId = randomUuid(systemRandom);
   private epoch = JOIN_EPOCH;
   private topics: readonly string[] = [];
@@ -68,6 +98,8 @@ export class ConsumerSession implements Session {
   /** Whether the next heartbeat must include the subscription or the owned partitions. */
   private mustSendTopics = false;
   private mustSendOwned = false;
+  /** Set until a response arrives. After a lost one, only a full request makes the coordinator repeat the assignment. */
+  private mustSendAll = false;
   /** The latest assignment, until the names of all its topics are known. */
   private unresolved: OwnedPartitions[] | null = null;
   private hasJoined = false;
@@ -83,21 +115,28 @@ export class ConsumerSession implements Session {
     this.mustSendTopics = true;
   }
 
-  private heartbeat() {
-    const { cluster, groupId, instanceId = null } = this.options;
+  private nextRequest() {
+    const { groupId, instanceId = null, rebalanceTimeoutMs = REBALANCE_TIMEOUT_MS } = this.options;
     const isJoining = this.epoch === JOIN_EPOCH;
+    const isFull = isJoining || this.mustSendAll;
     const request = {
       groupId,
       memberId: this.memberId,
       memberEpoch: this.epoch,
       instanceId: isJoining ? instanceId : null,
-      rebalanceTimeoutMs: isJoining ? REBALANCE_TIMEOUT_MS : -1,
-      subscribedTopicNames: isJoining || this.mustSendTopics ? [...this.topics] : null,
-      topicPartitions: isJoining || this.mustSendOwned ? this.owned : null,
+      rebalanceTimeoutMs: isFull ? rebalanceTimeoutMs : -1,
+      subscribedTopicNames: isFull || this.mustSendTopics ? [...this.topics] : null,
+      topicPartitions: isFull || this.mustSendOwned ? this.owned : null,
     };
-    const [topics, owned] = [this.mustSendTopics, this.mustSendOwned];
-    [this.mustSendTopics, this.mustSendOwned] = [false, false];
+    [this.mustSendTopics, this.mustSendOwned, this.mustSendAll] = [false, false, true];
+    return request;
+  }
+
+  keepAlive(): Promise<boolean> {
+    const { cluster, groupId, onRenewed } = this.options;
     return cluster.withRetries(async () => {
+      const request = this.nextRequest();
+      const sentMs = cluster.clock.monotonic();
       const send = () => cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
       let response = await send();
       // A member that was itself replaced must not evict its successor.
@@ -105,16 +144,23 @@ export class ConsumerSession implements Session {
         await this.evictPredecessor();
         response = await send();
       }
-      if (!REJOIN_ERRORS.includes(errorName(response.errorCode))) {
-        requireNoError(response.errorCode, response.errorMessage);
-      }
-      return response;
-    }).catch((error) => {
-      // The coordinator may not have received these fields, so send them again.
-      this.mustSendTopics ||= topics;
-      this.mustSendOwned ||= owned;
-      throw error;
+      if (REJOIN_ERRORS.includes(errorName(response.errorCode))) return false;
+      requireNoError(response.errorCode, response.errorMessage);
+      if (this.epoch === LEAVE_EPOCH) return false;
+      this.mustSendAll = false;
+      this.hasJoined = true;
+      this.epoch = response.memberEpoch;
+      this.heartbeatMs = response.heartbeatIntervalMs;
+      this.unresolved = response.assignment?.topicPartitions ?? this.unresolved;
+      onRenewed?.(sentMs);
+      return true;
     });
+  }
+
+  reset(): void {
+    if (this.epoch !== LEAVE_EPOCH) this.epoch = JOIN_EPOCH;
+    this.owned = [];
+    this.unresolved = null;
   }
 
   /** If the predecessor has left meanwhile, only its entry in the response has an error. */
@@ -126,23 +172,21 @@ export class ConsumerSession implements Session {
   }
 
   async exchange(): Promise<number> {
-    const { errorCode, memberEpoch, heartbeatIntervalMs, assignment } = await this.heartbeat();
-    if (errorCode !== 0) {
-      this.epoch = JOIN_EPOCH;
-      this.owned = [];
-      this.unresolved = null;
+    if (!await this.keepAlive()) {
+      this.reset();
       await this.options.onAssignment(NO_PARTITIONS, true);
       return 0;
     }
-    this.epoch = memberEpoch;
-    this.hasJoined = true;
-    const target = this.unresolved = assignment?.topicPartitions ?? this.unresolved;
-    if (target === null) return heartbeatIntervalMs;
+    const target = this.unresolved;
+    if (target === null) return this.heartbeatMs;
     const assigned = await this.resolveTopicNames(target);
+    const isAcknowledged = target === this.owned;
+    this.owned = union(this.owned, target);
     await this.options.onAssignment(assigned);
-    if (assigned.size === target.length) this.unresolved = null;
-    if (target === this.owned) return heartbeatIntervalMs;
     this.owned = target;
+    // A heartbeat may have delivered a newer assignment meanwhile.
+    if (assigned.size === target.length && this.unresolved === target) this.unresolved = null;
+    if (isAcknowledged) return this.heartbeatMs;
     this.mustSendOwned = true;
     return 0;
   }
@@ -160,8 +204,7 @@ export class ConsumerSession implements Session {
   }
 
   async leave(): Promise<void> {
-    if (this.epoch === JOIN_EPOCH) return;
     this.epoch = LEAVE_EPOCH;
-    await this.heartbeat();
+    if (this.hasJoined) await this.keepAlive();
   }
 }

@@ -1,0 +1,262 @@
+/**
+ * Finds the start positions of a consumer that must never skip records silently, and diagnoses positions that the
+ * log no longer has. Lookups run in the background, so that an offline partition does not block the others.
+ */
+import { sleep } from "../../lib/async/clock.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import {
+  type CommittedOffset,
+  committedOffsets,
+  type OffsetAndMetadata,
+  partitionName,
+} from "../admin/group_offsets.ts";
+import type { ClusterClient, TopicMetadata } from "../cluster.ts";
+import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
+import type { Fetcher } from "./fetcher.ts";
+import type { InvalidPosition, Lineage } from "./lineage.ts";
+import { resolvePosition, type StartPosition } from "./reader.ts";
+import { type TopicLayout, topicLayouts } from "./topic_layouts.ts";
+
+const RETRY_BACKOFF_MS = 100;
+
+/** How long a leader epoch that went backward counts as stale metadata, and not as a restored cluster. */
+const STALE_EPOCH_MS_MAX = 30_000;
+
+export interface LostPosition extends FetchPosition {
+  readonly reason: "deleted" | "truncated" | "recreated";
+  readonly resumeOffset: number;
+}
+
+export interface PositionOptions {
+  readonly cluster: ClusterClient;
+  readonly groupId: string | null;
+  /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
+  readonly isolation?: Isolation;
+  /** Whether to wait for offsets that an open transaction has committed (KIP-447; default: false). */
+  readonly requireStable?: boolean;
+  /** Returns the start position for a partition without a committed offset, or null if that is an error. */
+  readonly initial: () => StartPosition | null;
+  /**
+   * Enables the checks of leader epochs (KIP-320) and topic IDs. A poll awaits it, and throws its error. If it
+   * returns, the partition continues at `resumeOffset`.
+   */
+  readonly onPositionLost?: (lost: LostPosition) => unknown;
+}
+
+interface Located extends Lineage {
+  readonly offset: number;
+}
+
+interface Resolution extends Located {
+  readonly lost?: Pick<LostPosition, "offset" | "reason">;
+}
+
+/** The state of a partition that outlives its assignment. */
+interface History {
+  /** A start position that a second lookup would not reproduce, such as the log end offset. */
+  start?: Located;
+  last?: Located;
+  committed?: Located;
+}
+
+export function noResetPolicyError({ topic, partition }: TopicPartition): KafkaError {
+  const name = partitionName(topic, partition);
+  const message = `Undefined offset with no reset policy for partitions: [${name}]`;
+  return new KafkaError("OFFSET_OUT_OF_RANGE", message);
+}
+
+const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
+
+const isOfOtherTopic = (located: Located | undefined, topicId: string) =>
+  (located?.topicId ?? topicId) !== topicId;
+
+export class Positions {
+  /** Removing a lookup discards its result. */
+  private readonly lookups = new Map<string, Promise<Resolution>>();
+  private readonly invalid = new Map<string, InvalidPosition & { readonly sinceMs: number }>();
+  private readonly histories = new Map<string, History>();
+  /** Each topic when it was subscribed; undefined if it did not exist. */
+  private readonly firstLayouts = new Map<string, TopicLayout | undefined>();
+  private readonly deletedTopicIds = new Set<string>();
+  /** The losses and errors that the next `update` reports. */
+  private readonly reports: (() => Promise<void>)[] = [];
+
+  constructor(private readonly options: PositionOptions, private readonly fetcher: Fetcher) {}
+
+  /** Records which partitions exist now. Later ones have only new records, so they never start at the end. */
+  async observe(topics: readonly string[]): Promise<void> {
+    const { cluster } = this.options;
+    const added = topics.filter((topic) => !this.firstLayouts.has(topic));
+    if (added.length === 0) return;
+    const layouts = await cluster.withRetries(() => topicLayouts(cluster, added, "throw"));
+    for (const topic of added) this.firstLayouts.set(topic, layouts.get(topic));
+  }
+
+  private history(partition: TopicPartition): History {
+    const history = this.histories.get(nameOf(partition)) ?? {};
+    this.histories.set(nameOf(partition), history);
+    return history;
+  }
+
+  /** Discards a partition's position and any lookup. */
+  drop(partition: TopicPartition): void {
+    const offset = this.fetcher.position(partition);
+    if (offset !== undefined) {
+      const history = this.history(partition);
+      const topicId = this.fetcher.topicId(partition);
+      history.last = { offset, topicId };
+      history.start &&= { ...history.start, topicId: history.start.topicId ?? topicId };
+    }
+    this.lookups.delete(nameOf(partition));
+    this.invalid.delete(nameOf(partition));
+    this.fetcher.unassign(partition);
+  }
+
+  seek(partition: TopicPartition, offset: number): void {
+    const topicId = this.fetcher.topicId(partition) ?? this.invalid.get(nameOf(partition))?.topicId;
+    this.drop(partition);
+    const history = this.history(partition);
+    if (history.last === undefined) history.start = { offset, topicId };
+    const isDeleted = topicId !== undefined && this.deletedTopicIds.has(topicId);
+    this.fetcher.seek(partition, offset, isDeleted ? {} : { topicId });
+  }
+
+  invalidate(position: InvalidPosition): void {
+    this.drop(position);
+    const sinceMs = this.options.cluster.clock.monotonic();
+    this.invalid.set(nameOf(position), { ...position, sinceMs });
+  }
+
+  onCommit(offsets: readonly OffsetAndMetadata[]): void {
+    for (const { offset, topicId, ...at } of offsets) {
+      this.history(at).committed = { offset, topicId };
+    }
+  }
+
+  /** Starts lookups for partitions without a position, and reports the losses and errors of earlier lookups. */
+  async update(missing: readonly TopicPartition[]): Promise<void> {
+    const idle = missing.filter((each) => !this.lookups.has(nameOf(each)));
+    for (const [topic, partitions] of Map.groupBy(idle, ({ topic }) => topic)) {
+      // The topic ID is read first. In the other order, an old offset could be paired with a new topic.
+      const metadata = this.freshMetadata(topic);
+      let committed: Promise<Map<string, CommittedOffset>> | undefined;
+      for (const each of partitions) {
+        const invalid = this.invalid.get(nameOf(each));
+        const lookup = metadata.then(async (found) => {
+          if (invalid !== undefined) return await this.diagnose(invalid, found);
+          const offsets = await (committed ??= this.committed(partitions));
+          return await this.findStart(each, found, offsets.get(nameOf(each)));
+        });
+        void this.complete(each, lookup);
+      }
+    }
+    while (this.reports.length > 0) await this.reports.shift()!();
+  }
+
+  private async complete(at: TopicPartition, lookup: Promise<Resolution>): Promise<void> {
+    const name = nameOf(at);
+    this.lookups.set(name, lookup);
+    const isCurrent = () => this.lookups.get(name) === lookup;
+    const finish = async () => {
+      if (!isCurrent()) return;
+      try {
+        const { lost, offset, ...lineage } = await lookup;
+        if (lost) await this.options.onPositionLost?.({ ...at, ...lost, resumeOffset: offset });
+        if (!isCurrent()) return;
+        if (lost) this.history(at).start = { offset, topicId: lineage.topicId };
+        this.invalid.delete(name);
+        this.fetcher.seek(at, offset, lineage);
+      } finally {
+        if (isCurrent()) this.lookups.delete(name);
+      }
+    };
+    const [result] = await Promise.allSettled([lookup]);
+    if (result.status === "fulfilled" && result.value.lost === undefined) await finish();
+    else this.reports.push(finish);
+  }
+
+  private freshMetadata(topic: string): Promise<TopicMetadata> {
+    const { cluster } = this.options;
+    cluster.invalidateTopic(topic);
+    return cluster.withRetries(async () => {
+      const metadata = await cluster.topic(topic);
+      if (!this.deletedTopicIds.has(metadata.topicId)) return metadata;
+      throw new KafkaError("UNKNOWN_TOPIC_ID", `the metadata of topic ${topic} is stale`);
+    });
+  }
+
+  private async committed(partitions: TopicPartition[]): Promise<Map<string, CommittedOffset>> {
+    const { cluster, groupId, requireStable } = this.options;
+    if (groupId === null) return new Map();
+    return await committedOffsets(cluster, groupId, { requireStable, partitions });
+  }
+
+  private async findStart(
+    at: TopicPartition,
+    metadata: TopicMetadata,
+    committed: CommittedOffset | undefined,
+  ): Promise<Resolution> {
+    const { cluster, isolation, initial } = this.options;
+    const { topicId } = metadata;
+    const history = this.history(at);
+    // The coordinator removes the offsets of a deleted topic asynchronously.
+    const isLeftOver = isOfOtherTopic(history.committed, topicId) &&
+      history.committed?.offset === committed?.offset;
+    if (committed !== undefined && !isLeftOver) {
+      const { offset, leaderEpoch } = committed;
+      return history.committed = { offset, topicId, leaderEpoch: leaderEpoch ?? undefined };
+    }
+    if (isOfOtherTopic(history.last, topicId)) return this.recreated(at, history.last!, metadata);
+    if (history.start !== undefined && !isOfOtherTopic(history.start, topicId)) {
+      return { offset: history.start.offset, topicId };
+    }
+    const first = this.firstLayouts.get(at.topic);
+    const isNew = this.firstLayouts.has(at.topic) &&
+      (first?.topicId !== topicId || at.partition >= first.partitionCount);
+    const configured = initial();
+    if (configured === null) throw noResetPolicyError(at);
+    const from = configured === "end" && isNew ? "beginning" : configured;
+    const offset = await resolvePosition(cluster, at.topic, at.partition, from, isolation);
+    if (from !== "beginning") history.start ??= { offset, topicId };
+    return { offset, topicId };
+  }
+
+  private async recreated(
+    { topic, partition }: TopicPartition,
+    old: Located,
+    { topicId, partitions }: TopicMetadata,
+  ): Promise<Resolution> {
+    this.deletedTopicIds.add(old.topicId!);
+    const offset = partition < partitions.length
+      ? await resolvePosition(this.options.cluster, topic, partition, "beginning")
+      : 0;
+    return { offset, topicId, lost: { offset: old.offset, reason: "recreated" } };
+  }
+
+  private async diagnose(
+    invalid: InvalidPosition & { readonly sinceMs: number },
+    metadata: TopicMetadata,
+  ): Promise<Resolution> {
+    const { cluster } = this.options;
+    const { topic, partition, offset, leaderEpoch = -1, divergedAt } = invalid;
+    const { topicId } = metadata;
+    if (isOfOtherTopic(invalid, topicId)) return this.recreated(invalid, invalid, metadata);
+    if (invalid.hasOtherTopicId) {
+      // Only the fetcher's metadata was stale.
+      await sleep(cluster.clock, RETRY_BACKOFF_MS);
+      return { offset, topicId, leaderEpoch, epochStartOffset: invalid.epochStartOffset };
+    }
+    const start = await resolvePosition(cluster, topic, partition, "beginning");
+    if (offset < start) return { offset: start, topicId, lost: { offset, reason: "deleted" } };
+    const end = divergedAt ?? await resolvePosition(cluster, topic, partition, "end");
+    // The leader has the offset, and only lacks the epoch, for example after compaction or a migration.
+    if (offset <= end) return { offset, topicId };
+    const current = metadata.partitions.find((each) => each.partitionIndex === partition);
+    const isStale = (current?.leaderEpoch ?? -1) < leaderEpoch &&
+      cluster.clock.monotonic() < invalid.sinceMs + STALE_EPOCH_MS_MAX;
+    if (isStale) {
+      throw new KafkaError("UNKNOWN_LEADER_EPOCH", `the leader of ${nameOf(invalid)} is stale`);
+    }
+    return { offset: Math.max(start, end), topicId, lost: { offset, reason: "truncated" } };
+  }
+}
