@@ -55,6 +55,8 @@ const DECODERS: Readonly<Record<string, string>> = {
 
 /** Directories that are pending deletion still have the index space that Kafka preallocated. */
 const PENDING_DELETION = /-delete\//;
+/** 10 MiB, rounded down to a multiple of the entry size. */
+const PREALLOCATED_TIME_INDEX_BYTES = 10_485_756;
 const DUMPED = /\/(\d{20}\.(log|index|timeindex|txnindex|snapshot)|[^/]*\.checkpoint)$/;
 /** The files that `takhin dump-log` supports, which exclude the transaction index. */
 const TAKHIN_DUMPED = /\.(log|index|timeindex|snapshot|checkpoint)$/;
@@ -83,6 +85,11 @@ export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> 
     if (hasFiles) await new DirectoryDump(part, dumped, report, tools).check();
   }
   await checkCorruption(report, tools);
+}
+
+/** Kafka 4.4 does not trim the time index of its metadata log at shutdown, and its own check rejects it. */
+function isPreallocatedByKafka(path: string): boolean {
+  return path.includes(METADATA_LOG) && Deno.statSync(path).size === PREALLOCATED_TIME_INDEX_BYTES;
 }
 
 /** Summarizes the number of files of each type. */
@@ -128,9 +135,10 @@ class DirectoryDump {
       return `${indexes.length} indexes`;
     });
     await report.check(`kafka-dump-log --index-sanity-check passes ${part}`, async () => {
-      const output = await this.dumpQuietly(indexes, "--index-sanity-check");
+      const trimmed = indexes.filter((path) => !isPreallocatedByKafka(path));
+      const output = await this.dumpQuietly(trimmed, "--index-sanity-check");
       const passed = output.match(/(passed sanity check|is empty)\.$/gm) ?? [];
-      requireTrue(passed.length === indexes.length, output);
+      requireTrue(passed.length === trimmed.length, output);
     });
     for (const [topic, decoder] of Object.entries(DECODERS)) await this.decode(topic, decoder);
     await report.check(`takhin dump-log --check passes ${part}`, async () => {
