@@ -48,7 +48,7 @@ const OVERSIZED_CODECS: readonly CompressionId[] = [
 ];
 
 /** The broker's producer state differs from ours, so this producer ID can no longer be used. */
-const PRODUCER_STATE_ERRORS: readonly number[] = [
+export const PRODUCER_STATE_ERRORS: readonly number[] = [
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.UNKNOWN_PRODUCER_ID,
@@ -102,8 +102,9 @@ export interface BatchWriterOptions {
   readonly compression?: CompressionId;
   /** Whether a record that exceeds the topic's limit is sent again, compressed (default: false). */
   readonly compressesOversized?: boolean;
-  /** Makes the batches transactional, and sends each attempt. */
-  readonly sendTransactional?: (batch: PartitionBatch) => Promise<PartitionResponse>;
+  readonly isTransactional?: boolean;
+  /** Sends each attempt (default: in a separate request). */
+  readonly send?: (batch: PartitionBatch) => Promise<PartitionResponse>;
 }
 
 export class BatchWriter {
@@ -162,14 +163,13 @@ export class BatchWriter {
     outcome: BatchOutcome<R>,
   ) {
     const { cluster, topic, identity, compression = Compression.NONE } = this.options;
-    const { sendTransactional } = this.options;
-    const send = sendTransactional ?? ((batch: PartitionBatch) => this.send(batch));
+    const { isTransactional, send = (batch: PartitionBatch) => this.send(batch) } = this.options;
     scratch.reset(SCRATCH_BYTES_MAX);
     const batch = buildBatch(
       records,
       {
         compression,
-        transactional: sendTransactional !== undefined,
+        transactional: isTransactional,
         producerId: identity.producerId,
         producerEpoch: identity.producerEpoch,
         baseSequence: identity.sequence(topic, partition),

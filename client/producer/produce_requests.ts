@@ -25,8 +25,8 @@ export class ProduceRequests {
 
   constructor(
     private readonly cluster: ClusterClient,
-    private readonly transactionalId: string,
-    private readonly versionMax: number | undefined,
+    private readonly transactionalId: string | null = null,
+    private readonly versionMax?: number,
   ) {}
 
   /** Sends a batch once. The caller must not have another one in flight for the partition. */

@@ -6,7 +6,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
-import { type BatchOutcome, BatchWriter } from "./batch_writer.ts";
+import { type BatchOutcome, BatchWriter, type BatchWriterOptions, PRODUCER_STATE_ERRORS } from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
 import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.ts";
@@ -29,6 +29,9 @@ const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
 /** The minimum size of a record's lengths, attributes and deltas. */
 const RECORD_OVERHEAD_BYTES = 7;
 
+/** How often a batch with tickets gets a new producer ID because the leader has no matching state. */
+const IDENTITY_RESETS_MAX = 3;
+
 export interface ProducerOptions {
   readonly topic: string;
   readonly compression?: CompressionId;
@@ -40,7 +43,9 @@ export interface ProducerOptions {
    * Awaited before each batch, which is then sent even if it is not full (compare `linger.ms`). By default, a batch
    * waits until it is full or flushed.
    */
-  readonly linger?: () => Promise<void>;
+  readonly linger?: (isFull: boolean) => Promise<void>;
+  /** Lets batches share their requests. */
+  readonly send?: BatchWriterOptions["send"];
   /** Limits how long building a batch and running its callbacks blocks the event loop (default: no limit). */
   readonly batchRecordsMax?: number;
   /** A pool of producer IDs, for short-lived producers (default: request a new ID). */
@@ -61,8 +66,8 @@ export interface RecordMetadata {
   readonly timestamp: number;
 }
 
-/** Called exactly once for a record. */
-export type SendCallback = (result: RecordMetadata | Error) => void;
+/** Called exactly once for a record. `record` lets many records share one callback. */
+export type SendCallback = (result: RecordMetadata | Error, record?: RecordInput) => void;
 
 /** An acknowledged batch. */
 export interface Delivery {
@@ -94,18 +99,26 @@ interface PartitionQueue {
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
 export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): number {
   if (record instanceof EncodedRecord) return RECORD_OVERHEAD_BYTES + record.fieldBytes;
-  const { key, value, headers = [] } = record;
+  const { key, value, headers } = record;
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  if (headers === undefined) return bytes;
   for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
   return bytes;
+}
+
+function isStateError(error: unknown): boolean {
+  return error instanceof KafkaError && PRODUCER_STATE_ERRORS.includes(error.code);
 }
 
 export class Producer implements AsyncDisposable {
   /** The ID that the topic had at `start`. */
   topicId: string | null = null;
-  private queues: readonly PartitionQueue[] = [];
+  private readonly queues: PartitionQueue[] = [];
   private readonly identities: ProducerIdentities;
   private identity: ProducerIdentity | null = null;
+  /** Once set, later batches are returned too, so that none overtakes one that is routed again. */
+  private isRecreated = false;
+  private renewal: Promise<ProducerIdentity> | null = null;
   /** Records without a key go to this partition until the next batch is sent (KIP-480). */
   private stickyPartition = 0;
   private bufferedBytes = 0;
@@ -133,8 +146,13 @@ export class Producer implements AsyncDisposable {
       await (allowAutoTopicCreation ? cluster.withRetries(findOrCreate) : cluster.topic(topic));
     this.identity = await this.identities.acquire();
     this.topicId = topicId;
-    this.queues = partitions.map(() => ({ batches: [], isDraining: false }));
+    this.growTo(partitions.length);
     this.stickyPartition = Math.floor((random?.() ?? 0) * partitions.length);
+  }
+
+  /** Uses added partitions. Queued records keep their partitions and their order. */
+  growTo(count: number): void {
+    while (this.queues.length < count) this.queues.push({ batches: [], isDraining: false });
   }
 
   get partitionCount(): number {
@@ -277,7 +295,7 @@ export class Producer implements AsyncDisposable {
     queue.isDraining = true;
     this.drainingCount++;
     while (this.hasReadyBatch(queue)) {
-      if (linger !== undefined) await linger();
+      if (linger !== undefined) await linger(queue.batches[0].state !== "open");
       const { records, bytes, state } = queue.batches.shift()!;
       if (state !== "flushed") {
         this.stickyPartition = (this.stickyPartition + 1) % this.queues.length;
@@ -296,7 +314,7 @@ export class Producer implements AsyncDisposable {
     this.drainingCount--;
   }
 
-  /** Builds the batch again without its canceled records. Each round removes at least one. */
+  /** Builds the batch again without its canceled records. Each round removes one, or resets the producer ID. */
   private async sendUntilCanceled(
     partition: number,
     batch: readonly PendingRecord[],
@@ -306,17 +324,24 @@ export class Producer implements AsyncDisposable {
     };
     const checkAttempt = (records: readonly PendingRecord[], topicId = this.topicId) => {
       throwIfCanceled(records);
-      if (topicId === this.topicId) return;
-      inDoubt(records, false);
+      if (topicId !== this.topicId) {
+        this.isRecreated = true;
+        inDoubt(records, false);
+      }
+      if (!this.isRecreated || records[0].ticket!.isInDoubt) return;
       throw new TopicRecreatedError(`topic ${this.options.topic} was deleted and created again`);
     };
-    for (;;) {
+    for (let resets = 0;;) {
       const wanted = batch.filter(({ isComplete, ticket }) => !isComplete && !ticket!.isCanceled);
       if (wanted.length === 0) break;
       try {
         await this.sendBatch(partition, wanted, { inDoubt, checkAttempt });
       } catch (error) {
-        if (!(error instanceof BatchCanceledError)) throw error;
+        if (error instanceof BatchCanceledError) continue;
+        // The leader's state expires in an idle partition. A new ID would duplicate a record that is in doubt.
+        const mayReset = isStateError(error) &&
+          wanted.every(({ isComplete, ticket }) => isComplete || !ticket!.isInDoubt);
+        if (!mayReset || ++resets > IDENTITY_RESETS_MAX) throw error;
       }
     }
     if (batch.some(({ isComplete }) => !isComplete)) {
@@ -332,13 +357,20 @@ export class Producer implements AsyncDisposable {
     this.throwIfFailed();
     const { cluster, options: { topic, compression, compressesOversized, onRejected } } = this;
     // The next sequence number is unknown after a batch whose outcome is unknown.
-    if (this.identity!.isInvalid) this.identity = await this.identities.acquire();
+    if (this.identity!.isInvalid) {
+      const renew = () => {
+        hooks?.checkAttempt?.(batch);
+        return this.renewal ??= this.identities.acquire().finally(() => this.renewal = null);
+      };
+      this.identity = await (hooks === undefined ? renew() : cluster.withRetries(renew, Infinity));
+    }
     const writer = new BatchWriter({
       cluster,
       topic,
       compression,
       compressesOversized,
       identity: this.identity!,
+      send: this.options.send,
     });
     await writer.write(partition, batch, {
       ...hooks,
@@ -348,23 +380,24 @@ export class Producer implements AsyncDisposable {
         for (const record of records) {
           record.isComplete = true;
           const timestamp = logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs;
-          record.callback?.({ partition, offset, timestamp });
+          record.callback?.({ partition, offset, timestamp }, record.original);
           offset++;
         }
       },
       rejected(record, error) {
         if (record.callback === null && onRejected === undefined) throw error;
+        if (record.ticket !== undefined && isStateError(error)) throw error;
         record.isComplete = true;
         if (record.callback === null) onRejected!(record.original, error);
-        else record.callback(error);
+        else record.callback(error, record.original);
       },
     });
   }
 
   private fail(records: readonly PendingRecord[], error: Error): void {
-    for (const { callback, isComplete } of records) {
+    for (const { callback, isComplete, original } of records) {
       if (callback === null) this.failure ??= error;
-      else if (!isComplete) callback(error);
+      else if (!isComplete) callback(error, original);
     }
   }
 }

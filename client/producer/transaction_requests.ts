@@ -2,13 +2,14 @@
  * A transactional producer's requests to its coordinators, with retries. With `transaction.version` 2 (KIP-890),
  * brokers add partitions implicitly and every transaction gets a new epoch. Older clusters need explicit requests.
  */
-import { ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { AddOffsetsToTxn } from "../../protocol/messages/25_add_offsets_to_txn.ts";
 import { EndTxn } from "../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts";
+import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { OffsetAndMetadata } from "../admin/group_offsets.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
@@ -92,6 +93,27 @@ export class TransactionRequests {
     });
   }
 
+  /**
+   * Returns the coordinator's identity if it aborted the open transaction of `identity`, and no producer has started
+   * since: each of the two bumps the epoch. Otherwise, and before Kafka 3.0, it returns `identity`.
+   */
+  async identityAfterTimeout(identity: ProducerIdentity): Promise<ProducerIdentity> {
+    try {
+      return await this.cluster.withRetries(async () => {
+        const request = { transactionalIds: [this.transactionalId] };
+        const [found] = (await this.send(DescribeTransactions, request)).transactionStates;
+        const { errorCode, transactionState, producerId, producerEpoch } = found;
+        if (isRetriable(errorCode)) this.requireNoError(errorCode);
+        const isTimedOut = transactionState.endsWith("Abort") &&
+          producerId === identity.producerId && producerEpoch === identity.producerEpoch + 1;
+        return isTimedOut ? new ProducerIdentity(producerId, producerEpoch) : identity;
+      });
+    } catch (error) {
+      if (codeOf(error) === ErrorCode.UNSUPPORTED_VERSION) return identity;
+      throw error;
+    }
+  }
+
   async addPartitions(identity: ProducerIdentity, added: readonly TopicPartition[]): Promise<void> {
     if (this.isImplicit || added.length === 0) return;
     const request = {
@@ -158,7 +180,10 @@ export class TransactionRequests {
     onAttempt: () => void = () => {},
   ): Promise<ProducerIdentity> {
     const request = { ...this.fieldsOf(identity), committed };
+    let attempts = 0;
     return this.cluster.withRetries(async () => {
+      // Unless the epoch changes, a delayed attempt could end the next transaction (KAFKA-17754).
+      if (++attempts > 1 && !this.isImplicit) identity.isInvalid = true;
       onAttempt();
       const response = await this.send(EndTxn, request, this.versionMax("endTxn"));
       // An older coordinator rejects an abort if the request that starts the transaction never arrived.

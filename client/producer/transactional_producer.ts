@@ -79,6 +79,8 @@ export class TransactionalProducer {
   private readonly partitions = new Set<string>();
   /** Whether the coordinator may know of the current transaction. */
   private isOpen = false;
+  /** The monotonic time before the first request of the current transaction. */
+  private startMs = 0;
   private hasWritten = false;
   private failure: TransactionError | null = null;
 
@@ -158,7 +160,8 @@ export class TransactionalProducer {
       identity: this.identity,
       compression: this.options.compressionOf?.(topic),
       compressesOversized: this.options.compressesOversized,
-      sendTransactional: (batch) => this.produceRequests.send(batch),
+      isTransactional: true,
+      send: (batch) => this.produceRequests.send(batch),
     });
     const written = (records: readonly R[], baseOffset: number) => {
       this.hasWritten = true;
@@ -192,6 +195,10 @@ export class TransactionalProducer {
     return this.calls.run(async () => {
       if (this.failure !== null) throw this.failure;
       try {
+        if (!this.isOpen) {
+          this.startMs = this.cluster.clock.monotonic();
+          if (this.identity.isInvalid) this.identity = await this.bumpEpoch(this.identity);
+        }
         await write();
       } catch (error) {
         throw this.fail(hasErrorName(error, FATAL_ERRORS) ? "fatal" : "abortable", error);
@@ -229,15 +236,46 @@ export class TransactionalProducer {
     });
   }
 
+  /**
+   * Makes the producer usable after any failure, without fencing a successor. It repeats a commit whose outcome is
+   * unknown, and aborts any other transaction. Throws `KafkaError` or `ConnectionError`, and can be called again.
+   */
+  recover(): Promise<void> {
+    return this.calls.run(async () => {
+      const { requests, cluster: { clock } } = this;
+      if (this.isOpen) {
+        try {
+          const isCommit = this.failure?.kind === "unknown";
+          this.identity = await requests.endTransaction(this.identity, isCommit);
+        } catch (error) {
+          if (!(error instanceof KafkaError) || isRetriableError(error)) throw error;
+          // The transaction has already ended. The epoch bump shows whether the producer was fenced.
+          if (clock.monotonic() - this.startMs >= this.timeoutMs) {
+            this.identity = await requests.identityAfterTimeout(this.identity);
+          }
+        }
+        this.isOpen = false;
+      } else if (this.failure === null && !this.identity.isInvalid) return;
+      this.identity.isInvalid = true;
+      this.reset(await this.bumpEpoch(this.identity));
+    });
+  }
+
+  private get timeoutMs(): number {
+    return this.options.transactionTimeoutMs ?? TRANSACTION_TIMEOUT_MS;
+  }
+
+  private bumpEpoch(identity: ProducerIdentity): Promise<ProducerIdentity> {
+    return this.requests.initProducerId(this.timeoutMs, identity);
+  }
+
   private async abortNow(): Promise<void> {
-    const { requests, options: { transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } } = this;
+    const { requests } = this;
     try {
       let { identity } = this;
       if (this.isOpen) identity = await requests.endTransaction(identity, false);
       // A new epoch resets the sequence numbers, and fences a batch that is still on its way.
-      if (identity.isInvalid) {
-        identity = await requests.initProducerId(transactionTimeoutMs, identity);
-      }
+      if (identity.isInvalid) identity = await this.bumpEpoch(identity);
       this.reset(identity);
     } catch (error) {
       throw this.fail(isRetriableError(error) ? "abortable" : "fatal", error);
