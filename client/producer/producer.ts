@@ -6,7 +6,12 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
-import { type BatchOutcome, BatchWriter, type BatchWriterOptions, PRODUCER_STATE_ERRORS } from "./batch_writer.ts";
+import {
+  type BatchOutcome,
+  BatchWriter,
+  type BatchWriterOptions,
+  PRODUCER_STATE_ERRORS,
+} from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
 import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.ts";

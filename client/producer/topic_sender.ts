@@ -5,7 +5,12 @@
 import { sleep } from "../../lib/async/clock.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import { type ClusterClient, isRetriableError, requireNoError, type TopicMetadata } from "../cluster.ts";
+import {
+  type ClusterClient,
+  isRetriableError,
+  requireNoError,
+  type TopicMetadata,
+} from "../cluster.ts";
 import { Producer, type ProducerOptions, type RecordMetadata } from "./producer.ts";
 import { BatchCanceledError, type SendTicket, TopicRecreatedError } from "./send_ticket.ts";
 
@@ -135,7 +140,10 @@ export class TopicSender<R extends TrackedRecord> {
 
   private missingPartition({ requestedPartition }: R): KafkaError {
     const actual = `topic ${this.options.topic} has ${this.producer!.partitionCount} partitions`;
-    return new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `Invalid partition ${requestedPartition}: ${actual}`);
+    return new KafkaError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `Invalid partition ${requestedPartition}: ${actual}`,
+    );
   }
 
   private async load(): Promise<void> {
@@ -143,8 +151,14 @@ export class TopicSender<R extends TrackedRecord> {
     // `onResult` must not run within `send`.
     await Promise.resolve();
     this.dropCanceled();
-    const { topicId, partitions } = await currentTopic(cluster, options.topic, options.allowAutoTopicCreation);
-    if (previous?.topicId === topicId && !this.isRerouting) return previous.growTo(partitions.length);
+    const { topicId, partitions } = await currentTopic(
+      cluster,
+      options.topic,
+      options.allowAutoTopicCreation,
+    );
+    if (previous?.topicId === topicId && !this.isRerouting) {
+      return previous.growTo(partitions.length);
+    }
     await previous?.waitForInFlight();
     const producer = new Producer(cluster, { ...options, allowAutoTopicCreation: false });
     await producer.start();

@@ -7,7 +7,11 @@ import { allocate } from "../runtime/bytes.ts";
 export type Allocate = (length: number) => Uint8Array;
 type Encode<T> = (value: T) => Uint8Array;
 
-const pooledEncoders = new WeakMap<Encode<never>, Encode<never>>();
+type Encoders = WeakMap<Encode<never>, Encode<never>>;
+
+/** Each library is a separate bundle, and accepts the codecs of the others. */
+const SHARED = Symbol.for("takhin.pooledEncoders");
+const pooledEncoders: Encoders = (globalThis as { [SHARED]?: Encoders })[SHARED] ??= new WeakMap();
 
 export const allocateDedicated: Allocate = (length) => new Uint8Array(length);
 

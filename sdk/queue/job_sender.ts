@@ -46,7 +46,14 @@ export class JobSender {
    * timeout starts over whenever a job ahead of this one is acknowledged.
    */
   send(record: RecordInput, timeoutMs?: number): Promise<RecordMetadata> {
-    const job: Job = { ...record, isCanceled: false, isInDoubt: false, partition: null, order: 0, result: Promise.withResolvers() };
+    const job: Job = {
+      ...record,
+      isCanceled: false,
+      isInDoubt: false,
+      partition: null,
+      order: 0,
+      result: Promise.withResolvers(),
+    };
     const startMs = this.cluster.clock.monotonic();
     const progressMs = timeoutMs === undefined
       ? () => this.acknowledgedMs.get(job.partition)

@@ -23,7 +23,8 @@ export class Destination {
   /** Throws `CODEC_FAILED`. The next call then tries again. */
   bind(): Promise<RecordEncoder> {
     const { topic, topic: { name } } = this;
-    const bind = (part: "key" | "value") => bindCodec(topic[part], { topic: name, part, use: "sink" });
+    const bind = (part: "key" | "value") =>
+      bindCodec(topic[part], { topic: name, part, use: "sink" });
     return this.binding ??= Promise.all([bind("key"), bind("value")]).then(
       ([key, value]) => this.encoder = new RecordEncoder(name, key, value),
       (cause) => {

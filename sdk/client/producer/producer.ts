@@ -11,6 +11,9 @@ import { PRODUCER_OPTIONS, settingsOf } from "./settings.ts";
 import { TransactionSession } from "./transaction_session.ts";
 import { Transactions } from "./transactions.ts";
 
+type TopicLike = Parameters<api.Producer["send"]>[0];
+type DataOf<T, Part extends string> = T extends Record<Part, api.Codec<infer D>> ? D : string;
+type RecordFor<T> = api.ProducerRecord<DataOf<T, "key">, DataOf<T, "value">>;
 type Sent = api.Position | api.Position[];
 
 export class Producer implements api.Producer {
@@ -27,17 +30,35 @@ export class Producer implements api.Producer {
     if (settings.transactionalId === undefined) this.#buffer = new SendBuffer(context, settings);
     else {
       // An abort waits for the writes before it, so their retries must end.
-      const session = new TransactionSession(context.connect({ retryTimeoutMs: context.timeoutMs }), settings);
-      this.#transactions = new Transactions({ context, settings, session, destinations: this.#destinations });
+      const session = new TransactionSession(
+        context.connect({ retryTimeoutMs: context.timeoutMs }),
+        settings,
+      );
+      this.#transactions = new Transactions({
+        context,
+        settings,
+        session,
+        destinations: this.#destinations,
+      });
     }
   }
 
-  send<T extends api.TopicLike>(topic: T, record: api.RecordFor<T>, options?: api.CallOptions): Promise<api.Position>;
-  send<T extends api.TopicLike>(topic: T, records: readonly api.RecordFor<T>[], options?: api.CallOptions): Promise<api.Position[]>;
+  send<T extends TopicLike>(
+    topic: T,
+    record: RecordFor<T>,
+    options?: api.CallOptions,
+  ): Promise<api.Position>;
+  send<T extends TopicLike>(
+    topic: T,
+    records: readonly RecordFor<T>[],
+    options?: api.CallOptions,
+  ): Promise<api.Position[]>;
   send(topic: unknown, records: unknown, options?: api.CallOptions): Promise<Sent> {
     try {
       if (this.#buffer === null) {
-        throw new TypeError("A producer with a transactionalId sends only in a transaction: use transaction((t) => t.send(...))");
+        throw new TypeError(
+          "A producer with a transactionalId sends only in a transaction: use transaction((t) => t.send(...))",
+        );
       }
       const signal = signalOf("send", options);
       const destination = this.#destinations.of(topic);
@@ -45,13 +66,23 @@ export class Producer implements api.Producer {
       // Callers often reuse the array for their next batch.
       const inputs: readonly AnyRecord[] = isList ? records.slice() : [records];
       if (!traces.send.hasSubscribers) return this.#send(destination, inputs, isList, signal);
-      return traceSend(this.#context.clientId, destination.topic.name, inputs, (traced) => this.#send(destination, traced, isList, signal));
+      return traceSend(
+        this.#context.clientId,
+        destination.topic.name,
+        inputs,
+        (traced) => this.#send(destination, traced, isList, signal),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #send(destination: Destination, inputs: readonly AnyRecord[], isList: boolean, signal: AbortSignal | undefined): Promise<Sent> {
+  #send(
+    destination: Destination,
+    inputs: readonly AnyRecord[],
+    isList: boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<Sent> {
     return new Promise((resolve, reject) => {
       this.#context.requireOpen("send", signal);
       if (inputs.length === 0) return resolve([]);
@@ -71,8 +102,12 @@ export class Producer implements api.Producer {
     options?: Parameters<api.Producer["transaction"]>[1],
   ): Promise<R> {
     const transactions = this.#transactions;
-    if (transactions === null) throw new TypeError("transaction() requires the transactionalId option of the Producer");
-    if (typeof run !== "function") throw new TypeError("transaction() requires a function, such as (t) => t.send(...)");
+    if (transactions === null) {
+      throw new TypeError("transaction() requires the transactionalId option of the Producer");
+    }
+    if (typeof run !== "function") {
+      throw new TypeError("transaction() requires a function, such as (t) => t.send(...)");
+    }
     const signal = signalOf("transaction", options, ["consumed"]);
     transactions.requireOutside("transaction");
     const link = options?.consumed === undefined ? null : linkConsumed(options.consumed);

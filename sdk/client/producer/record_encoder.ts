@@ -35,14 +35,20 @@ function requireNatural(name: string, value: number | undefined): void {
 
 export function requireRecord(record: AnyRecord): void {
   if (typeof record !== "object" || record === null) {
-    throw new TypeError(`A record must be an object such as { key, value }, but got ${describe(record)}`);
+    throw new TypeError(
+      `A record must be an object such as { key, value }, but got ${describe(record)}`,
+    );
   }
   for (const name in record) {
     if (name === "value" || name === "key" || name === "headers") continue;
     if (name === "partition" || name === "timestamp") continue;
-    throw new TypeError(`Unknown field "${name}" of a record: use key, value, headers, partition, timestamp`);
+    throw new TypeError(
+      `Unknown field "${name}" of a record: use key, value, headers, partition, timestamp`,
+    );
   }
-  if (record.value === undefined) throw new TypeError("A record needs a value: use null for a tombstone");
+  if (record.value === undefined) {
+    throw new TypeError("A record needs a value: use null for a tombstone");
+  }
   requireNatural("partition", record.partition);
   requireNatural("timestamp", record.timestamp);
 }
@@ -74,7 +80,8 @@ function encoderOf(codec: Codec<unknown>): (data: unknown) => Uint8Array {
  * forwarded with data that the library serializes again. Bytes and strings pass through, and a custom codec may need it.
  */
 function replacesSchemaId(codec: Codec<unknown>): boolean {
-  return usesSchemaIds(codec) || (codec.format !== "string" && pooledEncoder(codec.encode) !== undefined);
+  return usesSchemaIds(codec) ||
+    (codec.format !== "string" && pooledEncoder(codec.encode) !== undefined);
 }
 
 export class RecordEncoder {
@@ -96,7 +103,10 @@ export class RecordEncoder {
     try {
       return part === "key" ? this.encodeKey(data) : this.encodeValue(data);
     } catch (cause) {
-      throw new TypeError(`Failed to encode a ${part} for topic "${this.topic}": ${messageOf(cause)}`, { cause });
+      throw new TypeError(
+        `Failed to encode a ${part} for topic "${this.topic}": ${messageOf(cause)}`,
+        { cause },
+      );
     }
   }
 

@@ -34,7 +34,10 @@ export class SendBuffer {
   private pollTimer: Timer | null = null;
   private isResumeDue = false;
 
-  constructor(private readonly context: ClientContext<ProducerOptions>, private readonly settings: Settings) {
+  constructor(
+    private readonly context: ClientContext<ProducerOptions>,
+    private readonly settings: Settings,
+  ) {
     // The senders retry while any record is wanted. The limit ends requests that no call waits for.
     this.cluster = context.connect({ retryTimeoutMs: context.timeoutMs });
     this.requests = new ProduceRequests(this.cluster);
@@ -87,7 +90,8 @@ export class SendBuffer {
       if (!call.isSettled && destination.encoder === null) {
         return void destination.bind().then(
           () => this.releaseBound(name),
-          (error) => this.interrupt([...calls].filter((each) => each.destination === destination), error),
+          (error) =>
+            this.interrupt([...calls].filter((each) => each.destination === destination), error),
         );
       }
       calls.delete(call);

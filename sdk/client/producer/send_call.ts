@@ -128,7 +128,11 @@ export class SendCall {
 }
 
 function withUnknownOutcome(error: Error): ClientError {
-  const [code, cause] = error instanceof ClientError ? [error.code, error.cause] : ["INVALID_RECORD", error];
-  const message = `${messageOf(error).replace(/\.$/, "")}. Records of this call may have been written.`;
+  const [code, cause] = error instanceof ClientError
+    ? [error.code, error.cause]
+    : ["INVALID_RECORD", error];
+  const message = `${
+    messageOf(error).replace(/\.$/, "")
+  }. Records of this call may have been written.`;
   return new ClientError(code, message, detailsOf("unknown", false, cause));
 }

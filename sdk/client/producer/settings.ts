@@ -6,7 +6,13 @@ import { requireNotBlank } from "../../runtime/options.ts";
 import type { ProducerOptions } from "../api.d.ts";
 import { ClientError, detailsOf } from "../errors.ts";
 
-export const PRODUCER_OPTIONS = ["compression", "linger", "bufferBytes", "transactionalId", "transactionTimeout"] as const;
+export const PRODUCER_OPTIONS = [
+  "compression",
+  "linger",
+  "bufferBytes",
+  "transactionalId",
+  "transactionTimeout",
+] as const;
 
 const DEFAULT_BUFFER_BYTES = 32 * 1024 * 1024;
 
@@ -34,7 +40,9 @@ export function settingsOf(options: ProducerOptions, timeoutMs: number): Setting
     throw new RangeError(`linger (${lingerMs} ms) must be less than timeout (${timeoutMs} ms)`);
   }
   if (transactionalId === undefined) {
-    if (transactionTimeout !== undefined) throw new TypeError("transactionTimeout requires transactionalId");
+    if (transactionTimeout !== undefined) {
+      throw new TypeError("transactionTimeout requires transactionalId");
+    }
   } else if (typeof requireNotBlank("transactionalId", transactionalId) !== "string") {
     throw new TypeError("transactionalId must be a string");
   }
@@ -48,6 +56,7 @@ export function settingsOf(options: ProducerOptions, timeoutMs: number): Setting
 
 export function requireWaitingCapacity(waitingCount: number): void {
   if (waitingCount < WAITING_CALLS_MAX) return;
-  const message = `${WAITING_CALLS_MAX} calls already wait for the buffer: await send() or ready() in your loop`;
+  const message =
+    `${WAITING_CALLS_MAX} calls already wait for the buffer: await send() or ready() in your loop`;
   throw new ClientError("BUFFER_FULL", message, detailsOf("failed", true, undefined));
 }

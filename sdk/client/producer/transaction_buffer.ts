@@ -4,7 +4,12 @@ import { type Clock, inNextIteration } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import { ClientError, detailsOf } from "../errors.ts";
 import type { Destination, Destinations } from "./destinations.ts";
-import { type AnyRecord, bufferedSize, type RecordEncoder, requireRecord } from "./record_encoder.ts";
+import {
+  type AnyRecord,
+  bufferedSize,
+  type RecordEncoder,
+  requireRecord,
+} from "./record_encoder.ts";
 import { requireWaitingCapacity } from "./settings.ts";
 
 export interface TransactionSink {
@@ -100,6 +105,7 @@ export class TransactionBuffer {
 }
 
 function endedError(): ClientError {
-  const message = "The transaction has ended: call send() only until the callback of transaction() returns";
+  const message =
+    "The transaction has ended: call send() only until the callback of transaction() returns";
   return new ClientError("TRANSACTION_ENDED", message, detailsOf("failed", false, undefined));
 }

@@ -1,5 +1,8 @@
 /** One call of `Producer.transaction`. `transactionTimeout` limits the callback, and `timeout` each other step. */
-import { type TransactionalProducer, TransactionError } from "../../../client/producer/transactional_producer.ts";
+import {
+  type TransactionalProducer,
+  TransactionError,
+} from "../../../client/producer/transactional_producer.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { Calls } from "../../runtime/calls.ts";
 import type { ProducerOptions, Transaction } from "../api.d.ts";
@@ -16,9 +19,17 @@ import type { TransactionSession } from "./transaction_session.ts";
 
 /** A request cannot be repeated after these errors, but the transaction can, unless the producer is fenced. */
 const TRANSIENT_CODES: readonly string[] = [
-  "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "STALE_MEMBER_EPOCH", "FENCED_MEMBER_EPOCH", "REBALANCE_IN_PROGRESS",
-  "TRANSACTION_ABORTABLE", "INVALID_TXN_STATE", "INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_MAPPING",
-  "UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "ILLEGAL_GENERATION",
+  "UNKNOWN_MEMBER_ID",
+  "STALE_MEMBER_EPOCH",
+  "FENCED_MEMBER_EPOCH",
+  "REBALANCE_IN_PROGRESS",
+  "TRANSACTION_ABORTABLE",
+  "INVALID_TXN_STATE",
+  "INVALID_PRODUCER_EPOCH",
+  "INVALID_PRODUCER_ID_MAPPING",
+  "UNKNOWN_PRODUCER_ID",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
 ];
 
 export interface TransactionEnvironment {
@@ -38,14 +49,18 @@ export class TransactionCall {
   /** The last error of a step, as opposed to one of the callback. */
   private stepError: Error | null = null;
 
-  constructor(private readonly environment: TransactionEnvironment, private readonly link: TransactionLink | null) {
+  constructor(
+    private readonly environment: TransactionEnvironment,
+    private readonly link: TransactionLink | null,
+  ) {
     const { context: { clock }, settings: { bufferBytes }, destinations, session } = environment;
     this.steps = new Calls(clock);
     this.buffer = new TransactionBuffer({
       clock,
       bufferBytes,
       destinations,
-      bind: (destination) => this.step(() => destination.bind()).finally(() => destination.abandonBinding()),
+      bind: (destination) =>
+        this.step(() => destination.bind()).finally(() => destination.abandonBinding()),
       write: async (records) => {
         await this.step(() => session.prepareTopics(records));
         await this.step(() => this.producer!.send(records));
@@ -69,7 +84,11 @@ export class TransactionCall {
       link?.prepare();
       // The callback starts after its limit is registered, because it can abort the signal.
       const running = Promise.resolve().then(() => run({ send: this.send }));
-      const result = await this.steps.limit(settings.transactionTimeoutMs, running, () => this.expiryError());
+      const result = await this.steps.limit(
+        settings.transactionTimeoutMs,
+        running,
+        () => this.expiryError(),
+      );
       await this.buffer.finish();
       if (link !== null) {
         const { offsets, group } = link.prepare();
@@ -103,10 +122,18 @@ export class TransactionCall {
     const nowMs = clock.monotonic();
     const startMs = sinceMs ?? nowMs;
     try {
-      return await this.steps.limit(Math.max(1, Math.ceil(startMs + timeoutMs - nowMs)), start(), () => {
-        this.hasTimedOut = true;
-        return context.timeoutError(`transaction timed out after ${timeoutMs} ms`, this.outcome, startMs);
-      });
+      return await this.steps.limit(
+        Math.max(1, Math.ceil(startMs + timeoutMs - nowMs)),
+        start(),
+        () => {
+          this.hasTimedOut = true;
+          return context.timeoutError(
+            `transaction timed out after ${timeoutMs} ms`,
+            this.outcome,
+            startMs,
+          );
+        },
+      );
     } catch (error) {
       if (error instanceof TransactionError && error.kind !== "unknown") this.outcome = "failed";
       const cause = error instanceof TransactionError ? error.cause : error;
@@ -122,7 +149,8 @@ export class TransactionCall {
     this.abandon();
     // The next transaction repeats a recovery that failed, and then reports its error.
     const recovery = session.open().then(() => true, (cause) => context.reportRetry(cause));
-    const isRecovered = mayWait && await awaitWithTimeout(context.clock, context.timeoutMs, recovery);
+    const isRecovered = mayWait &&
+      await awaitWithTimeout(context.clock, context.timeoutMs, recovery);
     if (!isOwn || !(error instanceof ClientError) || error.outcome === "unknown") return error;
     if (session.fencing !== null) return session.fencing;
     if (isRecovered && error.code === "PRODUCER_FENCED") return this.expiryError(error);
@@ -131,7 +159,8 @@ export class TransactionCall {
   }
 
   private expiryError(cause?: unknown): ClientError {
-    const message = `The transaction was aborted after ${this.environment.settings.transactionTimeoutMs} ms: ` +
+    const message =
+      `The transaction was aborted after ${this.environment.settings.transactionTimeoutMs} ms: ` +
       "do less work in it, or raise transactionTimeout";
     return new ClientError("TIMED_OUT", message, detailsOf("failed", true, cause));
   }

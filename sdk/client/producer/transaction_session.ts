@@ -1,12 +1,18 @@
 /** The state that outlasts a transaction: the producer's epoch, and the topics that are known to exist. */
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
 import { currentTopic, METADATA_AGE_MS_MAX } from "../../../client/producer/topic_sender.ts";
-import { type ProducerRecord, TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
+import {
+  type ProducerRecord,
+  TransactionalProducer,
+} from "../../../client/producer/transactional_producer.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import { ClientError, detailsOf } from "../errors.ts";
 import type { Settings } from "./settings.ts";
 
-const FENCING_ERRORS: readonly number[] = [ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_EPOCH];
+const FENCING_ERRORS: readonly number[] = [
+  ErrorCode.PRODUCER_FENCED,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+];
 
 export class TransactionSession {
   /** It is permanent, because a new epoch would fence the successor. */
@@ -29,7 +35,8 @@ export class TransactionSession {
   }
 
   private async createOrRecover(): Promise<TransactionalProducer> {
-    const { cluster, producer, settings: { transactionalId, transactionTimeoutMs, compression } } = this;
+    const { cluster, producer, settings: { transactionalId, transactionTimeoutMs, compression } } =
+      this;
     if (producer === null) {
       return this.producer = await TransactionalProducer.create(cluster, {
         transactionalId: transactionalId!,
@@ -45,9 +52,14 @@ export class TransactionSession {
         // An open transaction blocks consumers, so this continues even if no call waits for it.
         if (isRetriableError(error) && !cluster.isClosed) continue;
         if (!FENCING_ERRORS.includes(codeOf(error))) throw error;
-        const message = `The producer was fenced, usually by a newer one with the transactionalId ` +
+        const message =
+          `The producer was fenced, usually by a newer one with the transactionalId ` +
           `"${transactionalId}": close it, and give each running instance a different ID`;
-        this.fencing = new ClientError("PRODUCER_FENCED", message, detailsOf("failed", false, error));
+        this.fencing = new ClientError(
+          "PRODUCER_FENCED",
+          message,
+          detailsOf("failed", false, error),
+        );
       }
     }
     throw this.fencing;

@@ -27,7 +27,11 @@ export class Transactions {
     );
   }
 
-  async run<R>(callback: Callback<R>, link: TransactionLink | null, signal: AbortSignal | undefined): Promise<R> {
+  async run<R>(
+    callback: Callback<R>,
+    link: TransactionLink | null,
+    signal: AbortSignal | undefined,
+  ): Promise<R> {
     const { context } = this.environment;
     const call = new TransactionCall(this.environment, link);
     const calledMs = context.clock.monotonic();
@@ -63,10 +67,16 @@ export class Transactions {
     const { context, session } = this.environment;
     if (context.isClosed) return;
     const start = () => this.queue.run(() => session.settled());
-    context.call("abort", { start, abandon: () => "repeatable" }).catch((error) => context.reportRetry(error));
+    context.call("abort", { start, abandon: () => "repeatable" }).catch((error) =>
+      context.reportRetry(error)
+    );
   }
 
-  private async execute<R>(call: TransactionCall, callback: Callback<R>, calledMs: number): Promise<R> {
+  private async execute<R>(
+    call: TransactionCall,
+    callback: Callback<R>,
+    calledMs: number,
+  ): Promise<R> {
     const leave = () => {
       if (this.running !== call) return;
       this.running = null;
