@@ -24,6 +24,7 @@ export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
  * @type {Table}
  */
 export const CLIENT_LIBRARIES = {
+  client: "sdk/client/",
   connect: "sdk/connect/",
   queue: "sdk/queue/",
   streams: "sdk/streams/",
