@@ -16,7 +16,7 @@ function filesLoadedBy(imports: RegExp): string[] {
 }
 
 Deno.test("takhin/streams exports exactly the values that its types declare", () => {
-  const declared = read("sdk/streams/api.d.ts").matchAll(
+  const declared = (read("sdk/streams/api.d.ts") + read("sdk/codecs.d.ts")).matchAll(
     /^export (?:class|const|function) (\w+)/gm,
   );
   assertEquals(new Set(Object.keys(library)), new Set(Array.from(declared, ([, name]) => name)));

@@ -199,16 +199,25 @@ function forEachStatement(text: string, visit: (node: Node, parser: FileParser) 
   Deno.lint.runPlugin({ name: "declarations", rules: { parse: rule } }, "api.d.ts", text);
 }
 
-/** The first file is the entry point. Names must be unique across the files. */
+/** The entry point comes first, and then its imports in their order. Names must be unique across the files. */
 export function parseDeclarations(files: readonly string[]): Declarations {
   const types = new Map<string, Type>();
   const exports = new Set<string>();
   const values = new Set<string>();
+  const imports = new Set<string>();
+  const publicFiles = new Set([0]);
   for (const [index, text] of files.entries()) {
     forEachStatement(text, (node, parser) => {
+      if (index === 0 && "source" in node && node.source?.type === "Literal") {
+        const specifier = String(node.source.value);
+        if (specifier.startsWith(".")) imports.add(specifier);
+        if (node.type === "ExportAllDeclaration" && !node.exported) {
+          return void publicFiles.add([...imports].indexOf(specifier) + 1);
+        }
+      }
       if (node.type === "ImportDeclaration") return;
       const isExport = node.type === "ExportNamedDeclaration";
-      const isPublic = isExport && index === 0;
+      const isPublic = isExport && publicFiles.has(index);
       for (const { exported } of isPublic ? node.specifiers : []) {
         exports.add(exported.type === "Identifier" ? exported.name : exported.value);
       }
@@ -217,7 +226,7 @@ export function parseDeclarations(files: readonly string[]): Declarations {
       const { name, type, isValue } = parser.declaration(declaration);
       types.set(name, merge(types.get(name), type));
       if (isPublic) exports.add(name);
-      if (isPublic && isValue) values.add(name);
+      if (isValue && exports.has(name)) values.add(name);
     });
   }
   return { types, exports, values };
