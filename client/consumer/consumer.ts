@@ -481,7 +481,7 @@ export class Consumer implements AsyncDisposable {
     if (offsets.length === 0 || groupId === null) return;
     for (let attempt = 1;; attempt++) {
       const failed = await this.sendCommit(groupId, offsets);
-      if (failed.length === 0) return;
+      if (failed.length === 0) return this.checked?.onCommit(offsets);
       // A deleted topic must not hide the error of another.
       const { topic, partition, errorCode } = failed.find((each) =>
         each.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID
@@ -509,7 +509,6 @@ export class Consumer implements AsyncDisposable {
     const { cluster } = this.options;
     const member = this.membership?.identity;
     if (this.checked === null) return commitOffsets(cluster, groupId, offsets, member);
-    this.checked.onCommit(offsets);
     return cluster.withRetries(async () => {
       // The coordinator does not check ownership, so this commit could overwrite the next owner's.
       const unowned = this.checkSession()

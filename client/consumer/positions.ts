@@ -19,8 +19,8 @@ import { type TopicLayout, topicLayouts } from "./topic_layouts.ts";
 
 const RETRY_BACKOFF_MS = 100;
 
-/** How long a leader epoch that went backward counts as stale metadata, and not as a restored cluster. */
-const STALE_EPOCH_MS_MAX = 30_000;
+/** How long an earlier leader epoch or topic ID counts as stale metadata, and not as a restored cluster. */
+const STALE_METADATA_MS_MAX = 30_000;
 
 export interface LostPosition extends FetchPosition {
   readonly reason: "deleted" | "truncated" | "recreated";
@@ -77,7 +77,8 @@ export class Positions {
   private readonly histories = new Map<string, History>();
   /** Each topic when it was subscribed; undefined if it did not exist. */
   private readonly firstLayouts = new Map<string, TopicLayout | undefined>();
-  private readonly deletedTopicIds = new Set<string>();
+  /** By topic ID, when the topic was found to be replaced. */
+  private readonly deletedMs = new Map<string, number>();
   /** The losses and errors that the next `update` reports. */
   private readonly reports: (() => Promise<void>)[] = [];
 
@@ -117,7 +118,7 @@ export class Positions {
     this.drop(partition);
     const history = this.history(partition);
     if (history.last === undefined) history.start = { offset, topicId };
-    const isDeleted = topicId !== undefined && this.deletedTopicIds.has(topicId);
+    const isDeleted = topicId !== undefined && this.isDeleted(topicId);
     this.fetcher.seek(partition, offset, isDeleted ? {} : { topicId });
   }
 
@@ -175,12 +176,17 @@ export class Positions {
     else this.reports.push(finish);
   }
 
+  private isDeleted(topicId: string): boolean {
+    const deletedMs = this.deletedMs.get(topicId) ?? -Infinity;
+    return this.options.cluster.clock.monotonic() < deletedMs + STALE_METADATA_MS_MAX;
+  }
+
   private freshMetadata(topic: string): Promise<TopicMetadata> {
     const { cluster } = this.options;
     cluster.invalidateTopic(topic);
     return cluster.withRetries(async () => {
       const metadata = await cluster.topic(topic);
-      if (!this.deletedTopicIds.has(metadata.topicId)) return metadata;
+      if (!this.isDeleted(metadata.topicId)) return metadata;
       throw new KafkaError("UNKNOWN_TOPIC_ID", `the metadata of topic ${topic} is stale`);
     });
   }
@@ -226,7 +232,7 @@ export class Positions {
     old: Located,
     { topicId, partitions }: TopicMetadata,
   ): Promise<Resolution> {
-    this.deletedTopicIds.add(old.topicId!);
+    this.deletedMs.set(old.topicId!, this.options.cluster.clock.monotonic());
     const offset = partition < partitions.length
       ? await resolvePosition(this.options.cluster, topic, partition, "beginning")
       : 0;
@@ -253,7 +259,7 @@ export class Positions {
     if (offset <= end) return { offset, topicId };
     const current = metadata.partitions.find((each) => each.partitionIndex === partition);
     const isStale = (current?.leaderEpoch ?? -1) < leaderEpoch &&
-      cluster.clock.monotonic() < invalid.sinceMs + STALE_EPOCH_MS_MAX;
+      cluster.clock.monotonic() < invalid.sinceMs + STALE_METADATA_MS_MAX;
     if (isStale) {
       throw new KafkaError("UNKNOWN_LEADER_EPOCH", `the leader of ${nameOf(invalid)} is stale`);
     }
