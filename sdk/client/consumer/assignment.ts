@@ -1,0 +1,208 @@
+/** Applies rebalances, seeks, pauses and lost positions to the assigned partitions. */
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { LostPosition } from "../../../client/consumer/positions.ts";
+import { resolvePosition, type StartPosition } from "../../../client/consumer/reader.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
+import { SerialQueue } from "../../../lib/async/serial_queue.ts";
+import type { TopicPartition } from "../api.d.ts";
+import { events } from "../diagnostics.ts";
+import type { Consumption } from "./consumption.ts";
+import { codecError, fatalError, notAssignedError, positionLostError } from "./failures.ts";
+import { type LatestOffsets, latestOffsets } from "./latest_offsets.ts";
+import { Partition } from "./partition.ts";
+import { UNKNOWN } from "./record_buffer.ts";
+import { RecordDecoder } from "./record_decoder.ts";
+
+/** How long a revocation waits for a handler. It is the default of Java's `max.poll.interval.ms`. */
+export const REBALANCE_TIMEOUT_MS = 300_000;
+
+type Requested = TopicPartition & { readonly offset?: number };
+
+export class Assignment {
+  private readonly decoders = new Map<string, RecordDecoder>();
+  private readonly latest = new Map<string, LatestOffsets | null>();
+  private readonly changes = new SerialQueue();
+  private isAllPaused = false;
+  /** Overrides `isAllPaused` by partition name. It outlasts a revocation, because a classic rebalance revokes everything. */
+  private readonly paused = new Map<string, boolean>();
+
+  constructor(private readonly consumption: Consumption) {}
+
+  async prepare(): Promise<void> {
+    const { cluster, settings: { topics, from, isolation } } = this.consumption;
+    await Promise.all(topics.map(async (topic) => {
+      const { name } = topic;
+      if (from === "end") this.latest.set(name, await latestOffsets(cluster, name, isolation));
+      this.decoders.set(
+        name,
+        await RecordDecoder.bind(topic).catch((cause) => Promise.reject(codecError(cause))),
+      );
+    }));
+  }
+
+  add(added: readonly Requested[]): Promise<void> {
+    const { scheduler, committer, settings } = this.consumption;
+    return this.changes.run(async () => {
+      if (scheduler.isStopped) return;
+      const partitions = added.map((id) =>
+        new Partition(id, this.decoders.get(id.topic)!, committer)
+      );
+      for (const partition of partitions) {
+        partition.isPaused = this.paused.get(partition.name) ?? this.isAllPaused;
+        scheduler.partitions.set(partition.name, partition);
+      }
+      const start = async () => {
+        for (const [i, { offset }] of added.entries()) {
+          if (offset !== undefined) await this.moveTo(partitions[i], offset);
+        }
+        if (settings.from === "end") await this.startAtLatest(partitions);
+        const ids = this.publish("assigned", partitions);
+        await this.consumption.callBack(settings.onAssigned, ids);
+      };
+      // A failure must stop delivery before the hold ends.
+      await scheduler.hold(partitions, () => this.consumption.watch(start()));
+    });
+  }
+
+  /** Commits the start offsets, because the next owner would otherwise start at a later end. */
+  private async startAtLatest(partitions: readonly Partition[]): Promise<void> {
+    const { member, cluster, committer, settings } = this.consumption;
+    const committed = settings.group === null ? null : await member.committed();
+    const fresh = partitions.filter(({ name }) => !committed?.has(name));
+    if (fresh.length === 0) return;
+    const { topics } = await cluster.withRetries(() => cluster.metadata([...this.latest.keys()]));
+    for (const partition of fresh) {
+      const { id, sought, isLost } = partition;
+      if (sought !== UNKNOWN || isLost) continue;
+      const latest = this.latest.get(id.topic);
+      const current = topics.find(({ name, errorCode }) => name === id.topic && errorCode === 0);
+      partition.topicId = (current ?? latest)?.topicId;
+      const offset = latest?.topicId === partition.topicId ? latest?.offsets.get(id.partition) : 0;
+      await this.moveTo(partition, offset ?? 0);
+    }
+    await committer.commitIfOwned(fresh);
+  }
+
+  /** Waits for the handlers and transactions of the selected partitions, commits, and removes them. */
+  revoke(isSelected: (id: TopicPartition) => boolean): Promise<void> {
+    const { consumption } = this;
+    const { scheduler, committer, settings, context: { clock, timeoutMs } } = consumption;
+    return this.changes.run(async () => {
+      const partitions = [...scheduler.partitions.values()].filter(({ id }) => isSelected(id));
+      for (const partition of partitions) {
+        partition.isRevoked = true;
+        scheduler.update(partition);
+      }
+      const isSettled = () => partitions.every(({ isIdle, isLost }) => isIdle || isLost);
+      if (!await scheduler.until(isSettled, REBALANCE_TIMEOUT_MS)) {
+        this.lose(partitions.filter(({ isIdle }) => !isIdle).map(({ id }) => id));
+      }
+      // An aborted handler should end before its partition is assigned again.
+      await scheduler.until(
+        () => scheduler.isStopped || partitions.every(({ isIdle }) => isIdle),
+        timeoutMs,
+      );
+      await awaitWithTimeout(clock, timeoutMs, consumption.watch(committer.flush(partitions)));
+      for (const [isLost, same] of Map.groupBy(partitions, ({ isLost }) => isLost)) {
+        const ids = this.publish(isLost ? "lost" : "revoked", same);
+        await consumption.watch(consumption.callBack(settings.onRevoked, ids, isLost));
+      }
+      for (const { name } of partitions) scheduler.partitions.delete(name);
+    });
+  }
+
+  lose(ids: readonly TopicPartition[]): void {
+    const { scheduler } = this.consumption;
+    for (const partition of ids.flatMap((id) => scheduler.find(id) ?? [])) {
+      partition.isRevoked = true;
+      const message =
+        `This consumer no longer owns partition ${partition.name}: stop handling its records`;
+      partition.loss.abort(fatalError("STALE_RECORDS", message));
+      scheduler.update(partition);
+    }
+  }
+
+  private publish(
+    type: "assigned" | "revoked" | "lost",
+    changed: readonly Partition[],
+  ): TopicPartition[] {
+    const { context: { clientId }, settings: { group } } = this.consumption;
+    const partitions = changed.map(({ id }) => id);
+    if (events.rebalance.hasSubscribers) {
+      events.rebalance.publish({ clientId, group, type, partitions });
+    }
+    return partitions;
+  }
+
+  setPaused(isPaused: boolean, ids?: readonly TopicPartition[]): void {
+    const { scheduler } = this.consumption;
+    if (ids === undefined) {
+      this.isAllPaused = isPaused;
+      this.paused.clear();
+    }
+    for (const { topic, partition } of ids ?? []) {
+      this.paused.set(partitionName(topic, partition), isPaused);
+    }
+    for (
+      const partition of ids?.flatMap((id) => scheduler.find(id) ?? []) ??
+        scheduler.partitions.values()
+    ) {
+      partition.isPaused = isPaused;
+      scheduler.update(partition);
+    }
+  }
+
+  /** Delivery stops immediately. The seek has no effect if `abandoned` resolves first, or if a later seek replaces it. */
+  seek(id: TopicPartition, to: StartPosition | number, abandoned: Promise<null>): Promise<void> {
+    const { scheduler, cluster, settings } = this.consumption;
+    const partition = scheduler.find(id);
+    if (partition === undefined) throw notAssignedError(partitionName(id.topic, id.partition));
+    const seeks = ++partition.seeks;
+    return scheduler.hold([partition], async () => {
+      const offset = typeof to === "number" ? to : await Promise.race([
+        abandoned,
+        resolvePosition(cluster, id.topic, id.partition, to, settings.isolation),
+      ]);
+      if (offset === null || partition.seeks !== seeks) return;
+      if (scheduler.find(id) !== partition || partition.isLost) {
+        throw notAssignedError(partition.name);
+      }
+      await this.moveTo(partition, offset);
+    });
+  }
+
+  private moveTo(partition: Partition, offset: number): Promise<void> {
+    partition.move();
+    partition.sought = partition.progress.processed = offset;
+    return this.consumption.member.seek(partition.id.topic, partition.id.partition, { offset });
+  }
+
+  async handleLostPosition(lost: LostPosition): Promise<void> {
+    const { consumption } = this;
+    const { scheduler, member, settings: { onPositionLost } } = consumption;
+    const partition = scheduler.find(lost);
+    if (partition === undefined) return;
+    const { buffer, id } = partition;
+    const { reason, resumeOffset } = lost;
+    const hasFetched = buffer.position !== UNKNOWN;
+    if (reason === "truncated" && hasFetched && buffer.position <= resumeOffset) {
+      // Only prefetched records were truncated, which the application has not seen.
+      buffer.truncate(Math.min(resumeOffset, buffer.end));
+      scheduler.update(partition);
+      return await member.seek(id.topic, id.partition, { offset: buffer.end });
+    }
+    if (reason !== "deleted" || !hasFetched) {
+      partition.move();
+    }
+    if (reason === "recreated") partition.topicId = undefined;
+    // A rewind must not return to the lost position.
+    if (partition.isIdle && partition.buffer.isDrained || reason !== "deleted") {
+      partition.sought = resumeOffset;
+    }
+    scheduler.update(partition);
+    const offset = reason !== "deleted" && hasFetched ? buffer.position : lost.offset;
+    const report = { ...id, offset, reason, resumeOffset };
+    if (onPositionLost === undefined) throw positionLostError(report);
+    await consumption.callBack(onPositionLost, report);
+  }
+}

@@ -1,0 +1,187 @@
+/** The life cycle of a consumer: it fetches and commits in the background until it fails or is closed. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
+import { Consumer } from "../../../client/consumer/consumer.ts";
+import { awaitWithTimeout, sleep } from "../../../lib/async/clock.ts";
+import { keepingAlive } from "../../runtime/clock.ts";
+import type { TopicPartition } from "../api.d.ts";
+import type { ClientContext } from "../context.ts";
+import { toClientError } from "../errors.ts";
+import { Assignment, REBALANCE_TIMEOUT_MS } from "./assignment.ts";
+import { Committer } from "./committer.ts";
+import type { Settings } from "./options.ts";
+import { Scheduler } from "./scheduler.ts";
+
+const FETCH_BYTES_MAX = 4 * 1024 * 1024;
+const PARTITION_FETCH_BYTES_MAX = 1024 * 1024;
+const POLL_MS = 500;
+const RETRY_BACKOFF_MS = 250;
+const AUTO_COMMIT_MS = 1_000;
+
+/** The time to commit and leave the group after handlers have used up the timeout of `close`. */
+const CLOSE_GRACE_MS = 1_000;
+
+/** A wrapper, because a callback can throw `undefined`. */
+type Failure = { readonly error: unknown } | null;
+
+export class Consumption {
+  readonly cluster: ClusterClient;
+  readonly member: Consumer;
+  readonly scheduler: Scheduler;
+  readonly committer: Committer = new Committer(this);
+  readonly assignment: Assignment = new Assignment(this);
+  /** Ends the waiting in `close`. */
+  readonly interruption = new AbortController();
+  /** The first error that ended consumption. */
+  failure: Failure = null;
+  private closing: Promise<Failure> | null = null;
+  private readonly callbacks = new AsyncLocalStorage<{ isRunning: boolean }>();
+
+  constructor(readonly context: ClientContext, readonly settings: Settings) {
+    const { assignment } = this;
+    this.cluster = context.connect();
+    this.member = new Consumer({
+      cluster: this.cluster,
+      fetchCluster: context.connect(),
+      groupCluster: context.connect(),
+      groupId: settings.group,
+      protocol: settings.protocol,
+      isolation: settings.isolation,
+      requireStable: true,
+      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+      fetchBytesMax: FETCH_BYTES_MAX,
+      partitionBytesMax: PARTITION_FETCH_BYTES_MAX,
+      // `Assignment` applies "latest".
+      initial: () => settings.from === "end" ? "beginning" : settings.from,
+      shouldRetry: (error) => (context.reportRetry(error), true),
+      onAssigned: (added) => assignment.add(added),
+      onRevoked: (retained) =>
+        assignment.revoke(({ topic, partition }) => !retained.get(topic)?.includes(partition)),
+      onLost: (lost) => assignment.lose(lost),
+      onPositionLost: (lost) => assignment.handleLostPosition(lost),
+    });
+    this.scheduler = new Scheduler(this.member, context.clock);
+    context.onDenied = (error) => this.fail(error);
+  }
+
+  start(): void {
+    const { scheduler, settings } = this;
+    void keepingAlive(scheduler.until(() => this.closing !== null));
+    this.watch(this.fetchContinuously());
+    if (settings.autoCommit && settings.group !== null) this.watch(this.commitPeriodically());
+  }
+
+  private async fetchContinuously(): Promise<void> {
+    const { member, scheduler, context, settings: { topics, partitions } } = this;
+    await this.assignment.prepare();
+    if (scheduler.isStopped) return;
+    if (partitions === undefined) member.subscribe(topics.map(({ name }) => name));
+    else {
+      member.assign(byTopic(partitions));
+      await this.assignment.add(partitions);
+    }
+    while (!scheduler.isStopped) {
+      try {
+        const responses = await member.pollBatches(POLL_MS);
+        if (!scheduler.isStopped) await scheduler.accept(responses);
+      } catch (error) {
+        // Closing interrupts the poll.
+        if (scheduler.isStopped) return;
+        if (!isRetriableError(error)) throw error;
+        context.reportRetry(error);
+        await sleep(context.clock, RETRY_BACKOFF_MS);
+      }
+    }
+  }
+
+  private async commitPeriodically(): Promise<void> {
+    const { scheduler } = this;
+    while (!await scheduler.until(() => scheduler.isStopped, AUTO_COMMIT_MS)) {
+      await this.committer.flush(scheduler.partitions.values());
+    }
+  }
+
+  /** Ends consumption if background work fails. The result never rejects. */
+  watch(work: Promise<unknown>): Promise<unknown> {
+    return work.catch((error) => this.fail(toClientError("Consuming", error, "repeatable")));
+  }
+
+  fail(error: unknown): void {
+    // Disconnecting fails the remaining requests.
+    if (this.context.isClosed) return;
+    this.failure ??= { error };
+    void this.close();
+  }
+
+  /** Whether the caller is a handler or callback that `close` waits for. */
+  get isInCallback(): boolean {
+    return this.callbacks.getStore()?.isRunning === true;
+  }
+
+  /** Runs the application's code. If it throws, consumption ends with the same error. */
+  async callBack<A extends unknown[], R>(
+    callback: ((...args: A) => R) | undefined,
+    ...args: A
+  ): Promise<Awaited<R> | undefined> {
+    if (callback === undefined || this.context.isClosed) return undefined;
+    const scope = { isRunning: true };
+    try {
+      return await this.callbacks.run(scope, callback, ...args);
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    } finally {
+      scope.isRunning = false;
+    }
+  }
+
+  /** Returns the failure of the last commit. */
+  close(): Promise<Failure> {
+    this.closing ??= keepingAlive(Promise.resolve().then(() => this.shutDown()));
+    this.scheduler.stop();
+    return this.closing;
+  }
+
+  private async shutDown(): Promise<Failure> {
+    const { context, member, scheduler, assignment, interruption: { signal } } = this;
+    const { clock, timeoutMs } = context;
+    const deadlineMs = clock.monotonic() + timeoutMs;
+    const busy = () =>
+      [...scheduler.partitions.values()].filter(({ isIdle }) => !isIdle).map(({ id }) => id);
+    const step = (limitMs: number, start: () => Promise<unknown>) =>
+      context.call("close", {
+        signal,
+        timeoutMs: Math.ceil(limitMs),
+        start,
+        abandon: () => "unknown",
+      });
+    let failure: Failure = null;
+    const noteFailure = (error: unknown) => void (failure ??= { error });
+    await step(Infinity, () => scheduler.until(() => busy().length === 0, timeoutMs)).catch(
+      noteFailure,
+    );
+    const endMs = Math.max(deadlineMs, clock.monotonic() + CLOSE_GRACE_MS);
+    const remainingMs = () => Math.max(1, endMs - clock.monotonic());
+    await step(remainingMs(), () => this.committer.flush(scheduler.partitions.values())).catch(
+      noteFailure,
+    );
+    assignment.lose(
+      failure === null ? busy() : [...scheduler.partitions.values()].map(({ id }) => id),
+    );
+    await step(remainingMs(), () => assignment.revoke(() => true)).catch(noteFailure);
+    // If leaving fails, the coordinator removes the member after its session timeout.
+    const left = member[Symbol.asyncDispose]().catch((error) => context.reportRetry(error));
+    await step(Infinity, () => awaitWithTimeout(clock, remainingMs(), left)).catch(noteFailure);
+    scheduler.partitions.clear();
+    await context.close(AbortSignal.abort());
+    this.callbacks.disable();
+    return failure;
+  }
+}
+
+function byTopic(partitions: readonly TopicPartition[]): Map<string, number[]> {
+  const groups = Map.groupBy(partitions, ({ topic }) => topic);
+  return new Map(
+    Array.from(groups, ([topic, same]) => [topic, same.map((each) => each.partition)]),
+  );
+}

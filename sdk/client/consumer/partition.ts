@@ -1,0 +1,111 @@
+/** The state of a partition during one assignment. */
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { TopicPartition } from "../api.d.ts";
+import { RecordBuffer, UNKNOWN } from "./record_buffer.ts";
+import type { RecordDecoder } from "./record_decoder.ts";
+import type { Origin, RecordOwner } from "./transaction_link.ts";
+
+/** The offsets since a partition was assigned or repositioned. They only increase. Records retain this object. */
+export class Progress implements Origin {
+  /** All records before this offset were processed. */
+  processed = UNKNOWN;
+  epoch = UNKNOWN;
+  /** The offset of the last processed record. */
+  lastProcessed = UNKNOWN;
+  committed = UNKNOWN;
+  /** The highest offset of a commit that was sent, which may have taken effect. */
+  sent = UNKNOWN;
+
+  constructor(readonly owner: RecordOwner, readonly name: string) {}
+}
+
+export class Partition {
+  readonly id: TopicPartition;
+  readonly name: string;
+  topicId: string | undefined;
+  buffer = new RecordBuffer();
+  progress: Progress;
+  /** Is aborted once this consumer must no longer commit. */
+  readonly loss = new AbortController();
+  isPaused = false;
+  isRevoked = false;
+  /** Whether a handler or the loop has its records. */
+  isBusy = false;
+  /** Delivery and fetching stop during each callback, seek, rewind, backoff or schema lookup. */
+  holds = 0;
+  openTransactions = 0;
+  /** Counts the calls of `seek`, so that the last one applies. */
+  seeks = 0;
+  /** Counts the changes of position other than rewinds. */
+  moves = 0;
+  /** The target of the last seek, until a commit replaces it as the offset to rewind to. */
+  sought = UNKNOWN;
+  /** The last record that a codec has loaded its schemas for. */
+  loaded = UNKNOWN;
+  /** The uncommitted ranges that `onError` skipped, which a rewind must not deliver again. */
+  skipped: { readonly first: number; readonly last: number }[] = [];
+  private failedOffset = UNKNOWN;
+  private failures = 0;
+
+  constructor(
+    { topic, partition }: TopicPartition,
+    readonly decoder: RecordDecoder,
+    owner: RecordOwner,
+  ) {
+    this.id = Object.freeze({ topic, partition });
+    this.name = partitionName(topic, partition);
+    this.progress = new Progress(owner, this.name);
+  }
+
+  get isLost(): boolean {
+    return this.loss.signal.aborted;
+  }
+
+  get isFlowing(): boolean {
+    return this.holds === 0 && !this.isPaused && !this.isRevoked;
+  }
+
+  get isIdle(): boolean {
+    return !this.isBusy && this.openTransactions === 0;
+  }
+
+  /** Drops the prefetched records, and makes the delivered ones stale. */
+  reset(): void {
+    this.buffer = new RecordBuffer();
+    this.progress = new Progress(this.progress.owner, this.name);
+    this.loaded = UNKNOWN;
+  }
+
+  /** Like `reset`, for a position that is unrelated to the earlier one. */
+  move(): void {
+    this.reset();
+    this.skipped = [];
+    this.moves++;
+  }
+
+  /** Returns the number of consecutive failures at this offset. */
+  countFailure(offset: number): number {
+    this.failures = offset === this.failedOffset ? this.failures + 1 : 1;
+    this.failedOffset = offset;
+    return this.failures;
+  }
+
+  isSkipped(offset: number): boolean {
+    return this.skipped.some(({ first, last }) => first <= offset && offset <= last);
+  }
+
+  /** Returns the offset to commit for a record. It includes trailing markers, so that the lag reaches 0. */
+  positionAfter(offset: number): { offset: number; leaderEpoch: number } {
+    const { buffer } = this;
+    if (buffer.lastTaken !== offset) return { offset: offset + 1, leaderEpoch: UNKNOWN };
+    if (buffer.isDrained) buffer.peek();
+    return { offset: buffer.position, leaderEpoch: buffer.epoch };
+  }
+
+  markCommitted(progress: Progress, offset: number): void {
+    progress.committed = Math.max(progress.committed, offset);
+    if (progress !== this.progress) return;
+    this.sought = UNKNOWN;
+    this.skipped = this.skipped.filter(({ last }) => last >= offset);
+  }
+}
