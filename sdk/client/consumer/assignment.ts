@@ -21,6 +21,8 @@ type Requested = TopicPartition & { readonly offset?: number };
 export class Assignment {
   private readonly decoders = new Map<string, RecordDecoder>();
   private readonly latest = new Map<string, LatestOffsets | null>();
+  /** The topic ID of each partition at its last revocation. */
+  private readonly earlierTopicIds = new Map<string, string>();
   private readonly changes = new SerialQueue();
   private isAllPaused = false;
   /** Overrides `isAllPaused` by partition name. It outlasts a revocation, because a classic rebalance revokes everything. */
@@ -77,6 +79,9 @@ export class Assignment {
       const latest = this.latest.get(id.topic);
       const current = topics.find(({ name, errorCode }) => name === id.topic && errorCode === 0);
       partition.topicId = (current ?? latest)?.topicId;
+      const earlier = this.earlierTopicIds.get(partition.name);
+      // A seek would hide that the topic was re-created.
+      if (earlier !== undefined && earlier !== partition.topicId) continue;
       const offset = latest?.topicId === partition.topicId ? latest?.offsets.get(id.partition) : 0;
       await this.moveTo(partition, offset ?? 0);
     }
@@ -107,7 +112,10 @@ export class Assignment {
         const ids = this.publish(isLost ? "lost" : "revoked", same);
         await consumption.watch(consumption.callBack(settings.onRevoked, ids, isLost));
       }
-      for (const { name } of partitions) scheduler.partitions.delete(name);
+      for (const { name, topicId } of partitions) {
+        scheduler.partitions.delete(name);
+        if (topicId !== undefined) this.earlierTopicIds.set(name, topicId);
+      }
     });
   }
 

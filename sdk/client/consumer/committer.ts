@@ -88,8 +88,18 @@ export class Committer implements RecordOwner {
     });
   }
 
+  /** Fails if a partition was lost before its processed records were committed. */
+  async commitAll(): Promise<void> {
+    const partitions = [...this.consumption.scheduler.partitions.values()];
+    await this.commitProcessed(partitions);
+    const lost = partitions.find(({ isLost, progress }) =>
+      isLost && progress.processed > progress.committed
+    );
+    if (lost !== undefined) throw staleRecordsError(lost.name);
+  }
+
   /** Commits the records that are processed at the time of the call. */
-  commitProcessed(partitions: Iterable<Partition>): Promise<void> {
+  private commitProcessed(partitions: Iterable<Partition>): Promise<void> {
     const commits = Array.from(partitions, (partition) => {
       const { progress } = partition;
       return { partition, progress, offset: progress.processed, leaderEpoch: progress.epoch };

@@ -82,6 +82,7 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
       );
     }
     this.#isStarted = true;
+    consumption.stopSignal = signal;
     if (signal?.aborted) return void consumption.close();
     this.#unwatch = signal && onAbort(signal, () => void consumption.close());
     consumption.start();
@@ -96,17 +97,14 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
   }
 
   async commit(record?: First<T, "commit">, options?: api.CallOptions): Promise<void> {
-    const { context, committer, scheduler, settings } = this.#consumption;
+    const { context, committer, settings } = this.#consumption;
     const signal = signalOf("commit", options);
     if (settings.group === null) throw new TypeError("commit requires the group option");
     if (record !== undefined) committer.progressOf(record);
     try {
       await context.call("commit", {
         signal,
-        start: () =>
-          record === undefined
-            ? committer.commitProcessed(scheduler.partitions.values())
-            : committer.commitRecord(record),
+        start: () => record === undefined ? committer.commitAll() : committer.commitRecord(record),
         abandon: () => "repeatable",
       });
     } catch (error) {

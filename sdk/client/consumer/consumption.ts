@@ -34,6 +34,8 @@ export class Consumption {
   readonly interruption = new AbortController();
   /** The first error that ended consumption. */
   failure: Failure = null;
+  /** The signal of `run`, which handlers may also use. */
+  stopSignal: AbortSignal | undefined;
   private closing: Promise<Failure> | null = null;
   private readonly callbacks = new AsyncLocalStorage<{ isRunning: boolean }>();
 
@@ -118,7 +120,7 @@ export class Consumption {
     return this.callbacks.getStore()?.isRunning === true;
   }
 
-  /** Runs the application's code. If it throws, consumption ends with the same error. */
+  /** Runs the application's code. If it throws, consumption ends with the same error, unless a commit failed transiently. */
   async callBack<A extends unknown[], R>(
     callback: ((...args: A) => R) | undefined,
     ...args: A
@@ -128,6 +130,7 @@ export class Consumption {
     try {
       return await this.callbacks.run(scope, callback, ...args);
     } catch (error) {
+      if (this.committer.isTransient(error)) return void this.context.reportRetry(error);
       this.fail(error);
       throw error;
     } finally {

@@ -43,7 +43,7 @@ async function handleTurn(turn: Turn, handler: Handler, size: number | null): Pr
     for (;;) {
       const input = size === null ? turn.next() : turn.nextBatch(size);
       if (input === null) break;
-      const result = handler(input, signal) as Partial<PromiseLike<unknown>> | undefined;
+      const result = handler(input, signal) as PromiseLike<unknown> | undefined;
       if (typeof result?.then === "function") await result;
     }
   } catch (cause) {

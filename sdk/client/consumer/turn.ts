@@ -118,7 +118,11 @@ export class Turn {
 
   /** Records that the handler failed for the delivered records. */
   fail(cause: unknown): void {
-    this.failure = { code: "HANDLER_FAILED", cause };
+    const { stopSignal } = this.consumption;
+    // A shutdown is not the fault of the records, so `onError` must not skip them.
+    const isShutdown = stopSignal?.aborted &&
+      [cause, (cause as Error | undefined)?.cause].includes(stopSignal.reason);
+    this.failure = isShutdown ? null : { code: "HANDLER_FAILED", cause };
   }
 
   /** Handles the turn's failure, if any, and releases the partition. It never rejects. */

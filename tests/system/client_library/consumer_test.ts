@@ -1,0 +1,271 @@
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import type { ConsumerOptions, ConsumerRecord } from "../../../sdk/client/api.d.ts";
+import {
+  Admin,
+  ClientError,
+  codec,
+  Consumer,
+  Producer,
+  RecordError,
+  topic,
+} from "../../../sdk/client/mod.ts";
+import { sleep } from "../../support/sleep.ts";
+import { TestBroker } from "../../support/test_broker.ts";
+
+const range = (length: number) => Array.from({ length }, (_, i) => i);
+
+/** A topic and a group with the same name. */
+class Fixture {
+  constructor(
+    readonly bootstrapServers: string,
+    readonly name: string,
+    readonly admin: Admin,
+    readonly producer: Producer,
+  ) {}
+
+  async fill(partitions: number, count: number): Promise<void> {
+    await this.admin.createTopic(this.name, { partitions });
+    const records = range(partitions).flatMap((partition) =>
+      range(count).map((i) => ({ partition, value: String(i) }))
+    );
+    await this.producer.send(this.name, records);
+  }
+
+  consumer(options: Partial<ConsumerOptions> = {}): Consumer {
+    const { bootstrapServers, name } = this;
+    return new Consumer({ bootstrapServers, topics: [name], group: name, ...options });
+  }
+
+  transactional(): Producer {
+    return new Producer({ bootstrapServers: this.bootstrapServers, transactionalId: this.name });
+  }
+
+  async committed(): Promise<(number | null)[]> {
+    return (await this.admin.groupOffsets(this.name)).map(({ offset }) => offset);
+  }
+}
+
+const CASES: Record<string, (f: Fixture) => Promise<void>> = {
+  async "records are plain objects"(f) {
+    await f.fill(1, 0);
+    const headers = [["a", "1"], ["a", null], ["__proto__", "2"]] as const;
+    const sent = { key: "é", value: "\ufeffa longer value", timestamp: 5 };
+    await f.producer.send(f.name, { ...sent, headers });
+    await using consumer = f.consumer({ group: undefined });
+    assertEquals((await consumer.records().next()).value, {
+      ...sent,
+      topic: f.name,
+      partition: 0,
+      offset: 0,
+      headers: Object.fromEntries(headers),
+      rawHeaders: [["a", Uint8Array.of(49)], ["a", null], ["__proto__", Uint8Array.of(50)]],
+    });
+  },
+
+  async "a loop does not commit the record at which it breaks or closes"(f) {
+    await f.fill(1, 9);
+    for await (const { offset } of f.consumer()) if (offset === 2) break;
+    assertEquals(await f.committed(), [2]);
+    const consumer = f.consumer();
+    for await (const { offset } of consumer) if (offset === 4) await consumer.close();
+    assertEquals(await f.committed(), [4]);
+  },
+
+  async "commits do not move backward"(f) {
+    await f.fill(1, 9);
+    const consumer = f.consumer();
+    const seen: ConsumerRecord[] = [];
+    for await (const record of consumer) {
+      if (seen.unshift(record) < 4) continue;
+      await Promise.all(seen.map((each) => consumer.commit(each)));
+      break;
+    }
+    assertEquals(await f.committed(), [4]);
+  },
+
+  async "a handler can pause, seek, resume, commit and close"(f) {
+    await f.fill(1, 9);
+    const consumer = f.consumer();
+    const seen: number[] = [];
+    await consumer.run(async (record) => {
+      await consumer.commit(record);
+      if (seen.push(record.offset) === 5) await consumer.close();
+      if (seen.length !== 3) return;
+      consumer.pause();
+      await consumer.seek(record, "earliest");
+      consumer.resume();
+    });
+    assertEquals([seen, await f.committed()], [[0, 1, 2, 0, 1], [2]]);
+  },
+
+  async "a failed handler ends run and commits the earlier records"(f) {
+    await f.fill(1, 9);
+    const running = f.consumer().runBatches(([{ offset }]) => assert(offset < 3), { size: 3 });
+    const { records } = await assertRejects(() => running, RecordError);
+    assertEquals([records.map(({ offset }) => offset), await f.committed()], [[3, 4, 5], [3]]);
+  },
+
+  async "onError retries, pauses and skips an undecodable record"(f) {
+    await f.fill(1, 1);
+    await f.producer.send(
+      topic(f.name, codec.string, codec.bytes),
+      [255, 50].map((byte) => ({ value: Uint8Array.of(byte) })),
+    );
+    const log: unknown[] = [];
+    const consumer: Consumer = f.consumer({
+      onError({ attempt }) {
+        log.push(attempt);
+        if (attempt === 2) setTimeout(() => (log.push("resume"), consumer.resume()), 10);
+        return (["retry", "pause", "skip"] as const)[attempt - 1];
+      },
+    });
+    await consumer.runBatches(([{ value }]) => log.push(value) > 1 && consumer.close());
+    assertEquals(log, ["0", 1, 2, "resume", 3, "2"]);
+  },
+
+  async "onError cannot skip a record whose codec fails to load"(f) {
+    await f.fill(1, 5);
+    const load = (bytes: Uint8Array) =>
+      bytes[0] < 50 ? Promise.resolve() : Promise.reject(new Error("down"));
+    const topics = [topic(f.name, codec.string, { ...codec.string, load })];
+    const consumer = new Consumer({
+      bootstrapServers: f.bootstrapServers,
+      topics,
+      group: f.name,
+      onError: () => "skip",
+    });
+    const { code } = await assertRejects(() => consumer.run(() => {}), ClientError);
+    assertEquals([code, await f.committed()], ["CODEC_FAILED", [2]]);
+  },
+
+  async "a handler that the signal interrupts is not skipped"(f) {
+    await f.fill(1, 5);
+    const stop = new AbortController();
+    await f.consumer({ onError: () => "skip" }).run(({ offset }) => {
+      if (offset === 2) stop.abort();
+      stop.signal.throwIfAborted();
+    }, { signal: stop.signal });
+    assertEquals(await f.committed(), [2]);
+  },
+
+  async "the signal of close abandons a stuck handler"(f) {
+    await f.fill(1, 1);
+    const consumer = f.consumer();
+    const started = Promise.withResolvers<AbortSignal>();
+    const running = consumer.run((_, signal) => new Promise(() => started.resolve(signal)));
+    const signal = await started.promise;
+    await assertRejects(
+      () => consumer.close({ signal: AbortSignal.abort() }),
+      ClientError,
+      "aborted",
+    );
+    await running;
+    assert(signal.aborted);
+  },
+
+  async "commits include trailing markers"(f) {
+    await f.fill(1, 0);
+    await using producer = f.transactional();
+    await producer.transaction((t) => t.send(f.name, { value: "a" }));
+    const consumer = f.consumer();
+    await consumer.run(() => consumer.close());
+    assertEquals(await f.committed(), [2]);
+  },
+
+  async "latest does not skip the records between two owners"(f) {
+    await f.fill(1, 3);
+    const first: Consumer = f.consumer({
+      from: "latest",
+      autoCommit: false,
+      onAssigned: () => first.close(),
+    });
+    await first.run(() => {});
+    await f.fill(1, 1);
+    await using second = f.consumer({ from: "latest" });
+    assertEquals((await second.records().next()).value.offset, 3);
+  },
+
+  async "an offset past the end is reported and not committed"(f) {
+    await f.fill(1, 3);
+    await f.admin.alterGroupOffsets(f.name, [{ topic: f.name, partition: 0, offset: 1 }]);
+    const consumer = f.consumer({ partitions: [{ topic: f.name, partition: 0, offset: 9 }] });
+    const { code } = await assertRejects(() => consumer.run(() => {}), ClientError);
+    assertEquals([code, await f.committed()], ["POSITION_LOST", [1]]);
+  },
+
+  async "a failed transaction rewinds, but not to skipped records"(f) {
+    await f.fill(1, 5);
+    await using producer = f.transactional();
+    const consumer = f.consumer({
+      autoCommit: false,
+      onError: ({ offset }) => offset < 2 ? "skip" : "retry",
+    });
+    const seen: ConsumerRecord[] = [];
+    await consumer.run(async (record) => {
+      await producer.transaction(() => assert(seen.push(record) > 3), { consumed: [record] });
+      if (record.offset < 4) return;
+      const stale = () => producer.transaction(() => {}, { consumed: [seen[0]] });
+      assertEquals((await assertRejects(stale, ClientError)).code, "STALE_RECORDS");
+      await consumer.close();
+    });
+    assertEquals([seen.map(({ offset }) => offset), await f.committed()], [[0, 1, 2, 2, 3, 4], [
+      5,
+    ]]);
+  },
+
+  "a KIP-848 rebalance repeats no record": (f) => rebalance(f, "consumer"),
+  "a classic rebalance repeats no record": (f) => rebalance(f, "classic"),
+};
+
+async function rebalance(f: Fixture, protocol: "consumer" | "classic"): Promise<void> {
+  const count = 2_000;
+  await f.fill(4, count);
+  const seen = range(4).map((): number[] => []);
+  const stop = new AbortController();
+  const started = Promise.withResolvers<void>();
+  let isShared = false;
+  const run = (onAssigned: () => unknown) =>
+    f.consumer({ protocol, onAssigned }).run(async ({ partition, offset }) => {
+      started.resolve();
+      if (!isShared) await sleep(20);
+      seen[partition].push(offset);
+      if (seen.every(({ length }) => length >= count)) stop.abort();
+    }, { concurrency: 3, signal: stop.signal });
+  await Promise.all([run(() => {}), started.promise.then(() => run(() => isShared = true))]);
+  assertEquals(seen, range(4).map(() => range(count)));
+}
+
+Deno.test("client consumer", async (t) => {
+  await using broker = await TestBroker.start({
+    "group.initial.rebalance.delay.ms": "0",
+    "group.consumer.heartbeat.interval.ms": "100",
+    "group.consumer.min.heartbeat.interval.ms": "100",
+  });
+  const bootstrapServers = `127.0.0.1:${broker.port}`;
+  await using admin = new Admin({ bootstrapServers });
+  await using producer = new Producer({ bootstrapServers });
+  // The cases mostly wait, so they run concurrently.
+  const results = Object.values(CASES).map((run, i) =>
+    run(new Fixture(bootstrapServers, `case-${i}`, admin, producer))
+  );
+  const settled = Promise.allSettled(results);
+  for (const [i, name] of Object.keys(CASES).entries()) await t.step(name, () => results[i]);
+  await settled;
+});
+
+Deno.test("client consumer: invalid options are rejected", () => {
+  const invalid = [
+    { groupId: "a" },
+    { group: "" },
+    { topics: [] },
+    { topics: "a" },
+    { topics: ["a", "a"] },
+    { from: new Date(NaN) },
+    { autoCommit: "false" },
+    { onError: "skip" },
+    { partitions: [{ topic: "b", partition: 0 }] },
+  ];
+  for (const options of invalid) {
+    assertThrows(() => new Consumer({ topics: ["a"], ...options } as never), TypeError);
+  }
+});
