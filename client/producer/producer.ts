@@ -272,8 +272,15 @@ export class Producer implements AsyncDisposable {
     batch.bytes += bytes;
     this.bufferedBytes += bytes;
     if (batch.bytes >= BATCH_BYTES || records.length >= batchRecordsMax) batch.state = "full";
+    // A burst without backpressure would otherwise go to a single partition.
+    if (ticket !== undefined && batch.state === "full") this.leavePartition(target);
     this.startDraining(target);
     return queue;
+  }
+
+  private leavePartition(partition: number): void {
+    if (partition !== this.stickyPartition) return;
+    this.stickyPartition = (partition + 1) % this.queues.length;
   }
 
   private closeBatches(): void {
@@ -302,9 +309,8 @@ export class Producer implements AsyncDisposable {
     while (this.hasReadyBatch(queue)) {
       if (linger !== undefined) await linger(queue.batches[0].state !== "open");
       const { records, bytes, state } = queue.batches.shift()!;
-      if (state !== "flushed") {
-        this.stickyPartition = (this.stickyPartition + 1) % this.queues.length;
-      }
+      if (records[0].ticket !== undefined) this.leavePartition(partition);
+      else if (state !== "flushed") this.leavePartition(this.stickyPartition);
       this.notifyProgress();
       try {
         if (records[0].ticket === undefined) await this.sendBatch(partition, records);

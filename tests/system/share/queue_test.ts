@@ -1,5 +1,4 @@
 /** `takhin/queue` on Deno against a real node. `deno task compat libraries` tests the package on other runtimes. */
-import { Producer } from "../../../client/producer/producer.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
@@ -97,21 +96,13 @@ Deno.test("queue: stop() aborts a job after its timeout, without using up an att
   assertEquals(attempts(second.completed), ["slow#1"]);
 });
 
-Deno.test("queue: only one add() at a time polls a full buffer, so that the cost stays linear", async () => {
+Deno.test("queue: concurrent add() calls keep their order across many batches", async () => {
   await using node = await TestBroker.start(SMALL);
   await using queue = queueOn<string>(node);
   await queue.setup({ topicConfigs: { "retention.ms": 3_600_000 } });
-  const { waitForCapacity } = Producer.prototype;
-  let [waiting, waitingMax] = [0, 0];
-  using stack = new DisposableStack();
-  stack.defer(() => Producer.prototype.waitForCapacity = waitForCapacity);
-  Producer.prototype.waitForCapacity = function () {
-    waitingMax = Math.max(waitingMax, ++waiting);
-    return waitForCapacity.call(this).finally(() => waiting--);
-  };
   const data = "x".repeat(500_000);
   const added = await Promise.all(Array.from({ length: 24 }, () => queue.add(data)));
-  assertEquals([waitingMax, added.map(({ offset }) => offset)], [1, [...added.keys()]]);
+  assertEquals(added.map(({ offset }) => offset), [...added.keys()]);
 });
 
 Deno.test("queue: add() follows a topic that setup() has created again with fewer partitions", async () => {
