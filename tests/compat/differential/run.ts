@@ -12,7 +12,7 @@ import type { SuiteSet } from "./suites/suite_set.ts";
 export type Mode = "live" | "record" | "replay";
 
 /** Maximum number of attempts per suite. */
-const ATTEMPTS_MAX = Number(Deno.env.get("TRIES") ?? 4);
+const ATTEMPTS_MAX = 4;
 /** Maximum number of differing test cases printed if a suite fails, and if it is repeated. */
 const FAILED_CASES_MAX = 200;
 const REPEATED_CASES_MAX = 3;
