@@ -1,4 +1,5 @@
 /** All parts of the benchmark, in execution order. */
+import { clientResults } from "./client/client.ts";
 import { compactionResults } from "./compaction.ts";
 import { connect } from "./connect/connect.ts";
 import { slowReads } from "./disk/reads.ts";
@@ -130,6 +131,11 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
   streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
+  client: standalone(
+    "takhin/client compared with other JavaScript clients",
+    clientResults,
+    "extra",
+  ),
   faults: {
     ...standalone(
       "three nodes with disk faults, clock steps and kills (30 minutes; needs root)",

@@ -3,12 +3,11 @@
  * each, and exits when stdin ends. A process runs one application after another, so that its code stays compiled.
  */
 import { joinPath } from "../../lib/fs/files.ts";
-import packageJson from "../../package.json" with { type: "json" };
 import { mustRun } from "../../tests/support/processes/run.ts";
 import { RunningProgram } from "../../tests/support/processes/running_program.ts";
 import { ProgramError, PROJECT } from "../../tests/support/processes/spawn.ts";
-import { install } from "../../tools/staging.ts";
 import type { Kafka } from "../brokers/kafka.ts";
+import { installPackage } from "../npm_package.ts";
 
 const SOURCES = joinPath(PROJECT, "bench/streams");
 
@@ -24,14 +23,8 @@ export interface Contender {
   readonly command: (address: string, workload: string, stateDirectory: string) => string[];
 }
 
-/** Builds the npm package in `directory`, because applications run that and not the sources. */
 export async function takhinContenders(directory: string) {
-  const { dependencies, devDependencies, peerDependencies } = packageJson;
-  const lmdb = peerDependencies.lmdb.replace(/^\^/, "");
-  const modules = await install(`${directory}/`, { ...dependencies, ...devDependencies, lmdb });
-  const output = [`--modules=${modules}`, `--output=${modules}takhin/dist`];
-  await mustRun([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output]);
-  await Deno.copyFile(joinPath(PROJECT, "package.json"), `${modules}takhin/package.json`);
+  await installPackage(directory);
   // Deno would otherwise find the project's config, which maps the import to the sources.
   await Deno.writeTextFile(joinPath(directory, "deno.json"), '{"nodeModulesDir":"manual"}');
   const program = joinPath(directory, "application.mjs");

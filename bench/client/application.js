@@ -1,0 +1,71 @@
+/** `application.js CLIENT MODE ADDRESS TOPIC WARMUP RECORDS` runs one measurement, and prints it as JSON. */
+import { Buffer } from "node:buffer";
+import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CLIENTS } from "./clients.js";
+
+const VALUE_BYTES = 100;
+const RECORDS_IN_FLIGHT = 1000;
+/** The slow handler sleeps for a millisecond after this many records, so that fetching always outruns it. */
+const RECORDS_PER_SLEEP = 500;
+const RECORDS_PER_SAMPLE = 10_000;
+
+const [name, mode, address, topic, ...counts] = process.argv.slice(2);
+const [warmup, records] = counts.map(Number);
+const client = await CLIENTS[name](address, topic, `group-${process.pid}`);
+
+function cpuUs() {
+  const { user, system } = process.cpuUsage();
+  return user + system;
+}
+
+async function produce() {
+  const { sendAll, sendOne } = await client.producer();
+  const { record = (key, value) => ({ key, value }) } = client;
+  const pairs = Array.from(
+    { length: RECORDS_IN_FLIGHT },
+    (_, i) => [`key-${i}`, Buffer.alloc(VALUE_BYTES, `value ${i} `).toString()],
+  );
+  const send = async (count) => {
+    for (let left = count; left > 0; left -= RECORDS_IN_FLIGHT) {
+      const chunk = pairs.slice(0, left).map((pair) => record(pair[0], pair[1]));
+      await (mode === "arrays" ? sendAll(chunk) : Promise.all(chunk.map((each) => sendOne(each))));
+    }
+  };
+  await send(warmup);
+  const startUs = cpuUs();
+  await send(records);
+  return (cpuUs() - startUs) / records;
+}
+
+function consume() {
+  let [count, startUs] = [0, 0];
+  return new Promise((resolve, reject) =>
+    client[mode]((key, value) => {
+      if (key.length === 0 || value.length !== VALUE_BYTES) reject(new Error("invalid record"));
+      if (++count === warmup) startUs = cpuUs();
+      else if (count === warmup + records) resolve((cpuUs() - startUs) / records);
+    }).catch(reject)
+  );
+}
+
+/** Returns the peak RSS in bytes during the warm-up, and after it. */
+function consumeSlowly() {
+  const peaks = [0, 0];
+  let count = 0;
+  return new Promise((resolve, reject) =>
+    client.handler(() => {
+      const phase = ++count <= warmup ? 0 : 1;
+      if (count % RECORDS_PER_SAMPLE === 0) {
+        peaks[phase] = Math.max(peaks[phase], process.memoryUsage.rss());
+      }
+      if (count === warmup + records) {
+        resolve(peaks);
+      }
+      if (count % RECORDS_PER_SLEEP === 0) return sleep(1);
+    }).catch(reject)
+  );
+}
+
+const measure = { arrays: produce, calls: produce, slow: consumeSlowly }[mode] ?? consume;
+process.stdout.write(JSON.stringify(await measure()), () => process.exit(0));

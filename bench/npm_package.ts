@@ -1,0 +1,15 @@
+import { joinPath } from "../lib/fs/files.ts";
+import packageJson from "../package.json" with { type: "json" };
+import { mustRun } from "../tests/support/processes/run.ts";
+import { PROJECT } from "../tests/support/processes/spawn.ts";
+import { install } from "../tools/staging.ts";
+
+/** Builds the npm package in `directory`, because applications run that and not the sources. */
+export async function installPackage(directory: string): Promise<void> {
+  const { dependencies, devDependencies, peerDependencies } = packageJson;
+  const lmdb = peerDependencies.lmdb.replace(/^\^/, "");
+  const modules = await install(`${directory}/`, { ...dependencies, ...devDependencies, lmdb });
+  const output = [`--modules=${modules}`, `--output=${modules}takhin/dist`];
+  await mustRun([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output]);
+  await Deno.copyFile(joinPath(PROJECT, "package.json"), `${modules}takhin/package.json`);
+}
