@@ -1,5 +1,5 @@
 /** What the producer, the consumer and the admin client share: options, connections, deadlines and closing. */
-import type { ClusterClient } from "../../client/cluster.ts";
+import { AddressError, type ClusterClient } from "../../client/cluster.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Calls } from "../runtime/calls.ts";
@@ -65,10 +65,14 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
     requireKnownOptions(kind, options, [...CONNECTION_OPTIONS, "timeout", ...names]);
     this.timeoutMs = toMilliseconds("timeout", options.timeout ?? DEFAULT_TIMEOUT_MS, 1);
     this.clientId = options.clientId ?? `takhin-${kind.toLowerCase()}`;
-    this.createCluster = clientFactory(options, this.clientId, {
-      unref: true,
-      onConnectError: (error) => this.checkDenial(error),
-    });
+    try {
+      this.createCluster = clientFactory(options, this.clientId, {
+        unref: true,
+        onConnectError: (error) => this.checkDenial(error),
+      });
+    } catch (error) {
+      throw error instanceof AddressError ? new TypeError(error.message) : error;
+    }
   }
 
   /** Returns a new cluster client, which `close` closes. By default, it retries until then. */
