@@ -6,9 +6,9 @@ import { cliReference } from "./cli_reference.ts";
 import { configReference } from "./config_reference.ts";
 import { connectorReference } from "./connector_reference.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
+import { clientReference, streamsReference } from "./library_reference.ts";
 import { metricsReference } from "./metrics_reference.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";
-import { streamsReference } from "./streams_reference.ts";
 
 /** The text between these markers is generated, and `deno fmt` does not change it. */
 const START_MARKER = "<!-- deno-fmt-ignore-start -->";
@@ -21,6 +21,7 @@ type Generator = () => string | Promise<string>;
 /** Each page that has a generated part, with its generator. */
 export const GENERATED: readonly (readonly [path: string, generate: Generator])[] = [
   ["docs/reference/cli.md", cliReference],
+  ["docs/reference/client-api.md", clientReference],
   ["docs/reference/configuration.md", configReference],
   ["docs/reference/connectors.md", connectorReference],
   ["docs/reference/kafka-compatibility.md", ignoredKeysList],

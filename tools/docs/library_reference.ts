@@ -1,4 +1,4 @@
-/** The API reference of `takhin/streams`, from its published types. It relies on the layout of `deno fmt`. */
+/** The API references of the libraries, from their published types. They rely on the layout of `deno fmt`. */
 import { code, type Section, sectionsWithContents } from "./markdown.ts";
 
 const SECTION_MARKER = /^\/\/ # /m;
@@ -8,7 +8,7 @@ const DECLARATION =
   /^(?:\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?(?=[\w[(<])([^]*?[;}])$(?=\n+[\w[(</]|\s*(?![^]))/gm;
 
 /** These members exist only for the type checker. */
-const HIDDEN_MEMBER = /^(?:private |readonly \[RECORDS\])/;
+const HIDDEN_MEMBER = /^(?:private |protected |readonly \[RECORDS\])/;
 
 interface Declaration {
   readonly doc: string;
@@ -35,25 +35,24 @@ function formatDeclaration({ doc, text }: Declaration): string {
   const declaration = text.replace(/^export /, "");
   const name = /^\w+ (\w+)/.exec(declaration)![1];
   const [, head = declaration, body = ""] =
-    /^((?:interface|class) [^\n]*) \{\n([^]*)\n\}$/.exec(declaration) ?? [];
+    /^((?:interface|class) [^\n]*(?:\n  implements [^\n]*)?) \{\n([^]*)\n\}$/.exec(declaration) ??
+      [];
   const members = declarationsOf(body.replace(/^ {2}/gm, ""))
     .filter(({ text }) => !HIDDEN_MEMBER.test(text));
   return [`### ${name}`, `\`\`\`ts\n${head}\n\`\`\``, doc, members.map(formatMember).join("\n")]
     .filter((part) => part !== "").join("\n\n");
 }
 
-/** Formats the exported declarations of a part of a `.d.ts` file. */
+/** Formats the exports of a part of a `.d.ts` file, and the type aliases that their signatures use. */
 export function formatDeclarations(source: string): string {
-  return declarationsOf(source).filter(({ text }) => text.startsWith("export "))
+  return declarationsOf(source).filter(({ text }) => /^(export|type) /.test(text))
     .map(formatDeclaration).join("\n\n");
 }
 
 const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
 
-export function streamsReference(): string {
-  const parts = ["sdk/codecs.d.ts", "sdk/streams/api.d.ts"].flatMap((path) =>
-    read(path).split(SECTION_MARKER).slice(1)
-  );
+function libraryReference(...paths: string[]): string {
+  const parts = paths.flatMap((path) => read(path).split(SECTION_MARKER).slice(1));
   const sections = parts.map((part): Section => {
     const titleEnd = part.indexOf("\n");
     return { title: part.slice(0, titleEnd), body: formatDeclarations(part.slice(titleEnd)) };
@@ -61,3 +60,8 @@ export function streamsReference(): string {
   const connection = { title: "Connection", body: formatDeclarations(read("sdk/connection.d.ts")) };
   return sectionsWithContents([...sections, connection]);
 }
+
+export const clientReference = (): string =>
+  libraryReference("sdk/client/api.d.ts", "sdk/codecs.d.ts");
+export const streamsReference = (): string =>
+  libraryReference("sdk/codecs.d.ts", "sdk/streams/api.d.ts");

@@ -1,0 +1,53 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { clientReference, formatDeclarations, streamsReference } from "./library_reference.ts";
+
+Deno.test("formatDeclarations: lists each member on one line, with its comment", () => {
+  const source = `
+/** Hidden. */
+declare const RECORDS: unique symbol;
+
+/**
+ * First line,
+ * second line.
+ */
+export interface Table<K> {
+  /** Joins. */
+  join(
+    other: { readonly key: K },
+  ): void;
+  readonly size: number;
+  readonly [RECORDS]?: K;
+}
+`;
+  assertEquals(formatDeclarations(source).split("\n\n"), [
+    "### Table",
+    "```ts\ninterface Table<K>\n```",
+    "First line, second line.",
+    "- `join(other: { key: K }): void`\\\n  Joins.\n- `size: number`",
+  ]);
+});
+
+const read = (path: string) => Deno.readTextFileSync(new URL(`../../sdk/${path}`, import.meta.url));
+
+for (
+  const [library, generate] of Object.entries({
+    client: clientReference,
+    streams: streamsReference,
+  })
+) {
+  Deno.test(`the ${library} reference has every export and every comment of the published types`, () => {
+    // A file's first line describes the file.
+    const source = [`${library}/api.d.ts`, "codecs.d.ts"].map((path) =>
+      read(path).replace(/.*/, "")
+    ).join("");
+    const reference = generate();
+    const expected = [
+      ...Array.from(source.matchAll(/^export \w+ (\w+)/gm), ([, name]) => `### ${name}\n`),
+      ...Array.from(
+        source.matchAll(/\/\*\* (.*) \*\/\n(?!declare|import|\/\/\/)/g),
+        ([, doc]) => doc,
+      ),
+    ];
+    assertEquals(expected.filter((text) => !reference.includes(text)), []);
+  });
+}
