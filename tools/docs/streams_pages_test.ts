@@ -31,13 +31,15 @@ async function deno(args: string[], programs: typeof PROGRAMS): Promise<string> 
   return new TextDecoder().decode(stdout);
 }
 
-Deno.test("docs/streams: every page type-checks", async () => {
-  const types = new URL("sdk/streams/api.d.ts", ROOT);
+Deno.test("docs/streams and the client guide: every page type-checks", async () => {
   // Users see only the published types.
-  const directive = (line: string) => `// @ts-types="${types}"\n${line}`;
-  const programs = PROGRAMS.map(({ page, source }) => ({
+  const directive = (line: string, library: string) =>
+    `// @ts-types="${new URL(`sdk/${library}/api.d.ts`, ROOT)}"\n${line}`;
+  // One run of the type checker is much cheaper than two.
+  const client = { page: "client.md", source: blocksOf("../develop/client.md", "ts").join("\n") };
+  const programs = [...PROGRAMS, client].map(({ page, source }) => ({
     page,
-    source: source.replace(/^import .* from "takhin\/streams";$/m, directive),
+    source: source.replace(/^import .* from "takhin\/(streams|client)";$/m, directive),
   }));
   await deno(["check"], programs);
 });
