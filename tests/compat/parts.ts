@@ -29,6 +29,7 @@ import { proxy } from "./parts/proxy.ts";
 import { registry } from "./parts/registry.ts";
 import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
+import { mixedGroups } from "./parts/mixed_groups.ts";
 import { shareGroups } from "./parts/share_groups.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
@@ -174,6 +175,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "sdk/streams/state/",
       "tests/compat/streams_library/faults/",
     ],
+  },
+  mixed_groups: {
+    run: mixedGroups,
+    lane: "parallel",
+    seconds: { small: 30, full: 80 },
+    protects: ["client/consumer/", "sdk/client/consumer/", "tests/compat/groups/"],
   },
   "transactional-producer": {
     run: transactionalProducer,

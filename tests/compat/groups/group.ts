@@ -38,8 +38,8 @@ export class Group implements AsyncDisposable {
   constructor(private readonly options: GroupOptions) {}
 
   /** Starts a member. */
-  join(): Member {
-    const { kind, bootstrap, group, topic, directory } = this.options;
+  join(kind: ClientKind = this.options.kind): Member {
+    const { bootstrap, group, topic, directory } = this.options;
     const number = ++this.started;
     const member = new Member(
       number,

@@ -62,3 +62,15 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
   kind("kafka-python", [PYTHON, program("kafka_python_member.py")], "range"),
   kind("kcat", [PYTHON, program("kcat_member.py")], "range", true),
 ];
+
+const takhin = [Deno.execPath(), "run", "--no-check", "--allow-all", program("takhin_member.ts")];
+
+/** For each protocol, `takhin/client` and the clients that share its group. */
+export const MIXED_KINDS: readonly (readonly ClientKind[])[] = [["classic", "range"], [
+  "consumer",
+  "consumer",
+]].map(([protocol, mode]) => [
+  kind("takhin", takhin, protocol, true),
+  kind("java", java, mode),
+  kind("confluent-kafka", confluent, mode),
+]);
