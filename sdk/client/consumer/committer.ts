@@ -1,4 +1,5 @@
 /** Commits offsets, directly or through a producer's transaction. */
+import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
 import { isRetriableError } from "../../../client/cluster.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
@@ -32,6 +33,10 @@ interface Commit {
 
 function positionOf({ partition, offset }: Commit): Position {
   return { ...partition.id, offset };
+}
+
+function offsetOf({ partition: { id, topicId }, offset, leaderEpoch }: Commit): OffsetAndMetadata {
+  return { ...id, offset, topicId, leaderEpoch };
 }
 
 function isCurrent({ partition, progress }: Pick<Commit, "partition" | "progress">): boolean {
@@ -132,11 +137,7 @@ export class Committer implements RecordOwner {
     );
     if (commits.length === 0 || settings.group === null) return;
     for (const { progress, offset } of commits) progress.sent = offset;
-    const offsets = commits.map((commit) => ({
-      ...positionOf(commit),
-      topicId: commit.partition.topicId,
-      leaderEpoch: commit.leaderEpoch,
-    }));
+    const offsets = commits.map(offsetOf);
     const failure = await cluster.withRetries(() =>
       member.commit(offsets).catch((error) => {
         const isFinal = error instanceof KafkaError && this.isOwnershipError(error.errorName);
@@ -184,7 +185,7 @@ export class Committer implements RecordOwner {
           ([progress, offset]) =>
             this.commitAfter(progress, Math.max(offset, progress.committed - 1)),
         );
-        return { offsets: commits.map(positionOf), group: member.groupMetadata };
+        return { offsets: commits.map(offsetOf), group: member.groupMetadata };
       },
       committed: () => {
         this.markCommitted(commits);

@@ -18,6 +18,9 @@ import { RecordIterator } from "./record_iterator.ts";
 
 const DEFAULT_BATCH_SIZE = 500;
 
+/** How long `close` waits for the body of a loop. It is short, because that body may be the caller. */
+const LOOP_WAIT_MS = 500;
+
 type Records<T extends TopicLike> = ReturnType<api.Consumer<T>["records"]>;
 type First<T extends TopicLike, Method extends "run" | "runBatches" | "commit"> = Parameters<
   api.Consumer<T>[Method]
@@ -157,8 +160,13 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
     const consumption = this.#consumption;
     const signal = signalOf("close", options);
     const closed = consumption.close();
-    // The caller may be the body of the loop, so closing cannot wait for it.
-    void this.#iterator?.release();
+    if (this.#iterator !== null) {
+      const timer = consumption.context.clock.schedule(
+        LOOP_WAIT_MS,
+        () => this.#iterator!.release(),
+      );
+      void closed.then(() => timer.cancel());
+    }
     const interrupt = () => consumption.interruption.abort(signal!.reason);
     if (signal?.aborted) interrupt();
     else if (signal !== undefined) void closed.then(onAbort(signal, interrupt));

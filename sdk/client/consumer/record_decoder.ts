@@ -16,6 +16,10 @@ const NO_RAW_HEADERS: AnyRecord["rawHeaders"] = Object.freeze([]);
 /** Up to this length, a loop over ASCII is faster than a call into the runtime. */
 const LOOP_BYTES_MAX = 8;
 
+interface Utf8Slicing {
+  utf8Slice(start: number, end: number): string;
+}
+
 /** Replaces invalid UTF-8. */
 function textAt({ data }: RecordBuffer, start: number, length: number): string {
   const end = start + length;
@@ -24,7 +28,8 @@ function textAt({ data }: RecordBuffer, start: number, length: number): string {
     for (let i = start; i < end && data[i] < 0x80; i++) text += String.fromCharCode(data[i]);
     if (text.length === length) return text;
   }
-  return data.toString(undefined, start, end);
+  // Every supported runtime has this method, which skips the argument handling of `toString`.
+  return (data as unknown as Utf8Slicing).utf8Slice(start, end);
 }
 
 function bytesOf<T>({ cursor }: RecordBuffer, codec: Codec<T>, isKey: boolean): Uint8Array | null {

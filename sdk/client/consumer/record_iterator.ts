@@ -25,6 +25,11 @@ export class RecordIterator implements AsyncIterableIterator<AnyRecord> {
   next(): Promise<Result> {
     const value = this.waiting === 0 ? this.turn?.next() : null;
     if (value) return Promise.resolve({ done: false, value });
+    return this.enqueue();
+  }
+
+  /** Separate from `next`, which would otherwise allocate the scope of these closures for each record. */
+  private enqueue(): Promise<Result> {
     this.waiting++;
     return this.queue.run(() => this.waitForRecord().finally(() => this.waiting--));
   }

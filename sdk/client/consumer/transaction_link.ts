@@ -1,4 +1,5 @@
 /** Connects consumed records to the transaction that commits their offsets. The producer imports only this file. */
+import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
 import type { GroupMetadata } from "../../../client/consumer/consumer.ts";
 import type { Position } from "../api.d.ts";
 
@@ -9,7 +10,7 @@ export interface TransactionLink {
    * before each attempt to send the offsets. Throws a `ClientError` with the code `STALE_RECORDS` if a partition was
    * revoked or repositioned after its records were delivered.
    */
-  prepare(): { readonly offsets: readonly Position[]; readonly group: GroupMetadata };
+  prepare(): { readonly offsets: readonly OffsetAndMetadata[]; readonly group: GroupMetadata };
   committed(): void;
   /** Returns the partitions to their committed offsets. Pass the error that `transaction` rejects with. */
   failed(error: unknown): void;

@@ -71,6 +71,13 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
     assertEquals(await f.committed(), [4]);
   },
 
+  async "close commits the record that a loop is finishing"(f) {
+    await f.fill(1, 9);
+    const consumer = f.consumer();
+    for await (const { offset } of consumer) if (offset === 4) void consumer.close();
+    assertEquals(await f.committed(), [5]);
+  },
+
   async "commits do not move backward"(f) {
     await f.fill(1, 9);
     const consumer = f.consumer();
