@@ -35,7 +35,7 @@ function formatDeclaration({ doc, text }: Declaration): string {
   const declaration = text.replace(/^export /, "");
   const name = /^\w+ (\w+)/.exec(declaration)![1];
   const [, head = declaration, body = ""] =
-    /^((?:interface|class) [^\n]*(?:\n  implements [^\n]*)?) \{\n([^]*)\n\}$/.exec(declaration) ??
+    /^((?:interface|class) [^\n]*(?:\n +implements [^\n]*)?) \{\n([^]*)\n\}$/.exec(declaration) ??
       [];
   const members = declarationsOf(body.replace(/^ {2}/gm, ""))
     .filter(({ text }) => !HIDDEN_MEMBER.test(text));
