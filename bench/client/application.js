@@ -12,7 +12,8 @@ const RECORDS_PER_SAMPLE = 10_000;
 
 const [name, mode, address, topic, ...counts] = process.argv.slice(2);
 const [warmup, records] = counts.map(Number);
-const client = await CLIENTS[name](address, topic, `group-${process.pid}`);
+const clientIn = (group) => CLIENTS[name](address, topic, `${group}-${process.pid}`);
+const client = await clientIn("measured");
 
 function cpuUs() {
   const { user, system } = process.cpuUsage();
@@ -38,15 +39,22 @@ async function produce() {
   return (cpuUs() - startUs) / records;
 }
 
-function consume() {
-  let [count, startUs] = [0, 0];
+function consumeAll(consumers) {
+  let count = 0;
   return new Promise((resolve, reject) =>
-    client[mode]((key, value) => {
+    consumers[mode]((key, value) => {
       if (key.length === 0 || value.length !== VALUE_BYTES) reject(new Error("invalid record"));
-      if (++count === warmup) startUs = cpuUs();
-      else if (count === warmup + records) resolve((cpuUs() - startUs) / records);
+      if (++count === warmup + records) resolve(count);
     }).catch(reject)
   );
+}
+
+/** The warm-up is a separate pass, because a consumer would prefetch measured records during it. */
+async function consume() {
+  await consumeAll(await clientIn("warm-up"));
+  const startUs = cpuUs();
+  const count = await consumeAll(client);
+  return (cpuUs() - startUs) / count;
 }
 
 /** Returns the peak RSS in bytes during the warm-up, and after it. */

@@ -26,9 +26,9 @@ interface Load {
 const LOADS: readonly Load[] = [
   { name: "produce, arrays", mode: "arrays", records: 500_000 },
   { name: "produce, single calls", mode: "calls", records: 20_000 },
-  { name: "consume, iterator", mode: "iterator", records: 1_000_000 },
-  { name: "consume, handler", mode: "handler", records: 1_000_000 },
-  { name: "consume, batches", mode: "batches", records: 1_000_000 },
+  { name: "consume, iterator", mode: "iterator", records: 400_000 },
+  { name: "consume, handler", mode: "handler", records: 400_000 },
+  { name: "consume, batches", mode: "batches", records: 400_000 },
   { name: "slow handler", mode: "slow", records: 10_000_000 },
 ];
 
@@ -38,7 +38,7 @@ const DESCRIPTION =
   }. ` +
   `Records have a string key and a 100-byte string value, in ${PARTITIONS.length} partitions, without compression. ` +
   "Each measurement is the CPU time of all threads of a new process, after a warm-up with the " +
-  "first fifth of the records. The ratio compares Takhin with the better client of the same round.\n\n" +
+  "first fifth of the records, or with a separate pass for a consumer. The ratio compares Takhin with the better client of the same round.\n\n" +
   "- **Produce** is idempotent with `acks=all`. It awaits 1,000 records at a time, as one array or " +
   "as concurrent calls. The other clients do not batch across calls.\n" +
   "- **Consume** reads the same topic in a new group, with automatic commits. KafkaJS has no " +

@@ -3,6 +3,8 @@
  * committed records, commit periodically, and pass each key and value to `handle` as strings.
  */
 const COMMIT_INTERVAL_MS = 1000;
+/** The other clients fetch 1 MiB from each of the three partitions. */
+const FETCH_BYTES = 3 * 1024 * 1024;
 
 /** Only the measured client is loaded. */
 const load = (name) => import(name);
@@ -61,7 +63,12 @@ async function platformatic(address, topic, groupId) {
   const common = { clientId: "bench", bootstrapBrokers: [address] };
   const stream = () =>
     new library.Consumer({ ...common, groupId, deserializers: library.stringDeserializers })
-      .consume({ topics: [topic], mode: "earliest", autocommit: COMMIT_INTERVAL_MS });
+      .consume({
+        topics: [topic],
+        mode: "earliest",
+        autocommit: COMMIT_INTERVAL_MS,
+        maxBytes: FETCH_BYTES,
+      });
   const handler = async (handle) =>
     (await stream()).on("data", ({ key, value }) => handle(key, value));
   return {
