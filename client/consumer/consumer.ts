@@ -394,6 +394,8 @@ export class Consumer implements AsyncDisposable {
 
   private async fetch(deadlineMs: number) {
     await this.findPositions();
+    // A closed fetcher returns immediately, so polling it until the deadline would block the event loop.
+    if (this.mode.kind === "none") return { fetched: [], remainingMs: 0 };
     const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
     const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
     for (const position of outOfRange) {

@@ -8,6 +8,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
+import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -169,6 +170,37 @@ Deno.test("consumer: fencing is reported while a listener is still running", asy
   await test.consumer.join();
   assertEquals([await lost.promise, test.consumer.assignment.size], [[AT], 0]);
   assertEquals(test.broker.requestsOf(ConsumerGroupHeartbeat)[2].memberEpoch, 0);
+});
+
+Deno.test("consumer: closing ends a pending poll", async () => {
+  await using test = start();
+  test.consumer.assign(new Map());
+  const polling = test.consumer.pollBatches(Infinity);
+  await test.consumer[Symbol.asyncDispose]();
+  assertEquals(await polling, []);
+});
+
+Deno.test("consumer: stable offsets are not read from a coordinator that only names itself", async () => {
+  await using current = FakeBroker.listen();
+  await using witness = FakeBroker.listen();
+  await using test = start({ requireStable: true });
+  const brokers = [test.broker, current, witness].map((each, nodeId) => ({
+    ...nodeOf(each),
+    nodeId,
+  }));
+  for (const each of [current, witness]) {
+    each.on(FindCoordinator, () => ({ coordinators: [brokers[1]] }));
+  }
+  for (const [committedOffset, each] of [test.broker, current].entries()) {
+    each.on(
+      OffsetFetch,
+      () => ({ groups: [{ topics: [{ name: "t", partitions: [{ committedOffset }] }] }] }),
+    );
+  }
+  test.broker.on(Metadata, () => ({ brokers, topics: [{ name: "t", topicId, partitions: [{}] }] }));
+  serveLog(test.broker, [0, 0]);
+  test.consumer.assign(new Map([["t", [0]]]));
+  assertEquals((await test.consumer.poll(20_000))[0].record.offset, 1);
 });
 
 Deno.test("cluster client: REBOOTSTRAP_REQUIRED returns to the bootstrap servers", async () => {

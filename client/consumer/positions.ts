@@ -7,6 +7,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import {
   type CommittedOffset,
   committedOffsets,
+  confirmedCoordinator,
   type OffsetAndMetadata,
   partitionName,
 } from "../admin/group_offsets.ts";
@@ -194,7 +195,11 @@ export class Positions {
   private async committed(partitions: TopicPartition[]): Promise<Map<string, CommittedOffset>> {
     const { cluster, groupId, requireStable } = this.options;
     if (groupId === null) return new Map();
-    return await committedOffsets(cluster, groupId, { requireStable, partitions });
+    // A deposed coordinator returns outdated offsets, from which a transactional pipeline would repeat its output.
+    const findCoordinator = requireStable
+      ? () => confirmedCoordinator(cluster, groupId)
+      : undefined;
+    return await committedOffsets(cluster, groupId, { requireStable, partitions, findCoordinator });
   }
 
   private async findStart(
