@@ -104,8 +104,9 @@ interface PartitionQueue {
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
 export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): number {
   if (record instanceof EncodedRecord) return RECORD_OVERHEAD_BYTES + record.fieldBytes;
-  const { key, value, headers } = record;
-  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  const { key, value, asciiValue, headers } = record;
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) +
+    (asciiValue?.length ?? value?.length ?? 0);
   if (headers === undefined) return bytes;
   for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
   return bytes;
@@ -243,7 +244,7 @@ export class Producer implements AsyncDisposable {
   ): PartitionQueue {
     const { topic, batchRecordsMax = Infinity } = this.options;
     if (this.identity === null) throw new Error(`the producer for ${topic} is not running`);
-    const { key, value, headers, timestamp } = record;
+    const { key, value, asciiValue, headers, timestamp } = record;
     const count = this.queues.length;
     const target = partition ?? (key == null ? this.stickyPartition : partitionForKey(key, count));
     const queue = this.queues[target];
@@ -262,6 +263,7 @@ export class Producer implements AsyncDisposable {
     records.push({
       key,
       value,
+      asciiValue,
       headers,
       timestamp,
       original: record,

@@ -149,9 +149,10 @@ export class TransactionRequests {
     }
     const topics = Array.from(Map.groupBy(offsets, ({ topic }) => topic), ([name, same]) => ({
       name,
-      partitions: same.map(({ partition, offset, metadata = "" }) => ({
+      partitions: same.map(({ partition, offset, metadata = "", leaderEpoch }) => ({
         partitionIndex: partition,
         committedOffset: offset,
+        committedLeaderEpoch: leaderEpoch ?? -1,
         committedMetadata: metadata,
       })),
     }));

@@ -5,6 +5,7 @@
  * length and adds a slot, which the sender fills with the source's bytes. This lets the records of
  * a Fetch response go directly from the log to the socket.
  */
+import { writeAscii } from "../../lib/ascii.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { copyRange } from "../../lib/bytes.ts";
 import type { RawTaggedField, RecordsSource } from "../schema/schema.ts";
@@ -203,6 +204,12 @@ export class Writer {
   raw(value: Uint8Array): void {
     const at = this.reserve(value.length);
     this.bytes.set(value, at);
+  }
+
+  /** Like `raw`, for a string of ASCII characters. */
+  ascii(value: string): void {
+    const at = this.reserve(value.length);
+    writeAscii(value, this.bytes, at);
   }
 
   /** Like `raw`, but creates no view for a short range. */

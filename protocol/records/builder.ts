@@ -21,6 +21,8 @@ import { EncodedRecord, type Headers, writeBlob, writeHeaders } from "./encoded_
 export interface RecordInput {
   readonly key?: Uint8Array | null;
   readonly value?: Uint8Array | null;
+  /** Replaces `value`, and saves encoding it into a separate array. */
+  readonly asciiValue?: string;
   /** They must not change while a batch is being built. */
   readonly headers?: Headers;
   /** Unix time in milliseconds, or -1 for none. */
@@ -77,16 +79,28 @@ export class BatchBuilder {
     r.int8(0);
     r.varlong(timestamp - this.baseTimestamp);
     r.varint(this.count);
-    const isEncoded = input instanceof EncodedRecord;
-    if (!isEncoded) {
-      writeBlob(r, input.key ?? null);
-      writeBlob(r, input.value ?? null);
-      this.headers(input.headers ?? []);
-    }
-    this.writer.varint(r.pos + (isEncoded ? input.fieldBytes : 0));
-    this.writer.range(r.bytes, 0, r.pos);
-    if (isEncoded) input.writeFields(this.writer);
+    if (input instanceof EncodedRecord) {
+      this.writer.varint(r.pos + input.fieldBytes);
+      this.writer.range(r.bytes, 0, r.pos);
+      input.writeFields(this.writer);
+    } else this.finishRecord(input);
     this.count++;
+  }
+
+  /** The value bypasses `record`, so that it is copied only once. */
+  private finishRecord({ key = null, value, asciiValue, headers }: RecordInput): void {
+    const { record: r, writer } = this;
+    const valueBytes = asciiValue?.length ?? value?.length ?? -1;
+    writeBlob(r, key);
+    r.varint(valueBytes);
+    const valueStart = r.pos;
+    if (headers == null) r.varint(0);
+    else this.headers(headers);
+    writer.varint(r.pos + Math.max(0, valueBytes));
+    writer.range(r.bytes, 0, valueStart);
+    if (asciiValue !== undefined) writer.ascii(asciiValue);
+    else if (value != null) writer.raw(value);
+    writer.range(r.bytes, valueStart, r.pos);
   }
 
   /** Consecutive records often share one array of headers, which is then encoded only twice. */

@@ -1,6 +1,7 @@
 /** Validates and encodes the records of one topic. The results share no memory with the caller's objects. */
 import { estimateRecordSize } from "../../../client/producer/producer.ts";
 import { withoutSchemaId } from "../../../client/schema_registry/wire_format.ts";
+import { isAscii } from "../../../lib/ascii.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { Headers } from "../../../protocol/records/encoded_record.ts";
 import type { Codec } from "../../codecs.d.ts";
@@ -87,14 +88,21 @@ function replacesSchemaId(codec: Codec<unknown>): boolean {
 export class RecordEncoder {
   private readonly encodeKey: (data: unknown) => Uint8Array;
   private readonly encodeValue: (data: unknown) => Uint8Array;
+  private readonly hasStringValues: boolean;
   private readonly replacesKeyId: boolean;
   private readonly replacesValueId: boolean;
 
   constructor(private readonly topic: string, key: Codec<unknown>, value: Codec<unknown>) {
     this.encodeKey = encoderOf(key);
     this.encodeValue = encoderOf(value);
+    this.hasStringValues = value.encode === builtIn.string.encode;
     this.replacesKeyId = replacesSchemaId(key);
     this.replacesValueId = replacesSchemaId(value);
+  }
+
+  /** Returns the value if it needs no encoding. */
+  asciiValue(data: unknown): string | undefined {
+    return this.hasStringValues && typeof data === "string" && isAscii(data) ? data : undefined;
   }
 
   /** Throws `TypeError` if the codec rejects the data. */

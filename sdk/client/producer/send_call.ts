@@ -66,9 +66,11 @@ export class SendCall {
       const index = this.encodedCount++;
       const input = this.inputs[index];
       requireRecord(input);
+      const asciiValue = encoder.asciiValue(input.value);
       const record: OutgoingRecord = {
         key: encoder.encode("key", input.key),
-        value: encoder.encode("value", input.value),
+        value: asciiValue === undefined ? encoder.encode("value", input.value) : null,
+        asciiValue,
         headers: encoder.headers(input.headers),
         timestamp: input.timestamp ?? this.timestamp,
         requestedPartition: input.partition,
