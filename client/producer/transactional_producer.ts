@@ -250,7 +250,9 @@ export class TransactionalProducer {
         } catch (error) {
           if (!(error instanceof KafkaError) || isRetriableError(error)) throw error;
           // The transaction has already ended. The epoch bump shows whether the producer was fenced.
-          if (clock.monotonic() - this.startMs >= this.timeoutMs) {
+          // Before version 2, a successor's abort resembles a timeout unless this transaction had started.
+          const isDistinguishable = requests.isImplicit || this.hasWritten;
+          if (isDistinguishable && clock.monotonic() - this.startMs >= this.timeoutMs) {
             this.identity = await requests.identityAfterTimeout(this.identity);
           }
         }

@@ -93,6 +93,8 @@ export class TransactionCall {
       if (link !== null) {
         const { offsets, group } = link.prepare();
         await this.step(() => producer.sendOffsets(offsets, group));
+        // The coordinator removes the pending offsets of a topic that is deleted after this check.
+        await this.step(() => session.requireSameTopics(offsets));
       }
       await this.step(() => {
         this.outcome = "unknown";

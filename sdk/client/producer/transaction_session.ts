@@ -1,5 +1,7 @@
 /** The state that outlasts a transaction: the producer's epoch, and the topics that are known to exist. */
+import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
+import { topicLayouts } from "../../../client/consumer/topic_layouts.ts";
 import { currentTopic, METADATA_AGE_MS_MAX } from "../../../client/producer/topic_sender.ts";
 import {
   type ProducerRecord,
@@ -63,6 +65,20 @@ export class TransactionSession {
       }
     }
     throw this.fencing;
+  }
+
+  /** Offsets are committed by topic name, so those of a deleted topic would skip the records of its successor. */
+  async requireSameTopics(offsets: readonly OffsetAndMetadata[]): Promise<void> {
+    const { cluster } = this;
+    const identified = offsets.filter(({ topicId }) => topicId !== undefined);
+    if (identified.length === 0) return;
+    const names = [...new Set(identified.map(({ topic }) => topic))];
+    const layouts = await cluster.withRetries(() => topicLayouts(cluster, names, "throw"));
+    const stale = identified.find(({ topic, topicId }) => topicId !== layouts.get(topic)?.topicId);
+    if (stale === undefined) return;
+    const message =
+      `Topic ${stale.topic} was deleted after the records were consumed: continue with the next records`;
+    throw new ClientError("STALE_RECORDS", message, detailsOf("failed", true, undefined));
   }
 
   /** Refreshes old metadata, and requests the creation of missing topics. */

@@ -46,6 +46,18 @@ const CASES: Record<string, (fixture: ProducerFixture, name: string) => Promise<
     assertEquals(await committedValues(cluster, name), numbers(50).flatMap((each) => [each, each]));
   },
 
+  "encodes strings as strict UTF-8": async ({ cluster, create }, name) => {
+    await using producer = create();
+    const values = ["", null, "\0\x7f", "\x80", "é", "日本😀", "a".repeat(70_000), "b"];
+    await producer.send(name, values.map((value) => ({ key: value, value, headers: { value } })));
+    const written = await committedRecords(cluster, name);
+    assertEquals(
+      written.map(({ key, value, headers }) => [key, value, headers[0][1]]),
+      values.map((each) => [each, each, each]),
+    );
+    await assertRejects(() => producer.send(name, { value: "\ud800" }), TypeError, "surrogate");
+  },
+
   "binds a codec again after a failure": async ({ create }, name) => {
     await using producer = create();
     let binds = 0;

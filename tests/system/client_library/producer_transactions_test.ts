@@ -1,13 +1,15 @@
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
+import { Consumer } from "../../../sdk/client/mod.ts";
 import {
   CLIENT_ID,
   failureOf,
   type ProducerFixture,
   startProducerFixture,
 } from "../../support/client/producer_fixture.ts";
-import { committedValues } from "../../support/client/topic_contents.ts";
+import { committedValues, produceValues } from "../../support/client/topic_contents.ts";
 
 const CASES: Record<string, (fixture: ProducerFixture, name: string) => Promise<void>> = {
   "runs concurrent calls in order, and aborts the one that throws": async (
@@ -104,6 +106,32 @@ const CASES: Record<string, (fixture: ProducerFixture, name: string) => Promise<
     hold.release();
     assertEquals((await failure).slice(1), ["failed", true]);
     assertEquals(await producer.transaction(() => "usable"), "usable");
+  },
+
+  "commits consumed offsets, but not after an earlier failure or a re-creation": async (
+    { admin, bootstrapServers, cluster, create },
+    name,
+  ) => {
+    await admin.createTopic(name);
+    await produceValues(cluster, name, ["a", "b"]);
+    await using producer = create({ transactionalId: name });
+    await using consumer = new Consumer({
+      bootstrapServers,
+      topics: [name],
+      group: name,
+      autoCommit: false,
+    });
+    const records = consumer.records();
+    const next = async () => ({ consumed: [(await records.next()).value] });
+    const [first, second] = [await next(), await next()];
+    const failing = producer.transaction(() => Promise.reject(new SyntaxError()), first);
+    const following = failureOf(producer.transaction(() => {}, second));
+    await assertRejects(() => failing, SyntaxError);
+    assertEquals((await following)[0], "STALE_RECORDS");
+    await producer.transaction(() => {}, await next());
+    await waitUntil(async () => (await admin.groupOffsets(name))[0].offset === 1);
+    const recreate = () => admin.deleteTopic(name).then(() => admin.createTopic(name));
+    assertEquals((await failureOf(producer.transaction(recreate, await next())))[1], "failed");
   },
 
   "a fenced producer never fences its successor": async ({ cluster, create }, name) => {
