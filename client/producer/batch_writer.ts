@@ -18,23 +18,25 @@ export const PRODUCE_TIMEOUT_MS = 30_000;
 const scratch = new Writer();
 const SCRATCH_BYTES_MAX = 2 * 1024 * 1024;
 
-/** The buffer of a batch that is no longer in flight. It is reused for the same reason. */
-let spare: ArrayBufferLike | null = null;
+/** The buffers of batches that are no longer in flight. They are reused for the same reason. */
+const spares: ArrayBufferLike[] = [];
+const SPARES_MAX = 64;
+let spareBytes = 0;
 
 /** The headroom lets the buffer also hold the following batches, whose sizes vary slightly. */
 const HEADROOM = 1.125;
 
 function allocateBatch(length: number): Uint8Array {
-  const isReused = spare !== null && length <= spare.byteLength;
-  if (!isReused) return new Uint8Array(Math.ceil(length * HEADROOM)).subarray(0, length);
-  const batch = new Uint8Array(spare!, 0, length);
-  spare = null;
-  return batch;
+  const spare = spares.pop();
+  spareBytes -= spare?.byteLength ?? 0;
+  if (spare !== undefined && length <= spare.byteLength) return new Uint8Array(spare, 0, length);
+  return new Uint8Array(Math.ceil(length * HEADROOM)).subarray(0, length);
 }
 
 function keepAsSpare(buffer: ArrayBufferLike): void {
-  const { byteLength } = buffer;
-  if (byteLength > (spare?.byteLength ?? 0) && byteLength <= SCRATCH_BYTES_MAX) spare = buffer;
+  if (spares.length === SPARES_MAX || spareBytes + buffer.byteLength > SCRATCH_BYTES_MAX) return;
+  spares.push(buffer);
+  spareBytes += buffer.byteLength;
 }
 
 /** After these errors, the batch may succeed if it is split. */

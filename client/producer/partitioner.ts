@@ -1,4 +1,9 @@
 /** Chooses the partition for a keyed record, as Kafka's Java producer does. */
+import { writeAscii } from "../../lib/ascii.ts";
+import type { RecordInput } from "../../protocol/records/builder.ts";
+import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
+
+const scratch = new Uint8Array(1024);
 
 /** The 32-bit murmur2 hash with the seed that Kafka uses. */
 export function murmur2(bytes: Uint8Array, start = 0, end = bytes.length): number {
@@ -23,6 +28,16 @@ export function murmur2(bytes: Uint8Array, start = 0, end = bytes.length): numbe
   }
   hash = Math.imul(hash ^ (hash >>> 13), m);
   return hash ^ (hash >>> 15);
+}
+
+/** Returns null if the record has no key. */
+export function hashKey(record: RecordInput): number | null {
+  if (record instanceof EncodedRecord) return record.hashKey(murmur2);
+  const { key, asciiKey } = record;
+  if (asciiKey === undefined) return key == null ? null : murmur2(key);
+  const bytes = asciiKey.length <= scratch.length ? scratch : new Uint8Array(asciiKey.length);
+  writeAscii(asciiKey, bytes, 0);
+  return murmur2(bytes, 0, asciiKey.length);
 }
 
 export function partitionForKey(key: Uint8Array, partitions: number): number {

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { murmur2, partitionForKey } from "./partitioner.ts";
+import { hashKey, murmur2, partitionForKey } from "./partitioner.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -39,5 +39,12 @@ Deno.test("murmur2: a range has the same hash as a copy of it", () => {
   const bytes = Uint8Array.from({ length: 16 }, (_, i) => i * 17);
   for (let end = 3; end < bytes.length; end++) {
     assertEquals(murmur2(bytes, 3, end), murmur2(bytes.slice(3, end)));
+  }
+});
+
+Deno.test("hashKey: an ASCII key has the same hash as its bytes", () => {
+  for (const length of [2000, 1024, 25, 24, 3, 0]) {
+    const asciiKey = "".padEnd(length, `key-${length}`);
+    assertEquals(hashKey({ asciiKey, timestamp: 0 }), murmur2(new TextEncoder().encode(asciiKey)));
   }
 });

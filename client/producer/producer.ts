@@ -13,7 +13,7 @@ import {
   PRODUCER_STATE_ERRORS,
 } from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
-import { partitionForKey } from "./partitioner.ts";
+import { hashKey, partitionForHash } from "./partitioner.ts";
 import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.ts";
 import {
   BatchCanceledError,
@@ -104,8 +104,8 @@ interface PartitionQueue {
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
 export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): number {
   if (record instanceof EncodedRecord) return RECORD_OVERHEAD_BYTES + record.fieldBytes;
-  const { key, value, asciiValue, headers } = record;
-  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) +
+  const { key, asciiKey, value, asciiValue, headers } = record;
+  let bytes = RECORD_OVERHEAD_BYTES + (asciiKey?.length ?? key?.length ?? 0) +
     (asciiValue?.length ?? value?.length ?? 0);
   if (headers === undefined) return bytes;
   for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
@@ -244,9 +244,11 @@ export class Producer implements AsyncDisposable {
   ): PartitionQueue {
     const { topic, batchRecordsMax = Infinity } = this.options;
     if (this.identity === null) throw new Error(`the producer for ${topic} is not running`);
-    const { key, value, asciiValue, headers, timestamp } = record;
+    const { key, asciiKey, value, asciiValue, headers, timestamp } = record;
     const count = this.queues.length;
-    const target = partition ?? (key == null ? this.stickyPartition : partitionForKey(key, count));
+    const hash = partition == null ? hashKey(record) : null;
+    const target = partition ??
+      (hash === null ? this.stickyPartition : partitionForHash(hash, count));
     const queue = this.queues[target];
     if (queue === undefined) {
       throw new RangeError(`Invalid partition ${target}: topic ${topic} has ${count} partitions`);
@@ -262,6 +264,7 @@ export class Producer implements AsyncDisposable {
     const { records } = batch;
     records.push({
       key,
+      asciiKey,
       value,
       asciiValue,
       headers,

@@ -1,10 +1,9 @@
 /** Assigns the records of any topics to partitions, and splits them into batches. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
 import type { ClusterClient } from "../cluster.ts";
 import type { TopicPartition } from "../consumer/fetch.ts";
-import { murmur2, partitionForHash } from "./partitioner.ts";
+import { hashKey, partitionForHash } from "./partitioner.ts";
 import { BATCH_BYTES_MAX, estimateRecordSize } from "./producer.ts";
 
 /** Partition counts are refreshed this often, so that added partitions are used (`metadata.max.age.ms`). */
@@ -20,11 +19,6 @@ export interface RoutedRecords<R> extends TopicPartition {
   readonly batches: R[][];
   /** The estimated size of the last batch. */
   bytes: number;
-}
-
-function hashKey(record: RecordInput): number | null {
-  if (record instanceof EncodedRecord) return record.hashKey(murmur2);
-  return record.key == null ? null : murmur2(record.key);
 }
 
 function defaultPartition(record: RecordInput, calls: number, count: number): number {

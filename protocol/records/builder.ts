@@ -21,7 +21,8 @@ import { EncodedRecord, type Headers, writeBlob, writeHeaders } from "./encoded_
 export interface RecordInput {
   readonly key?: Uint8Array | null;
   readonly value?: Uint8Array | null;
-  /** Replaces `value`, and saves encoding it into a separate array. */
+  /** These replace `key` and `value`, and save encoding a string into a separate array. */
+  readonly asciiKey?: string;
   readonly asciiValue?: string;
   /** They must not change while a batch is being built. */
   readonly headers?: Headers;
@@ -88,10 +89,14 @@ export class BatchBuilder {
   }
 
   /** The value bypasses `record`, so that it is copied only once. */
-  private finishRecord({ key = null, value, asciiValue, headers }: RecordInput): void {
+  private finishRecord({ key = null, asciiKey, value, asciiValue, headers }: RecordInput): void {
     const { record: r, writer } = this;
     const valueBytes = asciiValue?.length ?? value?.length ?? -1;
-    writeBlob(r, key);
+    if (asciiKey === undefined) writeBlob(r, key);
+    else {
+      r.varint(asciiKey.length);
+      r.ascii(asciiKey);
+    }
     r.varint(valueBytes);
     const valueStart = r.pos;
     if (headers == null) r.varint(0);

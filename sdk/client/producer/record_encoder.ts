@@ -8,10 +8,10 @@ import type { Codec } from "../../codecs.d.ts";
 import { codec as builtIn } from "../../codecs/codecs.ts";
 import { describe } from "../../codecs/describe.ts";
 import { pooledEncoder } from "../../codecs/pooled_encoders.ts";
+import { usesSchemaIds } from "../../codecs/registry/schema_id_headers.ts";
 import { encodeUtf8 } from "../../codecs/utf8.ts";
 import { allocate, pooledCopy } from "../../runtime/bytes.ts";
 import { messageOf } from "../../runtime/thrown.ts";
-import { usesSchemaIds } from "../../streams/model/schema_ids.ts";
 import type { ProducerRecord } from "../api.d.ts";
 
 export type AnyRecord = ProducerRecord<unknown, unknown>;
@@ -88,6 +88,7 @@ function replacesSchemaId(codec: Codec<unknown>): boolean {
 export class RecordEncoder {
   private readonly encodeKey: (data: unknown) => Uint8Array;
   private readonly encodeValue: (data: unknown) => Uint8Array;
+  private readonly hasStringKeys: boolean;
   private readonly hasStringValues: boolean;
   private readonly replacesKeyId: boolean;
   private readonly replacesValueId: boolean;
@@ -95,9 +96,15 @@ export class RecordEncoder {
   constructor(private readonly topic: string, key: Codec<unknown>, value: Codec<unknown>) {
     this.encodeKey = encoderOf(key);
     this.encodeValue = encoderOf(value);
+    this.hasStringKeys = key.encode === builtIn.string.encode;
     this.hasStringValues = value.encode === builtIn.string.encode;
     this.replacesKeyId = replacesSchemaId(key);
     this.replacesValueId = replacesSchemaId(value);
+  }
+
+  /** Returns the key if it needs no encoding. */
+  asciiKey(data: unknown): string | undefined {
+    return this.hasStringKeys && typeof data === "string" && isAscii(data) ? data : undefined;
   }
 
   /** Returns the value if it needs no encoding. */

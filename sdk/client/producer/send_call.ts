@@ -66,9 +66,11 @@ export class SendCall {
       const index = this.encodedCount++;
       const input = this.inputs[index];
       requireRecord(input);
+      const asciiKey = encoder.asciiKey(input.key);
       const asciiValue = encoder.asciiValue(input.value);
       const record: OutgoingRecord = {
-        key: encoder.encode("key", input.key),
+        key: asciiKey === undefined ? encoder.encode("key", input.key) : null,
+        asciiKey,
         value: asciiValue === undefined ? encoder.encode("value", input.value) : null,
         asciiValue,
         headers: encoder.headers(input.headers),

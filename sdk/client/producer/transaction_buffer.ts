@@ -73,11 +73,13 @@ export class TransactionBuffer {
     const nowMs = sink.clock.now();
     for (const input of inputs) {
       requireRecord(input);
+      const asciiKey = encoder.asciiKey(input.key);
       const asciiValue = encoder.asciiValue(input.value);
       const record: ProducerRecord = {
         topic: destination.topic.name,
         partition: input.partition,
-        key: encoder.encode("key", input.key),
+        key: asciiKey === undefined ? encoder.encode("key", input.key) : null,
+        asciiKey,
         value: asciiValue === undefined ? encoder.encode("value", input.value) : null,
         asciiValue,
         headers: encoder.headers(input.headers),

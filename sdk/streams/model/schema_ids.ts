@@ -3,16 +3,12 @@
  * forward headers, so on an output record with other bytes it would make consumers decode garbage.
  */
 import { schemaIdHeader, withoutSchemaId } from "../../../client/schema_registry/wire_format.ts";
+import { usesSchemaIds } from "../../codecs/registry/schema_id_headers.ts";
 import type { Codec } from "../api.d.ts";
 import type { RawHeaders } from "./plan.ts";
 
 /** The decoded key or value that a forwarded header arrived with. */
 const origins = new WeakMap<Uint8Array, { readonly data: unknown; readonly format: string }>();
-
-/** A wrapper of a registry codec may have any format, but it needs `load`. */
-export function usesSchemaIds({ format, load }: Codec<unknown>): boolean {
-  return load !== undefined || format.startsWith("registry-");
-}
 
 /** Returns the headers of a record whose key or value was decoded to `data`. */
 export function inputHeaders(
