@@ -159,7 +159,10 @@ export class TransactionRequests {
     const { memberId = "", epoch = -1 } = member ?? {};
     const request = { ...fields, memberId, generationIdOrMemberEpoch: epoch, topics };
     const versionMax = this.versionMax("txnOffsetCommit") ?? TOPIC_NAMES_VERSION_MAX;
+    let attempts = 0;
     await cluster.withRetries(async () => {
+      // Unless the epoch changes, a delayed attempt could move the offsets of a later transaction back.
+      if (++attempts > 1 && !this.isImplicit) identity.isInvalid = true;
       const response = await cluster.sendToCoordinator(
         groupId,
         TxnOffsetCommit,

@@ -77,8 +77,9 @@ export class TransactionCall {
 
   /** The timeout of the first step counts from the monotonic time `sinceMs`. */
   async execute<R>(run: (transaction: Transaction) => Promise<R>, sinceMs: number): Promise<R> {
-    const { link, environment: { session, settings } } = this;
+    const { link, environment: { context, session, settings } } = this;
     const producer = this.producer = await this.step(() => session.open(), sinceMs);
+    const dueMs = context.clock.monotonic() + settings.transactionTimeoutMs;
     try {
       this.buffer.throwIfFailed();
       link?.prepare();
@@ -102,7 +103,7 @@ export class TransactionCall {
       });
       return result;
     } catch (error) {
-      throw await this.abort(error);
+      throw await this.abort(error, context.clock.monotonic() >= dueMs);
     }
   }
 
@@ -144,7 +145,7 @@ export class TransactionCall {
   }
 
   /** Returns the error to report. Only the attempt to get a new epoch distinguishes fencing from a timeout. */
-  private async abort(error: unknown): Promise<unknown> {
+  private async abort(error: unknown, isOverdue: boolean): Promise<unknown> {
     const { context, session } = this.environment;
     const isOwn = error === this.stepError;
     const mayWait = !this.hasTimedOut;
@@ -157,6 +158,7 @@ export class TransactionCall {
     if (session.fencing !== null) return session.fencing;
     if (isRecovered && error.code === "PRODUCER_FENCED") return this.expiryError(error);
     if (!TRANSIENT_CODES.includes(error.code)) return error;
+    if (isOverdue) return this.expiryError(error);
     return new ClientError(error.code, error.message, detailsOf("failed", true, error.cause));
   }
 

@@ -104,7 +104,7 @@ const CASES: Record<string, (fixture: ProducerFixture, name: string) => Promise<
     await hold.reached;
     assertEquals(await committedValues(cluster, name), []);
     hold.release();
-    assertEquals((await failure).slice(1), ["failed", true]);
+    assertEquals(await failure, ["TIMED_OUT", "failed", true]);
     assertEquals(await producer.transaction(() => "usable"), "usable");
   },
 
