@@ -75,6 +75,11 @@ export class Consumption {
 
   private async fetchContinuously(): Promise<void> {
     const { member, scheduler, context, settings: { topics, partitions } } = this;
+    // Later outages are retried without a limit, but an incorrect address or CA must not look like an empty topic.
+    await context.call("Connecting", {
+      start: () => this.cluster.withRetries(() => this.cluster.metadata([])),
+      abandon: () => "failed",
+    });
     await this.assignment.prepare();
     if (scheduler.isStopped) return;
     if (partitions === undefined) member.subscribe(topics.map(({ name }) => name));

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { FetchedPartition } from "../../../client/consumer/fetcher.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import type { ConsumerOptions, ConsumerRecord } from "../../../sdk/client/api.d.ts";
 import {
   Admin,
