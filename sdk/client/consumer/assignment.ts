@@ -55,7 +55,7 @@ export class Assignment {
       }
       const start = async () => {
         for (const [i, { offset }] of added.entries()) {
-          if (offset !== undefined) await this.moveTo(partitions[i], offset);
+          if (offset !== undefined) await this.moveTo(partitions[i], offset, false);
         }
         if (settings.from === "end") await this.startAtLatest(partitions);
         const ids = this.publish("assigned", partitions);
@@ -83,7 +83,7 @@ export class Assignment {
       // A seek would hide that the topic was re-created.
       if (earlier !== undefined && earlier !== partition.topicId) continue;
       const offset = latest?.topicId === partition.topicId ? latest?.offsets.get(id.partition) : 0;
-      await this.moveTo(partition, offset ?? 0);
+      await this.moveTo(partition, offset ?? 0, true);
     }
     await committer.commitIfOwned(fresh);
   }
@@ -175,13 +175,17 @@ export class Assignment {
       if (scheduler.find(id) !== partition || partition.isLost) {
         throw notAssignedError(partition.name);
       }
-      await this.moveTo(partition, offset);
+      await this.moveTo(partition, offset, typeof to !== "number");
     });
   }
 
-  private moveTo(partition: Partition, offset: number): Promise<void> {
+  private moveTo(partition: Partition, offset: number, isInLog: boolean): Promise<void> {
+    const { processed, sent, committed } = partition.progress;
     partition.move();
-    partition.sought = partition.progress.processed = offset;
+    partition.sought = partition.progress.target = offset;
+    partition.progress.processed = isInLog
+      ? offset
+      : Math.min(offset, Math.max(processed, sent, committed));
     return this.consumption.member.seek(partition.id.topic, partition.id.partition, { offset });
   }
 

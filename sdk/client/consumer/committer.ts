@@ -96,6 +96,7 @@ export class Committer implements RecordOwner {
   /** Fails if a partition was lost before its processed records were committed. */
   async commitAll(): Promise<void> {
     const partitions = [...this.consumption.scheduler.partitions.values()];
+    for (const { progress } of partitions) progress.acceptTarget();
     await this.commitProcessed(partitions);
     const lost = partitions.find(({ isLost, progress }) =>
       isLost && progress.processed > progress.committed
@@ -214,7 +215,7 @@ export class Committer implements RecordOwner {
       // An earlier transaction or commit can still move the committed offset.
       await scheduler.until(() => partition.openTransactions === 0);
       await this.commitProcessed([]);
-      const isCommitted = partition.sought === UNKNOWN || failed.committed !== UNKNOWN ||
+      const isCommitted = partition.sought === UNKNOWN || failed.committed >= partition.sought ||
         (inDoubt !== undefined && (await member.committed()).get(name)?.offset === inDoubt);
       if (this.ownerOf(progress) === null) return;
       if (!isCommitted) {

@@ -12,11 +12,17 @@ export class Progress implements Origin {
   epoch = UNKNOWN;
   /** The offset of the last processed record. */
   lastProcessed = UNKNOWN;
+  /** The target of a seek. It may be out of range, so it counts as processed only after a fetch or `commit`. */
+  target = UNKNOWN;
   committed = UNKNOWN;
   /** The highest offset of a commit that was sent, which may have taken effect. */
   sent = UNKNOWN;
 
   constructor(readonly owner: RecordOwner, readonly name: string) {}
+
+  acceptTarget(): void {
+    this.processed = Math.max(this.processed, this.target);
+  }
 }
 
 export class Partition {
@@ -105,7 +111,7 @@ export class Partition {
   markCommitted(progress: Progress, offset: number): void {
     progress.committed = Math.max(progress.committed, offset);
     if (progress !== this.progress) return;
-    this.sought = UNKNOWN;
+    if (offset >= this.sought) this.sought = UNKNOWN;
     this.skipped = this.skipped.filter(({ last }) => last >= offset);
   }
 }

@@ -153,6 +153,7 @@ export class Scheduler {
         !buffer.append(fetched.offset, fetched.batches, (end) => this.member.advance(fetched, end))
       ) continue;
       partition.topicId = fetched.topicId;
+      partition.progress.acceptTarget();
       this.update(partition);
       if (isFull(partition)) filled.push(partition);
     }

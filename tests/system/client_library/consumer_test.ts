@@ -195,7 +195,11 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
   async "an offset past the end is reported and not committed"(f) {
     await f.fill(1, 3);
     await f.admin.alterGroupOffsets(f.name, [{ topic: f.name, partition: 0, offset: 1 }]);
-    const consumer = f.consumer({ partitions: [{ topic: f.name, partition: 0, offset: 9 }] });
+    const consumer = f.consumer({
+      partitions: [{ topic: f.name, partition: 0, offset: 9 }],
+      // An automatic commit is due before the first fetch.
+      onAssigned: () => sleep(1_200),
+    });
     const { code } = await assertRejects(() => consumer.run(() => {}), ClientError);
     assertEquals([code, await f.committed()], ["POSITION_LOST", [1]]);
   },
