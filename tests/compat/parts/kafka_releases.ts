@@ -12,11 +12,9 @@ import {
   type Target,
   writeCommandInputs,
 } from "../../support/client/client_commands.ts";
-import { KAFKA_MAIN, releaseJavaCommand } from "../../support/processes/kafka.ts";
-import { createSite, writeProperties } from "../../support/processes/node_site.ts";
+import { createSite } from "../../support/processes/node_site.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { startKafka, startKafkaRelease } from "../../support/processes/running_node.ts";
-import { RunningProgram } from "../../support/processes/running_program.ts";
 import { spawn } from "../../support/processes/spawn.ts";
 import { takhinInvocation } from "../../support/processes/takhin.ts";
 import { APPLICATION_CONFIGS } from "../../support/streams/application_fixture.ts";
@@ -24,11 +22,10 @@ import { countAcrossRestart } from "../../support/streams/restart_case.ts";
 import { installKafkaRelease } from "../install/mod.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
+import { ZOOKEEPER_RELEASE, ZooKeeperSite } from "../zookeeper_mode.ts";
 
-const ZOOKEEPER_RELEASE = "2.8.2";
 const KRAFT_RELEASE = "3.9.1";
 const CURRENT_RELEASE = "4.4";
-const HEAP_MIB = 512;
 const CONFIGS = { ...APPLICATION_CONFIGS, "super.users": "User:ANONYMOUS" };
 
 const run: Runner = async (...args) => {
@@ -112,37 +109,19 @@ async function checkMessageFormats(target: Target): Promise<void> {
 /** The clients connect to the second broker, because it does not forward requests to the controller. */
 async function checkZooKeeperMode(report: Report): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("kafka_releases/zookeeper"));
-  const start = (name: string, main: string, configs: Record<string, string>, ready: RegExp) => {
-    const config = writeProperties(`${directory}/${name}.properties`, configs);
-    const command = [...releaseJavaCommand(ZOOKEEPER_RELEASE, HEAP_MIB, "info"), main, config];
-    return new RunningProgram(name, command, { logPath: `${config}.log` }).ready(ready);
-  };
-  const ports = [freePort(), freePort(), freePort()];
-  await using _zooKeeper = await start(
-    "zookeeper",
-    "org.apache.zookeeper.server.ZooKeeperServerMain",
-    {
-      "dataDir": `${directory}/zookeeper`,
-      "clientPortAddress": HOST,
-      "clientPort": String(ports[0]),
-      "admin.enableServer": "false",
-    },
-    /binding to port/,
-  );
+  const site = new ZooKeeperSite(directory);
+  const addresses = [1, 2].map(() => `${HOST}:${freePort()}`);
+  await using _zooKeeper = await site.startZooKeeper();
   const startBroker = (id: number) =>
-    start(`broker-${id}`, KAFKA_MAIN, {
+    site.startBroker(id, addresses[id - 1], {
       ...CONFIGS,
-      "broker.id": String(id),
-      "listeners": `PLAINTEXT://${HOST}:${ports[id]}`,
-      "log.dirs": `${directory}/broker-${id}`,
-      "zookeeper.connect": `${HOST}:${ports[0]}`,
       "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
       "offsets.topic.replication.factor": "2",
       "transaction.state.log.replication.factor": "2",
-    }, /KafkaServer id=\d+\] started/);
+    });
   await using first = await startBroker(1);
   await using _second = await startBroker(2);
-  const target = { bootstrap: `${HOST}:${ports[2]}`, release: ZOOKEEPER_RELEASE, directory };
+  const target = { bootstrap: addresses[1], release: ZOOKEEPER_RELEASE, directory };
   await checkClients(report, target);
   await report.check("message formats v0, v1 and v2 in one log", () => checkMessageFormats(target));
   await checkCommands(report, target, [["cluster rebalance --replication-factor 2", /./]]);

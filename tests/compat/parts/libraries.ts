@@ -1,6 +1,6 @@
 /**
- * `libraries`: installs the result of `npm pack` in an empty directory, and uses `takhin/queue` and `takhin/streams`
- * on Node.js 20, Bun and Deno, against Takhin and Apache Kafka.
+ * `libraries`: installs the result of `npm pack` in an empty directory, and uses `takhin/client`, `takhin/queue` and
+ * `takhin/streams` on Node.js 20, Bun and Deno, against Takhin and Apache Kafka.
  */
 import { systemClock } from "../../../lib/async/clock.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -9,11 +9,14 @@ import { unsecuredToken } from "../../../security/sasl/token_source.ts";
 import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
+import { installKafkaRelease } from "../install/mod.ts";
+import { checkClientSuite, checkClientTypes } from "../libraries/client.ts";
 import { InstalledProject, RUNTIMES } from "../libraries/installed_project.ts";
 import { checkQueueTypes, runQueueExample } from "../libraries/queue.ts";
 import { checkStreamsTypes, runFirstExample, runLiveExample } from "../libraries/streams.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
+import { ZOOKEEPER_RELEASE, ZooKeeperSite } from "../zookeeper_mode.ts";
 
 const MODULES = "org.apache.kafka.common.security";
 const DAY_S = 24 * 60 * 60;
@@ -44,6 +47,8 @@ async function createSecuredSite(directory: string, extra: Readonly<Record<strin
     ])),
     "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config":
       `${MODULES}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="b";`,
+    "group.consumer.heartbeat.interval.ms": "500",
+    "group.consumer.min.heartbeat.interval.ms": "500",
     "group.share.min.record.lock.duration.ms": "1000",
     "offsets.topic.num.partitions": "1",
     "share.coordinator.state.topic.num.partitions": "1",
@@ -72,6 +77,7 @@ async function checkWithoutBroker(report: Report, project: InstalledProject): Pr
     );
   }
   await report.check("lmdb and zod install", () => project.addOptionalPackages());
+  await report.check("client: the types pass tsc and deno check", () => checkClientTypes(project));
   await report.check(
     "queue: the types and the guide's example pass tsc",
     () => checkQueueTypes(project),
@@ -88,6 +94,7 @@ async function checkScenarios(
   broker: string,
   settings: object,
 ): Promise<void> {
+  await checkClientSuite(report, project, broker, settings);
   for (const runtime of RUNTIMES) {
     await report.check(
       `${runtime} with ${broker}: queue retries, codecs, renewal, stopping, TLS and SASL`,
@@ -100,28 +107,52 @@ async function checkScenarios(
   }
 }
 
-async function checkWithTakhin(
+async function checkExamples(
   report: Report,
   project: InstalledProject,
-  directory: string,
+  bootstrap: string,
 ): Promise<void> {
-  const registry = `${HOST}:${freePort()}`;
-  const { site, settings } = await createSecuredSite(directory, {
-    "initial.users": "alice:alice-secret",
-    "takhin.registry.address": registry,
-  });
-  await using _node = await startTakhin(site);
-  await checkScenarios(report, project, "Takhin", { ...settings, registry: `http://${registry}` });
   for (const runtime of report.sample(RUNTIMES, 1, (name) => `the guides' examples on ${name}`)) {
     await report.check(
       `${runtime} with Takhin: the queue guide's example`,
-      () => runQueueExample(project, runtime, settings.plain),
+      () => runQueueExample(project, runtime, bootstrap),
     );
     await report.check(
       `${runtime} with Takhin: the streams guide's live example, until SIGTERM`,
-      () => runLiveExample(project, runtime, settings.plain),
+      () => runLiveExample(project, runtime, bootstrap),
     );
   }
+}
+
+async function checkWithKafka(
+  report: Report,
+  project: InstalledProject,
+  directory: string,
+  registry: string,
+): Promise<void> {
+  const { site, settings } = await createSecuredSite(directory);
+  await using _node = await startKafkaWithUser(site);
+  await checkScenarios(report, project, "Kafka", { ...settings, registry });
+}
+
+async function checkWithOldestKafka(
+  report: Report,
+  project: InstalledProject,
+  directory: string,
+  registry: string,
+): Promise<void> {
+  await installKafkaRelease(ZOOKEEPER_RELEASE, (line) => report.note(line));
+  const site = new ZooKeeperSite(await emptyDirectory(directory));
+  const plain = `${HOST}:${freePort()}`;
+  await using _zooKeeper = await site.startZooKeeper();
+  await using _broker = await site.startBroker(1, plain, {
+    "group.initial.rebalance.delay.ms": "0",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    "transaction.state.log.replication.factor": "1",
+  });
+  const settings = { plain, registry, groupProtocol: "classic" };
+  await checkClientSuite(report, project, `Kafka ${ZOOKEEPER_RELEASE}`, settings, ["plaintext"]);
 }
 
 export async function libraries(report: Report): Promise<void> {
@@ -130,9 +161,16 @@ export async function libraries(report: Report): Promise<void> {
   const install = () => project.install();
   if (!await report.check("the packed package installs", install)) return;
   await checkWithoutBroker(report, project);
-  await checkWithTakhin(report, project, joinPath(directory, "Takhin"));
+  const registry = `http://${HOST}:${freePort()}`;
+  const { site, settings } = await createSecuredSite(joinPath(directory, "Takhin"), {
+    "initial.users": "alice:alice-secret",
+    "takhin.registry.address": new URL(registry).host,
+  });
+  // Apache Kafka has no schema registry, so its scenarios also use this node's.
+  await using _node = await startTakhin(site);
+  await checkScenarios(report, project, "Takhin", { ...settings, registry });
+  await checkExamples(report, project, settings.plain);
   if (report.isSmall) return report.notRun("the scenarios with Apache Kafka");
-  const { site, settings } = await createSecuredSite(joinPath(directory, "Kafka"));
-  await using _node = await startKafkaWithUser(site);
-  await checkScenarios(report, project, "Kafka", settings);
+  await checkWithKafka(report, project, joinPath(directory, "Kafka"), registry);
+  await checkWithOldestKafka(report, project, joinPath(directory, "ZooKeeper"), registry);
 }

@@ -138,6 +138,5 @@ await Promise.all([
   failuresAndReset(),
   ...["gzip", "snappy", "lz4", "zstd"].map(compression),
   secured(),
-  // Apache Kafka has no schema registry.
-  registry && registryCodecs(),
+  registryCodecs(),
 ]);

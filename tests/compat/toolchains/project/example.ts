@@ -3,6 +3,7 @@ import { deepEqual, equal, ok, rejects } from "node:assert";
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { startBroker } from "takhin";
+import { Admin, Consumer, Producer } from "takhin/client";
 import { defineTransform, testTransform } from "takhin/connect";
 import { Queue } from "takhin/queue";
 import { codec, topic, Topology } from "takhin/streams";
@@ -26,6 +27,26 @@ async function roundTrip(bootstrapServers: string, compression: typeof CODECS[nu
   const received = new Promise((resolve) => output.work((job) => resolve(job.data)));
   ok(await Promise.race([received, app.finished]) === TEXT.toUpperCase(), compression);
   await Promise.all([app.stop(), input.close(), output.close()]);
+}
+
+/** The topic comes from `takhin/streams`. In Jest, the buffer and the date come from another realm. */
+async function useClient(bootstrapServers: string, compression: typeof CODECS[number]) {
+  const texts = topic(randomUUID(), codec.bytes, codec.string);
+  const admin = new Admin({ bootstrapServers });
+  const producer = new Producer({ bootstrapServers, compression });
+  await admin.createTopic(texts);
+  const key = Buffer.from("k");
+  await producer.send(texts, structuredClone({ key, value: TEXT, headers: { key } }));
+  const from = structuredClone(new Date(1));
+  const consumer = new Consumer({ bootstrapServers, topics: [texts], group: texts.name, from });
+  for await (const record of consumer) {
+    ok(record.value === TEXT, compression);
+    equal(record.headers.key, "k");
+    await consumer.commit(record);
+    break;
+  }
+  ok((await admin.groupOffsets(texts.name)).some(({ offset }) => offset === 1));
+  await Promise.all([admin.close(), producer.close()]);
 }
 
 /** In Jest, the results of Node.js functions come from another realm. */
@@ -54,7 +75,9 @@ export async function runExample(): Promise<void> {
   const broker = process.env.BOOTSTRAP_SERVERS ? null : await startBroker({ temporary: true });
   const servers = broker?.bootstrapServers ?? process.env.BOOTSTRAP_SERVERS!;
   try {
-    const roundTrips = CODECS.map((name) => roundTrip(servers, name));
+    const roundTrips = CODECS.flatMap((
+      name,
+    ) => [roundTrip(servers, name), useClient(servers, name)]);
     await Promise.all([...roundTrips, useRuntimeValues(servers), useMissingPeer(servers)]);
   } finally {
     await broker?.close();

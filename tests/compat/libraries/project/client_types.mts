@@ -1,0 +1,37 @@
+/** Type-checked against the installed package, as an ES module and as CommonJS. */
+import { Admin, ClientError, codec, Consumer, Producer, topic } from "takhin/client";
+import * as streams from "takhin/streams";
+import { z } from "zod";
+
+// @ts-expect-error Helper types are not exports.
+export type { TopicLike } from "takhin/client";
+// @ts-expect-error Only some of the codec types are exports.
+export type { CodecTarget } from "takhin/client";
+
+export const orders = topic("orders", codec.string, codec.json(z.object({ cents: z.number() })));
+export const totals = streams.topic("totals", codec.string, streams.codec.number);
+new streams.Topology("shop").stream(orders).map(({ cents }) => cents).to(totals);
+
+// With `declaration`, the compiler must be able to name these inferred types.
+export const consumer = new Consumer({ topics: [orders], group: "billing" });
+export const records = consumer.records();
+export const { json } = codec;
+
+export async function main(): Promise<void> {
+  await using admin = new Admin({ tls: true, timeout: "5s" });
+  await using producer = new Producer({ compression: "zstd" });
+  await admin.createTopic(totals);
+  for await (const { key, value } of consumer) {
+    const { offset } = await producer.send(totals, { key, value: value?.cents ?? null });
+    await producer.send("log", [{ value: offset.toFixed() }]);
+    // @ts-expect-error The value must have the topic's type.
+    await producer.send(totals, { value });
+    // @ts-expect-error A plain name is a topic of strings.
+    await producer.send("log", { value });
+  }
+  await new Consumer({ topics: ["log"] }).run(({ value }) => value?.toUpperCase());
+  // @ts-expect-error The value may be a tombstone.
+  await consumer.run(({ value }) => value.cents);
+}
+
+export const isRetriable = (error: unknown) => error instanceof ClientError && error.retriable;
