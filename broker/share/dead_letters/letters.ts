@@ -27,7 +27,7 @@ const HEADER_OVERHEAD_BYTES = 10;
 export type Omission = "deleted" | "encrypted" | "too-large";
 
 /** The parts of the original record that are copied. */
-export type Content = Required<Omit<RecordInput, "timestamp">>;
+export type Content = Required<Pick<RecordInput, "key" | "value" | "headers">>;
 
 export interface Origin {
   readonly groupId: string;
