@@ -189,6 +189,7 @@ export class Committer implements RecordOwner {
         return { offsets: commits.map(offsetOf), group: member.groupMetadata };
       },
       committed: () => {
+        for (const { progress, offset } of commits) progress.transacted = offset;
         this.markCommitted(commits);
         end();
       },

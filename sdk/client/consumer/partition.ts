@@ -15,6 +15,8 @@ export class Progress implements Origin {
   /** The target of a seek. It may be out of range, so it counts as processed only after a fetch or `commit`. */
   target = UNKNOWN;
   committed = UNKNOWN;
+  /** A transaction has committed the records before this offset, so a retry would duplicate their output. */
+  transacted = UNKNOWN;
   /** The highest offset of a commit that was sent, which may have taken effect. */
   sent = UNKNOWN;
 

@@ -152,8 +152,10 @@ export class Turn {
 
   /** Applies `onError` to the records from the buffer's position up to `last`. */
   private async recover(code: FailureCode, cause: unknown, last: number): Promise<void> {
-    const { partition, consumption } = this;
+    const { partition, consumption, buffer, progress } = this;
     const { settings: { onError }, context, scheduler, committer } = consumption;
+    const { transacted } = progress;
+    if (buffer.position < transacted && transacted <= last) buffer.returnTo(transacted);
     const records = this.rawRecords(last);
     const first = records[0].offset;
     const attempt = partition.countFailure(first);
@@ -178,6 +180,7 @@ export class Turn {
       }
     }
     if (action === "skip") return this.skip(first, last);
+    if (buffer.position < progress.transacted) buffer.returnTo(progress.transacted);
     if (action === "pause") return consumption.assignment.setPaused(true, [partition.id]);
     const delayMs = backoffMs(
       attempt - 1,

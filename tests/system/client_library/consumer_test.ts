@@ -62,6 +62,28 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
     });
   },
 
+  async "a retry omits the records that a transaction has committed"(f) {
+    await f.fill(1, 6);
+    await using producer = f.transactional();
+    const committed: number[] = [];
+    const failed: number[][] = [];
+    const consumer = f.consumer({
+      autoCommit: false,
+      onError: ({ records }) => (failed.push(records.map(({ offset }) => offset)), "retry"),
+    });
+    // The handler fails in the middle of a batch, and then at the end of one.
+    const failAfter = new Set([0, 3]);
+    await consumer.runBatches(async (records) => {
+      for (const record of records) {
+        await producer.transaction(() => {}, { consumed: [record] });
+        committed.push(record.offset);
+        if (failAfter.delete(record.offset)) throw new Error("failed outside a transaction");
+        if (record.offset === 5) await consumer.close();
+      }
+    }, { size: 3 });
+    assertEquals([committed, failed], [range(6), [[1, 2], [1, 2, 3]]]);
+  },
+
   async "a loop does not commit the record at which it breaks or closes"(f) {
     await f.fill(1, 9);
     for await (const { offset } of f.consumer()) if (offset === 2) break;
