@@ -454,8 +454,13 @@ export class Consumer implements AsyncDisposable {
     return await resolvePosition(cluster, topic, partition, position, isolation);
   }
 
-  /** Sets the position of an assigned partition. Throws `SubscriptionError`. */
-  async seek(topic: string, partition: number, to: StartPosition): Promise<void> {
+  /** Sets the position of an assigned partition. `leaderEpoch` detects truncation before it. Throws `SubscriptionError`. */
+  async seek(
+    topic: string,
+    partition: number,
+    to: StartPosition,
+    leaderEpoch?: number,
+  ): Promise<void> {
     const name = partitionName(topic, partition);
     if (!this.assigned.get(topic)?.includes(partition)) {
       throw new SubscriptionError(`No current assignment for partition ${name}`);
@@ -467,7 +472,8 @@ export class Consumer implements AsyncDisposable {
       : await resolvePosition(this.options.cluster, topic, partition, to, this.options.isolation);
     // The partition may have been revoked during the lookup.
     if (!includes(this.assigned, { topic, partition })) return;
-    (this.checked ?? this.fetcher).seek({ topic, partition }, offset);
+    if (this.checked === null) this.fetcher.seek({ topic, partition }, offset);
+    else this.checked.seek({ topic, partition }, offset, leaderEpoch);
   }
 
   /** Returns the group's committed offsets, keyed by `partitionName`. */

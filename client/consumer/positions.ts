@@ -114,13 +114,13 @@ export class Positions {
     this.fetcher.unassign(partition);
   }
 
-  seek(partition: TopicPartition, offset: number): void {
+  seek(partition: TopicPartition, offset: number, leaderEpoch?: number): void {
     const topicId = this.fetcher.topicId(partition) ?? this.invalid.get(nameOf(partition))?.topicId;
     this.drop(partition);
     const history = this.history(partition);
     if (history.last === undefined) history.start = { offset, topicId };
     const isDeleted = topicId !== undefined && this.isDeleted(topicId);
-    this.fetcher.seek(partition, offset, isDeleted ? {} : { topicId });
+    this.fetcher.seek(partition, offset, isDeleted ? {} : { topicId, leaderEpoch });
   }
 
   invalidate(position: InvalidPosition): void {

@@ -75,6 +75,11 @@ export class RecordBuffer {
     return !this.isCorrupt && (this.batches.at(-1)?.nextOffset ?? UNKNOWN) <= this.position;
   }
 
+  /** The leader epoch of the first buffered batch. */
+  get firstEpoch(): number {
+    return this.batches[0]?.leaderEpoch ?? UNKNOWN;
+  }
+
   get timestamp(): number {
     return this.baseTimestamp + (this.isLogAppendTime ? 0 : this.cursor.timestampDelta);
   }
@@ -148,7 +153,7 @@ export class RecordBuffer {
   }
 
   /** Drops the batches that extend past `offset`, which must not be before `position`. */
-  truncate(offset: number): void {
+  truncate(offset: number, endEpoch: number = UNKNOWN): void {
     const { batches } = this;
     while (batches.length > 0 && batches.at(-1)!.nextOffset > offset) {
       const batch = batches.pop()!;
@@ -156,7 +161,7 @@ export class RecordBuffer {
       offset = Math.max(this.position, Math.min(offset, batch.baseOffset));
     }
     this.end = offset;
-    this.endEpoch = UNKNOWN;
+    this.endEpoch = endEpoch;
     this.isCorrupt = false;
     this.closeBatch();
   }

@@ -5,6 +5,7 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { TopicPartition } from "../api.d.ts";
 import type { Partition } from "./partition.ts";
+import { UNKNOWN } from "./record_buffer.ts";
 
 const MIB = 1024 * 1024;
 
@@ -174,10 +175,13 @@ export class Scheduler {
 
   /** Drops the records of paused and failing partitions, which would otherwise starve the others. */
   private async evict(): Promise<void> {
-    for (const { buffer, id, isFlowing, isBusy, isRevoked } of this.partitions.values()) {
+    for (const { buffer, id, progress, isFlowing, isBusy, isRevoked } of this.partitions.values()) {
       if (isFlowing || isBusy || isRevoked || buffer.bytes === 0) continue;
-      buffer.truncate(buffer.position);
-      await this.member.seek(id.topic, id.partition, { offset: buffer.end });
+      // Without an epoch, the next fetch would not notice that the log was truncated and has grown again.
+      const epoch = progress.processed === buffer.position ? progress.epoch : UNKNOWN;
+      const fetchEpoch = epoch === UNKNOWN ? buffer.firstEpoch : epoch;
+      buffer.truncate(buffer.position, epoch);
+      await this.member.seek(id.topic, id.partition, { offset: buffer.end }, fetchEpoch);
     }
   }
 }

@@ -31,7 +31,7 @@ function setUp(count: number, bytes: Uint8Array) {
     resume() {},
     advance: () => true,
     checkSession: () => true,
-    seek: (_, partition, to) => Promise.resolve(void seeks.push([partition, to])),
+    seek: (_, partition, to, epoch) => Promise.resolve(void seeks.push([partition, to, epoch])),
   }, clock);
   scheduler.sliceEndMs = Infinity;
   const decoder = new RecordDecoder("t", codec.bytes, codec.bytes) as RecordDecoder;
@@ -62,13 +62,30 @@ Deno.test("scheduler: partitions take turns, and their decompressed batches are 
 });
 
 Deno.test("scheduler: a full prefetch buffer evicts a paused partition without skipping its records", async () => {
-  const { clock, scheduler, partitions, seeks, accepted } = setUp(16, batch(1, MIB));
+  const { clock, scheduler, partitions, seeks, accepted } = setUp(
+    16,
+    batch(1, MIB, { leaderEpoch: 7 }),
+  );
   partitions[3].isPaused = true;
   scheduler.update(partitions[3]);
   clock.advance(1_000);
   await accepted;
   scheduler.update(partitions[3]);
-  assertEquals([seeks, partitions[3].progress.processed], [[[3, { offset: 0 }]], 0]);
+  assertEquals([seeks, partitions[3].progress.processed], [[[3, { offset: 0 }, 7]], 0]);
+});
+
+Deno.test("scheduler: an evicted partition keeps the leader epoch that detects truncation", async () => {
+  const { clock, scheduler, partitions: [paused], seeks, accepted } = setUp(
+    16,
+    batch(2, MIB / 2, { leaderEpoch: 7 }),
+  );
+  paused.buffer.returnTo(1);
+  Object.assign(paused.progress, { processed: 1, epoch: 7 });
+  paused.isPaused = true;
+  clock.advance(1_000);
+  await accepted;
+  scheduler.update(paused);
+  assertEquals([seeks, paused.progress.epoch], [[[0, { offset: 1 }, 7]], 7]);
 });
 
 Deno.test("record buffer: any sequence of operations returns each record in order", () => {
