@@ -171,6 +171,10 @@ class History {
       () =>
         logs.every((log, partition) => log.every(({ value }) => world.isAudited(partition, value))),
     );
+    if (sim.chance(30)) {
+      sim.log("the consumers close without a network");
+      for (const { instance } of applications) world.network.isolated.add(instance.machine);
+    }
     await Promise.all(applications.map((each) => each.stop()));
     world.input.checkReads(logs);
     if (workload.startsWith("pipeline")) return await this.checkCopies(logs);

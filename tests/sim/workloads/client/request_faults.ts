@@ -28,6 +28,8 @@ export class RequestFaults {
   percent = 0;
   /** The time by which every late request has been sent. */
   drainedMs = 0;
+  /** Releases the late request of a client, once its next transaction writes. */
+  private readonly onProduce = new Map<string, () => void>();
 
   constructor(private readonly sim: Simulation) {}
 
@@ -40,11 +42,13 @@ export class RequestFaults {
     const write = (bytes: Uint8Array): Promise<number> => {
       if (isDisconnected) return Promise.resolve(bytes.length);
       const key = new DataView(bytes.buffer, bytes.byteOffset).getInt16(API_KEY_POSITION);
+      if (key === Produce.key) this.onProduce.get(name)?.();
       if (!sim.chance(this.percent * (WEIGHTS.get(key) ?? 1))) return socket.write(bytes);
-      const fault = sim.pick(REQUEST_FAULTS);
+      const isAimed = (key === EndTxn.key || key === TxnOffsetCommit.key) && sim.chance(50);
+      const fault = isAimed ? "late request" : sim.pick(REQUEST_FAULTS);
       const delayMs = fault.startsWith("late") ? sim.between(1, sim.pick(DELAYS_MS_MAX)) : 0;
       sim.count(fault);
-      sim.log(`${name}: ${fault} of API ${key}, ${delayMs} ms`);
+      sim.log(`${name}: ${fault} of API ${key}`);
       if (fault === "late response") {
         stalledUntilMs = sim.nowMs + delayMs;
         return socket.write(bytes);
@@ -52,7 +56,13 @@ export class RequestFaults {
       isDisconnected = true;
       void sleep(1).then(() => disconnected.resolve(null));
       if (fault === "lost request") socket.close();
-      else sim.watch(this.forward(socket, bytes.slice(), delayMs));
+      else {sim.watch(
+          this.forward(
+            socket,
+            bytes.slice(),
+            isAimed ? this.untilNextWrite(name) : this.delay(delayMs),
+          ),
+        );}
       return Promise.resolve(bytes.length);
     };
     const read = async (target: Uint8Array): Promise<number | null> => {
@@ -63,10 +73,20 @@ export class RequestFaults {
     return { ...socket, read, write, close: () => void (isDisconnected || socket.close()) };
   }
 
-  private async forward(socket: Socket, request: Uint8Array, delayMs: number): Promise<void> {
+  private delay(delayMs: number): Promise<void> {
+    this.drainedMs = Math.max(this.drainedMs, this.sim.nowMs + delayMs);
+    return this.sim.sleep(delayMs);
+  }
+
+  private async untilNextWrite(name: string): Promise<void> {
+    const written = new Promise<void>((resolve) => this.onProduce.set(name, resolve));
+    await Promise.race([written, this.delay(DELAYS_MS_MAX.at(-1)!)]);
+    await this.delay(this.sim.between(5, 40));
+  }
+
+  private async forward(socket: Socket, request: Uint8Array, due: Promise<void>): Promise<void> {
     const { sim } = this;
-    this.drainedMs = Math.max(this.drainedMs, sim.nowMs + delayMs);
-    await sim.sleep(delayMs);
+    await due;
     await socket.write(request).catch(() => sim.log("a late request finds its connection closed"));
     await sim.sleep(DELAYS_MS_MAX[0]);
     socket.close();
