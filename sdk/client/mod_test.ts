@@ -38,6 +38,7 @@ Deno.test("Admin rejects invalid arguments before it starts a call", async () =>
     [() => admin.createTopic("a", { numPartitions: 3 } as never), '"numPartitions"'],
     [() => admin.createTopic("a", { partitions: 1.5 }), "partitions 1.5"],
     [() => admin.listTopics(AbortSignal.abort() as never), "{ signal }"],
+    [() => admin.createTopic({ topic: "a" } as never), "pass a name"],
     [() => admin.deleteGroup(""), "blank"],
     [() => admin.describeConfigs({ topic: "a", group: "g" }), "exactly one"],
     [() => admin.alterConfigs({ broker: undefined as never }, {}), "broker undefined"],

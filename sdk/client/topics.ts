@@ -1,6 +1,7 @@
 /** Resolves a topic argument, which is a name or the result of `topic()`. */
 import type { Topic } from "../codecs.d.ts";
 import { codec } from "../codecs/codecs.ts";
+import { describe } from "../codecs/describe.ts";
 import { topic } from "../codecs/topic.ts";
 
 export type AnyTopic = Topic<unknown, unknown>;
@@ -11,5 +12,13 @@ export function topicOf(argument: unknown): AnyTopic {
     return topic(argument as string, codec.string, codec.string) as AnyTopic;
   }
   const { name, key, value } = argument as AnyTopic;
+  if (name === undefined) {
+    throw new TypeError(
+      `Invalid topic (${
+        describe(argument)
+      }): pass a name such as "orders", or the result of topic(). ` +
+        "Patterns and objects such as { topic, messages } are not supported",
+    );
+  }
   return topic(name, key, value);
 }
