@@ -217,3 +217,20 @@ Deno.test("cluster client: REBOOTSTRAP_REQUIRED returns to the bootstrap servers
   const { clusterId } = await cluster.withRetries(() => cluster.metadata([]));
   assertEquals([clusterId, old.received.length], ["new", 1]);
 });
+
+Deno.test("consumer: a second truncation before the next record is reported", async () => {
+  const resumed: number[] = [];
+  await using test = start({
+    groupId: null,
+    onPositionLost({ resumeOffset }): void {
+      resumed.push(resumeOffset);
+      serveLog(test.broker, [1, 9, 9, 9]);
+    },
+  });
+  const next = async () => (await test.consumer.poll(20_000))[0].record.offset;
+  serveLog(test.broker, [1, 1, 1]);
+  test.consumer.subscribe(["t"]);
+  for (const offset of [0, 1, 2]) assertEquals(await next(), offset);
+  serveLog(test.broker, [1, 1, 5, 5]);
+  assertEquals([await next(), resumed], [1, [2, 1]]);
+});

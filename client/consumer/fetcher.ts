@@ -60,7 +60,7 @@ export interface PollResult {
 }
 
 interface OutOfRange {
-  readonly invalid: Pick<InvalidPosition, "divergedAt" | "hasOtherTopicId">;
+  readonly invalid: Pick<InvalidPosition, "divergedAt" | "commonEpoch" | "hasOtherTopicId">;
 }
 
 type Outcome = FetchedPartition | OutOfRange | { readonly error: unknown };
@@ -302,7 +302,7 @@ export class Fetcher implements Disposable {
         if (state === undefined) continue;
         if (data.errorCode === 0 && data.divergingEpoch.endOffset >= 0) {
           const divergedAt = divergenceOffset(state.lineage, data.divergingEpoch);
-          results.set(state, { invalid: { divergedAt } });
+          results.set(state, { invalid: { divergedAt, commonEpoch: data.divergingEpoch.epoch } });
         } else {
           results.set(state, data.errorCode || toFetchedBatches(data, state));
         }

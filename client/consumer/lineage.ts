@@ -19,6 +19,8 @@ export interface Lineage {
 export interface InvalidPosition extends FetchPosition, Lineage {
   /** The first offset at which the leader's log may differ from the consumed records. */
   readonly divergedAt?: number;
+  /** The leader's last epoch before the divergence. */
+  readonly commonEpoch?: number;
   readonly hasOtherTopicId?: boolean;
 }
 

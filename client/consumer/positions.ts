@@ -41,7 +41,7 @@ export interface PositionOptions {
    * Enables the checks of leader epochs (KIP-320) and topic IDs. A poll awaits it, and throws its error. If it
    * returns, the partition continues at `resumeOffset`.
    */
-  readonly onPositionLost?: (lost: LostPosition) => unknown;
+  readonly onPositionLost?: (lost: LostPosition, resumeEpoch?: number) => unknown;
 }
 
 interface Located extends Lineage {
@@ -163,7 +163,12 @@ export class Positions {
       if (!isCurrent()) return;
       try {
         const { lost, offset, ...lineage } = await lookup;
-        if (lost) await this.options.onPositionLost?.({ ...at, ...lost, resumeOffset: offset });
+        if (lost) {
+          await this.options.onPositionLost?.(
+            { ...at, ...lost, resumeOffset: offset },
+            lineage.leaderEpoch,
+          );
+        }
         if (!isCurrent()) return;
         if (lost) this.history(at).start = { offset, topicId: lineage.topicId };
         this.invalid.delete(name);
@@ -268,6 +273,13 @@ export class Positions {
     if (isStale) {
       throw new KafkaError("UNKNOWN_LEADER_EPOCH", `the leader of ${nameOf(invalid)} is stale`);
     }
-    return { offset: Math.max(start, end), topicId, lost: { offset, reason: "truncated" } };
+    // Without an epoch, a second truncation before the next record would go undetected.
+    const resumeEpoch = end > start ? invalid.commonEpoch : undefined;
+    return {
+      offset: Math.max(start, end),
+      topicId,
+      leaderEpoch: resumeEpoch,
+      lost: { offset, reason: "truncated" },
+    };
   }
 }

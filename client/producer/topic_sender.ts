@@ -27,6 +27,9 @@ export interface TrackedRecord extends RecordInput, SendTicket {
   order: number;
 }
 
+/** Current metadata lacks the requested partition, so a retry would fail too. */
+export class MissingPartitionError extends KafkaError {}
+
 function isMissingTopic(error: unknown): boolean {
   return codeOf(error) === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
@@ -140,7 +143,7 @@ export class TopicSender<R extends TrackedRecord> {
 
   private missingPartition({ requestedPartition }: R): KafkaError {
     const actual = `topic ${this.options.topic} has ${this.producer!.partitionCount} partitions`;
-    return new KafkaError(
+    return new MissingPartitionError(
       "UNKNOWN_TOPIC_OR_PARTITION",
       `Invalid partition ${requestedPartition}: ${actual}`,
     );

@@ -1,5 +1,5 @@
 /** What the producer, the consumer and the admin client share: options, connections, deadlines and closing. */
-import { AddressError, type ClusterClient } from "../../client/cluster.ts";
+import { AddressError, type ClusterClient, ConnectionError } from "../../client/cluster.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Calls } from "../runtime/calls.ts";
@@ -13,6 +13,9 @@ import { events } from "./diagnostics.ts";
 import { ClientError, detailsOf, type Effect, toClientError } from "./errors.ts";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
+
+/** Matches the errors of a connection that was established, and then dropped. */
+const DROPPED_CONNECTION = /connection to \S+ failed|closed the connection/;
 
 /** Validates the options of a call. `names` are its options other than `signal`. */
 export function signalOf<T extends CallOptions>(
@@ -54,6 +57,7 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
   private readonly calls = new Calls(portableClock);
   private readonly createCluster: (retries?: RetryOptions) => ClusterClient;
   private readonly clusters = new Set<ClusterClient>();
+  private readonly omittedSecurity: readonly string[];
   private closing: Promise<void> | null = null;
 
   /** `names` are the options beyond `ClientOptions`. Throws `TypeError` if a common option is invalid. */
@@ -65,6 +69,7 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
     requireKnownOptions(kind, options, [...CONNECTION_OPTIONS, "timeout", ...names]);
     this.timeoutMs = toMilliseconds("timeout", options.timeout ?? DEFAULT_TIMEOUT_MS, 1);
     this.clientId = options.clientId ?? `takhin-${kind.toLowerCase()}`;
+    this.omittedSecurity = (["tls", "sasl"] as const).filter((name) => !options[name]);
     try {
       this.createCluster = clientFactory(options, this.clientId, {
         unref: true,
@@ -155,8 +160,15 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
       .findLast((retry) => retry !== null && retry.atMs >= startMs)?.error;
     const advice = cause === undefined
       ? "Check that the brokers are reachable, or raise the timeout."
-      : `Last error: ${messageOf(cause)}`;
+      : `Last error: ${messageOf(cause)}${this.securityHint(cause)}`;
     return new ClientError("TIMED_OUT", `${summary}. ${advice}`, detailsOf(effect, true, cause));
+  }
+
+  /** A listener that requires TLS or SASL drops other connections without an error response. */
+  private securityHint(cause: Error): string {
+    const isDropped = cause instanceof ConnectionError && DROPPED_CONNECTION.test(cause.message);
+    if (!isDropped || this.omittedSecurity.length === 0) return "";
+    return `. Check whether the listener requires the ${this.omittedSecurity.join(" or ")} option.`;
   }
 
   /** Rejects new calls, waits for the pending ones, and disconnects. The signal ends them with `CLOSED`. */

@@ -4,7 +4,7 @@ import { nullOn, type RequestSender, requireAll } from "../../../client/admin/re
 import { createPartitions, deleteTopics, topicMetadata } from "../../../client/admin/topics.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import { ErrorCode, errorMessage } from "../../../protocol/errors.ts";
+import { codeOf, ErrorCode, errorMessage } from "../../../protocol/errors.ts";
 import type { Position, TopicDescription } from "../api.d.ts";
 import { ClientError } from "../errors.ts";
 import type { Session } from "./session.ts";
@@ -85,7 +85,14 @@ export async function createTopic(session: Session, definition: TopicDefinition)
 export async function growTopic(session: Session, name: string, total: number): Promise<void> {
   const count = (await requireTopic(session, name)).partitions.length;
   if (count !== total) {
-    await session.change(() => createPartitions(session.cluster, name, total, CHANGE_OPTIONS));
+    try {
+      await session.change(() => createPartitions(session.cluster, name, total, CHANGE_OPTIONS));
+    } catch (error) {
+      if (count > total || codeOf(error) !== ErrorCode.INVALID_PARTITIONS) throw error;
+      // Another client, or an earlier attempt, may have added the partitions since the read.
+      await awaitPartitions(session, name, count, total);
+      if ((await requireTopic(session, name)).partitions.length !== total) throw error;
+    }
   }
   await awaitPartitions(session, name, count, total);
 }

@@ -8,7 +8,12 @@ import type { TopicPartition } from "../api.d.ts";
 import { events } from "../diagnostics.ts";
 import type { Consumption } from "./consumption.ts";
 import { codecError, fatalError, notAssignedError, positionLostError } from "./failures.ts";
-import { type LatestOffsets, latestOffsets } from "./latest_offsets.ts";
+import {
+  initialCountMetadata,
+  initialCounts,
+  type LatestOffsets,
+  latestOffsets,
+} from "./latest_offsets.ts";
 import { Partition } from "./partition.ts";
 import { UNKNOWN } from "./record_buffer.ts";
 import { RecordDecoder } from "./record_decoder.ts";
@@ -71,6 +76,12 @@ export class Assignment {
     const { member, cluster, committer, settings } = this.consumption;
     const committed = settings.group === null ? null : await member.committed();
     const fresh = partitions.filter(({ name }) => !committed?.has(name));
+    const counts = initialCounts(committed?.values() ?? []);
+    for (const partition of partitions) {
+      const { topic } = partition.id;
+      const count = this.latest.get(topic)?.offsets.size ?? 0;
+      partition.metadata = initialCountMetadata(Math.min(count, counts.get(topic) ?? count));
+    }
     if (fresh.length === 0) return;
     const { topics } = await cluster.withRetries(() => cluster.metadata([...this.latest.keys()]));
     for (const partition of fresh) {
@@ -80,6 +91,9 @@ export class Assignment {
       const current = topics.find(({ name, errorCode }) => name === id.topic && errorCode === 0);
       partition.topicId = (current ?? latest)?.topicId;
       const earlier = this.earlierTopicIds.get(partition.name);
+      if (latest?.topicId !== partition.topicId) partition.metadata = initialCountMetadata(0);
+      // The partition was added after the group's start, so the member's default applies: the beginning.
+      if (id.partition >= (counts.get(id.topic) ?? Infinity)) continue;
       // A seek would hide that the topic was re-created.
       if (earlier !== undefined && earlier !== partition.topicId) continue;
       const offset = latest?.topicId === partition.topicId ? latest?.offsets.get(id.partition) : 0;
@@ -189,7 +203,7 @@ export class Assignment {
     return this.consumption.member.seek(partition.id.topic, partition.id.partition, { offset });
   }
 
-  async handleLostPosition(lost: LostPosition): Promise<void> {
+  async handleLostPosition(lost: LostPosition, resumeEpoch: number = UNKNOWN): Promise<void> {
     const { consumption } = this;
     const { scheduler, member, settings: { onPositionLost } } = consumption;
     const partition = scheduler.find(lost);
@@ -201,10 +215,17 @@ export class Assignment {
       // Only prefetched records were truncated, which the application has not seen.
       buffer.truncate(Math.min(resumeOffset, buffer.end));
       scheduler.update(partition);
-      return await member.seek(id.topic, id.partition, { offset: buffer.end });
+      const epoch = buffer.epochs.before(buffer.end);
+      return await member.seek(
+        id.topic,
+        id.partition,
+        { offset: buffer.end },
+        epoch === UNKNOWN ? resumeEpoch : epoch,
+      );
     }
     if (reason !== "deleted" || !hasFetched) {
       partition.move();
+      partition.buffer.epochs.add(resumeOffset - 1, resumeOffset, resumeEpoch);
     }
     if (reason === "recreated") partition.topicId = undefined;
     // A rewind must not return to the lost position.

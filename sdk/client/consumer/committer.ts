@@ -35,8 +35,10 @@ function positionOf({ partition, offset }: Commit): Position {
   return { ...partition.id, offset };
 }
 
-function offsetOf({ partition: { id, topicId }, offset, leaderEpoch }: Commit): OffsetAndMetadata {
-  return { ...id, offset, topicId, leaderEpoch };
+function offsetOf(
+  { partition: { id, topicId, metadata }, offset, leaderEpoch }: Commit,
+): OffsetAndMetadata {
+  return { ...id, offset, topicId, leaderEpoch, metadata };
 }
 
 function isCurrent({ partition, progress }: Pick<Commit, "partition" | "progress">): boolean {
@@ -133,7 +135,11 @@ export class Committer implements RecordOwner {
     const commits = all.filter(({ progress, offset }) => offset > progress.committed).map(
       (commit) => {
         const { sent } = commit.progress;
-        return sent > commit.offset ? { ...commit, offset: sent, leaderEpoch: UNKNOWN } : commit;
+        if (sent <= commit.offset) return commit;
+        const leaderEpoch = isCurrent(commit)
+          ? commit.partition.buffer.epochs.before(sent)
+          : UNKNOWN;
+        return { ...commit, offset: sent, leaderEpoch };
       },
     );
     if (commits.length === 0 || settings.group === null) return;

@@ -9,6 +9,7 @@ import type { ClientContext } from "../context.ts";
 import { toClientError } from "../errors.ts";
 import { Assignment, REBALANCE_TIMEOUT_MS } from "./assignment.ts";
 import { Committer } from "./committer.ts";
+import { warnIfMissing } from "./missing_topics.ts";
 import type { Settings } from "./options.ts";
 import { Scheduler } from "./scheduler.ts";
 
@@ -60,7 +61,7 @@ export class Consumption {
       onRevoked: (retained) =>
         assignment.revoke(({ topic, partition }) => !retained.get(topic)?.includes(partition)),
       onLost: (lost) => assignment.lose(lost),
-      onPositionLost: (lost) => assignment.handleLostPosition(lost),
+      onPositionLost: (lost, resumeEpoch) => assignment.handleLostPosition(lost, resumeEpoch),
     });
     this.scheduler = new Scheduler(this.member, context.clock);
     context.onDenied = (error) => this.fail(error);
@@ -80,6 +81,7 @@ export class Consumption {
       start: () => this.cluster.withRetries(() => this.cluster.metadata([])),
       abandon: () => "failed",
     });
+    warnIfMissing(this).catch((error) => context.reportRetry(error));
     await this.assignment.prepare();
     if (scheduler.isStopped) return;
     if (partitions === undefined) member.subscribe(topics.map(({ name }) => name));

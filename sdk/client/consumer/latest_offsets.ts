@@ -2,6 +2,7 @@
  * `from: "latest"` means the end offsets at the consumer's start. Looking them up at each assignment would skip the
  * records that arrived during a rebalance, and the first records of an added partition.
  */
+import type { CommittedOffset } from "../../../client/admin/group_offsets.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import type { Isolation } from "../../../client/consumer/fetch.ts";
 import { LATEST, listOffsetsOn } from "../../../client/consumer/reader.ts";
@@ -11,6 +12,24 @@ export interface LatestOffsets {
   readonly topicId: string;
   /** By partition. */
   readonly offsets: ReadonlyMap<number, number>;
+}
+
+/**
+ * Returns the commit metadata that stores a topic's partition count at the group's start. A missing commit alone does
+ * not prove that a partition was added later: its first owner may not have committed yet.
+ */
+export function initialCountMetadata(count: number): string {
+  return `takhin.initial.partitions=${count}`;
+}
+
+/** Returns the lowest stored partition count of each topic. */
+export function initialCounts(commits: Iterable<CommittedOffset>): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const { topic, metadata } of commits) {
+    const match = /^takhin\.initial\.partitions=(\d+)$/.exec(metadata);
+    if (match) counts.set(topic, Math.min(Number(match[1]), counts.get(topic) ?? Infinity));
+  }
+  return counts;
 }
 
 /** Returns null if the topic does not exist. */

@@ -31,6 +31,8 @@ export class Partition {
   readonly id: TopicPartition;
   readonly name: string;
   topicId: string | undefined;
+  /** Is stored with each committed offset. */
+  metadata: string | undefined;
   buffer = new RecordBuffer();
   progress: Progress;
   /** Is aborted once this consumer must no longer commit. */
@@ -105,7 +107,9 @@ export class Partition {
   /** Returns the offset to commit for a record. It includes trailing markers, so that the lag reaches 0. */
   positionAfter(offset: number): { offset: number; leaderEpoch: number } {
     const { buffer } = this;
-    if (buffer.lastTaken !== offset) return { offset: offset + 1, leaderEpoch: UNKNOWN };
+    if (buffer.lastTaken !== offset) {
+      return { offset: offset + 1, leaderEpoch: buffer.epochs.before(offset + 1) };
+    }
     if (buffer.isDrained) buffer.peek();
     return { offset: buffer.position, leaderEpoch: buffer.epoch };
   }

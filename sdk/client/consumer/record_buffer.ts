@@ -9,6 +9,7 @@ import {
 } from "../../../protocol/records/compression/compression.ts";
 import { batchesOf, MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";
 import { InvalidRecordError, RecordCursor } from "../../../protocol/records/record_cursor.ts";
+import { EpochRanges } from "./epoch_ranges.ts";
 
 /** The estimated memory of a batch's objects. */
 const BATCH_OVERHEAD_BYTES = 200;
@@ -20,6 +21,7 @@ export class RecordBuffer {
   position = UNKNOWN;
   /** The leader epoch of the offset before `position`. */
   epoch = UNKNOWN;
+  readonly epochs = new EpochRanges();
   /** The offset of the last record that was taken. */
   lastTaken = UNKNOWN;
   /** The next offset to fetch. */
@@ -56,11 +58,14 @@ export class RecordBuffer {
     if (!advance(end)) return false;
     // A gap means that the records before `offset` were deleted, and the first batch may still contain some.
     if (this.end !== offset && this.batches.length === 0) this.position = offset;
-    if (this.end !== end) this.endEpoch = end > offset ? all.at(-1)!.leaderEpoch : UNKNOWN;
+    if (this.end !== end) {
+      this.endEpoch = end > offset ? all.at(-1)!.leaderEpoch : this.epochs.before(end);
+    }
     this.end = end;
     this.isCorrupt = corruptAt >= 0;
     const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
     for (const batch of all) {
+      this.epochs.add(batch.baseOffset, batch.nextOffset, batch.leaderEpoch);
       if (outcomes.of(batch) === "aborted" || batch.isControl || batch.nextOffset <= offset) {
         continue;
       }
@@ -161,7 +166,7 @@ export class RecordBuffer {
       offset = Math.max(this.position, Math.min(offset, batch.baseOffset));
     }
     this.end = offset;
-    this.endEpoch = endEpoch;
+    this.endEpoch = endEpoch === UNKNOWN ? this.epochs.before(offset) : endEpoch;
     this.isCorrupt = false;
     this.closeBatch();
   }

@@ -1,6 +1,9 @@
 /** One call of `Producer.send`: its records, and the outcome that their results add up to. */
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
-import type { TrackedRecord } from "../../../client/producer/topic_sender.ts";
+import {
+  MissingPartitionError,
+  type TrackedRecord,
+} from "../../../client/producer/topic_sender.ts";
 import { messageOf } from "../../runtime/thrown.ts";
 import type { Position } from "../api.d.ts";
 import { ClientError, detailsOf, toClientError } from "../errors.ts";
@@ -114,7 +117,10 @@ export class SendCall {
       record.isCanceled = true;
       this.mayHaveWritten ||= record.isInDoubt;
     }
-    const error = toClientError(`send to ${this.destination.topic.name}`, cause, "failed");
+    let error = toClientError(`send to ${this.destination.topic.name}`, cause, "failed");
+    if (cause instanceof MissingPartitionError) {
+      error = new ClientError(cause.errorName, error.message, detailsOf("failed", false, cause));
+    }
     this.reject(this.mayHaveWritten ? withUnknownOutcome(error) : error);
     this.settle();
   }

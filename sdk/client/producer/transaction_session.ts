@@ -28,6 +28,8 @@ export class TransactionSession {
 
   /** Returns a producer without an open transaction. It ends a failed transaction first. */
   open(): Promise<TransactionalProducer> {
+    // A topic may have been re-created with another partition count since the last transaction.
+    this.refreshDueMs = -Infinity;
     return this.opening ??= this.createOrRecover().finally(() => this.opening = null);
   }
 

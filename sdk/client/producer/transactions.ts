@@ -3,13 +3,18 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Transaction } from "../api.d.ts";
 import type { TransactionLink } from "../consumer/transaction_link.ts";
+import { ClientError, detailsOf } from "../errors.ts";
 import { TIMEOUT_MS_MAX } from "./settings.ts";
 import { TransactionCall, type TransactionEnvironment } from "./transaction_call.ts";
+
+/** Each queued call retains its callback and its consumed records. */
+const QUEUED_CALLS_MAX = 10_000;
 
 type Callback<R> = (transaction: Transaction) => R | PromiseLike<R>;
 
 export class Transactions {
   private readonly queue = new SerialQueue();
+  private queuedCount = 0;
   private readonly scope = new AsyncLocalStorage<TransactionCall>();
   /** The call whose callback is running. */
   private running: TransactionCall | null = null;
@@ -43,12 +48,20 @@ export class Transactions {
     };
     // The consumer must rewind before the next transaction starts, which could commit later offsets.
     const execute = () => this.execute(call, callback, calledMs).catch(fail);
+    if (this.queuedCount >= QUEUED_CALLS_MAX) {
+      const message =
+        `${QUEUED_CALLS_MAX} transactions are already queued: await transaction() in your loop`;
+      fail(new ClientError("BUFFER_FULL", message, detailsOf("failed", true, undefined)));
+    }
     try {
       // An error of the callback is passed as a value, so that it is not translated.
       const [result] = await context.call("transaction", {
         signal,
         timeoutMs: TIMEOUT_MS_MAX,
-        start: () => Promise.allSettled([this.queue.run(execute)]),
+        start: () => {
+          this.queuedCount++;
+          return Promise.allSettled([this.queue.run(execute)]);
+        },
         abandon: () => {
           this.delayClose();
           return call.abandon();
@@ -77,6 +90,7 @@ export class Transactions {
     callback: Callback<R>,
     calledMs: number,
   ): Promise<R> {
+    this.queuedCount--;
     const leave = () => {
       if (this.running !== call) return;
       this.running = null;

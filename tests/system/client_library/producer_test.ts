@@ -90,7 +90,7 @@ const CASES: Record<string, (fixture: ProducerFixture, name: string) => Promise<
     assertEquals(await failureOf(producer.send(name, { value: "", partition: 3 })), [
       "UNKNOWN_TOPIC_OR_PARTITION",
       "failed",
-      true,
+      false,
     ]);
     await admin.createPartitions(name, 4);
     await producer.send(name, { value: "old", partition: 3 });
