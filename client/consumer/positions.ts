@@ -4,6 +4,7 @@
  */
 import { sleep } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import {
   type CommittedOffset,
   committedOffsets,
@@ -57,7 +58,7 @@ interface History {
   /** A start position that a second lookup would not reproduce, such as the log end offset. */
   start?: Located;
   last?: Located;
-  committed?: Located;
+  committed?: Located & { readonly isOwn?: boolean };
 }
 
 export function noResetPolicyError({ topic, partition }: TopicPartition): KafkaError {
@@ -131,7 +132,7 @@ export class Positions {
 
   onCommit(offsets: readonly OffsetAndMetadata[]): void {
     for (const { offset, topicId, ...at } of offsets) {
-      this.history(at).committed = { offset, topicId };
+      this.history(at).committed = { offset, topicId, isOwn: true };
     }
   }
 
@@ -207,6 +208,22 @@ export class Positions {
     return await committedOffsets(cluster, groupId, { requireStable, partitions, findCoordinator });
   }
 
+  /** Reads an offset after the coordinator has learned of this topic, and thus of its predecessor's deletion. */
+  private async committedIn(
+    at: TopicPartition,
+    topicId: string,
+  ): Promise<CommittedOffset | undefined> {
+    const { cluster, groupId } = this.options;
+    const request = { topics: [{ name: at.topic }], allowAutoTopicCreation: false };
+    await cluster.withRetries(async () => {
+      const { topics } = await cluster.sendToCoordinator(groupId!, Metadata, request);
+      if (topics[0].topicId === topicId) return;
+      throw new KafkaError("UNKNOWN_TOPIC_ID", `the coordinator has another ID for ${at.topic}`);
+    });
+    await sleep(cluster.clock, RETRY_BACKOFF_MS);
+    return (await this.committed([at])).get(nameOf(at));
+  }
+
   private async findStart(
     at: TopicPartition,
     metadata: TopicMetadata,
@@ -218,7 +235,11 @@ export class Positions {
     // The coordinator removes the offsets of a deleted topic asynchronously.
     const isLeftOver = isOfOtherTopic(history.committed, topicId) &&
       history.committed?.offset === committed?.offset;
-    if (committed !== undefined && !isLeftOver) {
+    if (isLeftOver) {
+      // Another member can commit the same offset in the new topic, and ignoring that would repeat its transactions.
+      committed = history.committed!.isOwn ? undefined : await this.committedIn(at, topicId);
+    }
+    if (committed !== undefined) {
       const { offset, leaderEpoch } = committed;
       return history.committed = { offset, topicId, leaderEpoch: leaderEpoch ?? undefined };
     }
