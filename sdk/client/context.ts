@@ -15,7 +15,7 @@ import { ClientError, detailsOf, type Effect, toClientError } from "./errors.ts"
 const DEFAULT_TIMEOUT_MS = 30_000;
 
 /** Matches the errors of a connection that was established, and then dropped. */
-const DROPPED_CONNECTION = /connection to \S+ failed|closed the connection/;
+const DROPPED_CONNECTION = /connection to \S+ failed|closed the connection|expects TLS/;
 
 /** Validates the options of a call. `names` are its options other than `signal`. */
 export function signalOf<T extends CallOptions>(
