@@ -30,6 +30,9 @@ export interface RecordInput {
   readonly timestamp: number;
 }
 
+/** A record with every field set, and its key and value as bytes. */
+export type CompleteRecord = Required<Omit<RecordInput, "asciiKey" | "asciiValue">>;
+
 export interface BatchOptions {
   readonly baseOffset?: number;
   readonly leaderEpoch?: number;

@@ -1,6 +1,6 @@
 /** Generates the values of golden cases from Kafka's definitions, independently of Takhin's declarations. */
 import type { Json } from "../../protocol/codec/json.ts";
-import { hasVersion, parseVersions, type Versions } from "../../protocol/schema/versions.ts";
+import { hasVersion, parseVersions, type VersionRange } from "../../protocol/schema/versions.ts";
 import type { GoldenCase } from "../../protocol/testing/golden.ts";
 import {
   childrenOf,
@@ -38,7 +38,8 @@ function primitive(type: string, n: number): Json {
 
 function sample(message: MessageSpec, version: number, length: number): Json {
   let count = length;
-  const applies = (versions = "none") => hasVersion(parseVersions(versions as Versions), version);
+  const applies = (versions = "none") =>
+    hasVersion(parseVersions(versions as VersionRange), version);
   const valueOf = (field: FieldSpec): Json => {
     if (length === 1 && field.tag === undefined && applies(field.nullableVersions)) return null;
     const children = childrenOf(field, message);
@@ -54,7 +55,7 @@ function sample(message: MessageSpec, version: number, length: number): Json {
 }
 
 export function* samplesOf(message: MessageSpec): Generator<Omit<GoldenCase, "hex">> {
-  const { min, max } = parseVersions(message.validVersions as Versions);
+  const { min, max } = parseVersions(message.validVersions as VersionRange);
   for (let version = min; version <= max; version++) {
     for (const length of ARRAY_LENGTHS) {
       yield { name: message.name, version, json: sample(message, version, length) };

@@ -1,5 +1,5 @@
 /** The errors of an import, and its interface to the schema registry, which is in a higher layer. */
-import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { CompleteRecord } from "../../../protocol/records/builder.ts";
 import type { FileRecord, OptionName } from "../types.ts";
 
 /** The options that may resolve a problem. */
@@ -28,7 +28,7 @@ export interface SchemaValidation {
   readonly value: string | null;
 }
 
-export type SerializedRecord = Required<Omit<RecordInput, "timestamp">>;
+export type SerializedRecord = Omit<CompleteRecord, "timestamp">;
 
 export interface ImportSchemas {
   /** Serializes JSON with its schema and checks the schema IDs in bytes. Throws `RejectedRecordError`. */

@@ -2,7 +2,7 @@
 import { schemaIdHeaderName } from "../../../client/schema_registry/wire_format.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
-import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { CompleteRecord } from "../../../protocol/records/builder.ts";
 import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -118,7 +118,7 @@ function parts(ids: readonly SchemaIds[]): fc.Arbitrary<Part> {
   return fc.oneof(fc.option(plainBytes).map((bytes) => ({ bytes })), fc.constantFrom(...framed));
 }
 
-export function records(ids: readonly SchemaIds[]): fc.Arbitrary<Required<RecordInput>> {
+export function records(ids: readonly SchemaIds[]): fc.Arbitrary<CompleteRecord> {
   const name = fc.oneof(plainBytes, fc.constant(encode("repeated")));
   return fc.record({
     key: parts(ids),
