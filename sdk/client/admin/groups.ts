@@ -80,9 +80,10 @@ export async function groupOffsets({ cluster }: Session, group: string): Promise
       return metadata.partitions.map(({ partitionIndex: partition }) => {
         const { offset = null, lag } = progress.get(partitionName(topic, partition)) ?? {};
         const endOffset = ends.get(partition) ?? null;
-        const distance = offset === null || endOffset === null
+        // An offset beyond the log end does not show which records the group has consumed.
+        const distance = offset === null || endOffset === null || offset > endOffset
           ? null
-          : Math.max(0, endOffset - offset);
+          : endOffset - offset;
         return { topic, partition, offset, endOffset, lag: lag === undefined ? distance : lag };
       });
     }),

@@ -86,6 +86,11 @@ Deno.test("Admin reports lag, and changes only a group without members", async (
     { topic: "a", partition: 0, offset: 1, endOffset: 3, lag: 2 },
     { topic: "a", partition: 1, offset: null, endOffset: 0, lag: null },
   ]);
+  for (const [offset, lag] of [[3, 0], [4, null]] as const) {
+    await admin.alterGroupOffsets("end", [{ topic: "a", partition: 0, offset }]);
+    assertEquals((await admin.groupOffsets("end"))[0].lag, lag);
+  }
+  await admin.deleteGroup("end");
   for await (const record of new Consumer({ ...at(node), topics: ["a"], group: "g" })) {
     const { type, members: [{ host, assignment }] } = await admin.describeGroup("g");
     assertEquals([record.offset, type, host, assignment.length], [1, "consumer", "127.0.0.1", 2]);
