@@ -85,6 +85,12 @@ function union(a: readonly OwnedPartitions[], b: readonly OwnedPartitions[]): Ow
   }));
 }
 
+/** Equal assignments have equal keys, regardless of their order. */
+export function assignmentKey(assignment: readonly OwnedPartitions[]): string {
+  return assignment.map(({ topicId, partitions }) => `${topicId}:${partitions.toSorted()}`)
+    .sort().join(" ");
+}
+
 /**
  * The consumer protocol (KIP-848): the coordinator computes assignments and delivers them in
  * heartbeat responses.
@@ -98,8 +104,15 @@ export class ConsumerSession implements Session {
   /** Whether the next heartbeat must include the subscription or the owned partitions. */
   private mustSendTopics = false;
   private mustSendOwned = false;
-  /** Set until a response arrives. After a lost one, only a full request makes the coordinator repeat the assignment. */
+  /** Set until a heartbeat succeeds. */
   private mustSendAll = false;
+  /**
+   * The heartbeats that are in flight or whose response was lost. Each can reach the coordinator at any later time,
+   * and receive the only notice of a new assignment. Only a full request makes the coordinator repeat it.
+   */
+  private missingResponses = 0;
+  /** The `assignmentKey` of the last assignment received since joining. */
+  private receivedKey: string | null = null;
   /** The latest assignment, until the names of all its topics are known. */
   private unresolved: OwnedPartitions[] | null = null;
   private hasJoined = false;
@@ -118,7 +131,7 @@ export class ConsumerSession implements Session {
   private nextRequest() {
     const { groupId, instanceId = null, rebalanceTimeoutMs = REBALANCE_TIMEOUT_MS } = this.options;
     const isJoining = this.epoch === JOIN_EPOCH;
-    const isFull = isJoining || this.mustSendAll;
+    const isFull = isJoining || this.mustSendAll || this.missingResponses > 0;
     const request = {
       groupId,
       memberId: this.memberId,
@@ -135,9 +148,16 @@ export class ConsumerSession implements Session {
   keepAlive(): Promise<boolean> {
     const { cluster, groupId, onRenewed } = this.options;
     return cluster.withRetries(async () => {
+      // A failed lookup sends no heartbeat, so it must not count as a missing response.
+      await cluster.coordinator(groupId);
       const request = this.nextRequest();
       const sentMs = cluster.clock.monotonic();
-      const send = () => cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
+      const send = async () => {
+        this.missingResponses++;
+        const response = await cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
+        this.missingResponses--;
+        return response;
+      };
       let response = await send();
       // A member that was itself replaced must not evict its successor.
       if (response.errorCode === ErrorCode.UNRELEASED_INSTANCE_ID && !this.hasJoined) {
@@ -151,15 +171,23 @@ export class ConsumerSession implements Session {
       this.hasJoined = true;
       this.epoch = response.memberEpoch;
       this.heartbeatMs = response.heartbeatIntervalMs;
-      this.unresolved = response.assignment?.topicPartitions ?? this.unresolved;
+      if (response.assignment) this.receive(response.assignment.topicPartitions);
       onRenewed?.(sentMs);
       return true;
     });
   }
 
+  /** Ignores a repeated assignment, because a full request that acknowledged it would receive it again. */
+  private receive(assignment: OwnedPartitions[]): void {
+    const key = assignmentKey(assignment);
+    if (key !== this.receivedKey) this.unresolved = assignment;
+    this.receivedKey = key;
+  }
+
   reset(): void {
     if (this.epoch !== LEAVE_EPOCH) this.epoch = JOIN_EPOCH;
     this.owned = [];
+    this.receivedKey = null;
     this.unresolved = null;
   }
 
@@ -205,6 +233,7 @@ export class ConsumerSession implements Session {
 
   async leave(): Promise<void> {
     this.epoch = LEAVE_EPOCH;
-    if (this.hasJoined) await this.keepAlive();
+    // The request shares the connection of a pending join, so that it cannot overtake it.
+    if (this.hasJoined || this.missingResponses > 0) await this.keepAlive();
   }
 }

@@ -2,6 +2,7 @@
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { assignmentKey } from "../consumer/group_session.ts";
 
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
@@ -31,8 +32,10 @@ export type Assignment = readonly { readonly topicId: string; readonly partition
 
 export class ShareMembership {
   private epoch = JOIN_EPOCH;
-  /** Whether the coordinator may have changed the assignment in a response that was lost. */
+  /** Sending the topics makes the coordinator repeat the assignment. */
   private mustSendTopics = true;
+  /** A heartbeat without a response can arrive at any later time, and receive the only notice of a new assignment. */
+  private missingResponses = 0;
   private unassignedIntervalMs = FIRST_INTERVAL_MS;
   private hasTriedToJoin = false;
   /** It stays valid while the member rejoins, because partitions are not exclusive. */
@@ -43,10 +46,13 @@ export class ShareMembership {
   /** Sends one heartbeat, and returns the delay until the next in milliseconds. Throws `KafkaError`. */
   async heartbeat(): Promise<number> {
     const { cluster, groupId, memberId, topics } = this.options;
-    const subscribedTopicNames = this.mustSendTopics ? [...topics] : null;
+    const isJoinOrRetry = this.mustSendTopics;
+    const subscribedTopicNames = isJoinOrRetry || this.missingResponses > 0 ? [...topics] : null;
     this.mustSendTopics = this.hasTriedToJoin = true;
     const request = { groupId, memberId, memberEpoch: this.epoch, subscribedTopicNames };
+    this.missingResponses++;
     const response = await cluster.sendToCoordinator(groupId, ShareGroupHeartbeat, request);
+    this.missingResponses--;
     if (this.epoch !== JOIN_EPOCH && REJOIN_ERRORS.includes(errorName(response.errorCode))) {
       this.epoch = JOIN_EPOCH;
       return 0;
@@ -55,7 +61,11 @@ export class ShareMembership {
     requireNoError(response.errorCode, response.errorMessage);
     this.mustSendTopics = false;
     this.epoch = response.memberEpoch;
-    this.assignment = response.assignment?.topicPartitions ?? this.assignment;
+    const received = response.assignment?.topicPartitions;
+    // A new object makes the consumer look up the leaders and report missing topics.
+    if (received && (isJoinOrRetry || assignmentKey(received) !== assignmentKey(this.assignment))) {
+      this.assignment = received;
+    }
     if (this.assignment.length > 0) return response.heartbeatIntervalMs;
     const intervalMs = Math.min(this.unassignedIntervalMs, response.heartbeatIntervalMs);
     this.unassignedIntervalMs = intervalMs * 2;
