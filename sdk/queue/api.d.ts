@@ -1,4 +1,4 @@
-/** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.3. */
+/** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.3 or later. */
 import type { CompressionType, ConnectionOptions } from "../connection.d.ts";
 
 export type {
