@@ -170,7 +170,9 @@ export class Consumption {
     await step(Infinity, () => scheduler.until(() => busy().length === 0, timeoutMs)).catch(
       noteFailure,
     );
-    const endMs = Math.max(deadlineMs, clock.monotonic() + CLOSE_GRACE_MS);
+    // Two requests remain, so a short timeout also shortens the grace period.
+    const graceMs = Math.min(CLOSE_GRACE_MS, 2 * timeoutMs);
+    const endMs = Math.max(deadlineMs, clock.monotonic() + graceMs);
     const remainingMs = () => Math.max(1, endMs - clock.monotonic());
     await step(remainingMs(), () => this.committer.flush(scheduler.partitions.values())).catch(
       noteFailure,
