@@ -39,9 +39,9 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     // It calls the node that it starts, without TLS.
     "examples/streams/cdc/main.ts",
     "lib/tls/runtime_tls_client.ts",
-    // It runs only on Node.js and Bun.
-    "sdk/runtime/node_connect.ts",
     // On Deno, it uses the runtime only without TLS.
     "sdk/codecs/registry/transport.ts",
+    // It runs only on Node.js and Bun.
+    "sdk/runtime/node_connect.ts",
   ]);
 });
