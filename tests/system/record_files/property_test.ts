@@ -10,7 +10,11 @@ import { searchChunk } from "../../../services/records/scan/chunk.ts";
 import { withSchemas } from "../../../services/records/scan/with_schemas.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
-import { buildBatch, type CompleteRecord } from "../../../protocol/records/builder.ts";
+import {
+  buildBatch,
+  type CompleteRecord,
+  type RecordInput,
+} from "../../../protocol/records/builder.ts";
 import { parserOf, withParsers } from "../../../services/registry/schemas/parsers.ts";
 import { renderData } from "../../../services/registry/schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "../../../services/registry/serdes.ts";

@@ -2,7 +2,7 @@
 import { schemaIdHeaderName } from "../../../client/schema_registry/wire_format.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
-import type { CompleteRecord } from "../../../protocol/records/builder.ts";
+import type { CompleteRecord, RecordInput } from "../../../protocol/records/builder.ts";
 import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
