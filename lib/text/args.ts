@@ -1,6 +1,6 @@
 /**
  * Parses command-line arguments. Only this file imports `@std/cli`. The library guesses at short
- * options, boolean values and values that start with a dash, so it receives only `--name=value`.
+ * options, boolean values and values that start with a dash, so it receives only `--key=value`.
  */
 // @ts-types="./args_types.d.ts"
 import { parseArgs } from "@std/cli/parse-args";
@@ -75,12 +75,12 @@ export class Arguments {
 
 /** Parses arguments. Throws `ArgumentError` for an unknown option or a missing or invalid value. */
 export function readArguments(args: readonly string[], options: Options): Arguments {
-  const names = Object.keys(options);
-  const parsed = parseArgs(normalize(args, options), { string: names, collect: names });
+  const keys = Object.keys(options).map(keyOf);
+  const parsed = parseArgs(normalize(args, options), { string: keys, collect: keys });
   const values: Record<string, unknown> = {};
   const warnings: string[] = [];
   for (const [name, option] of Object.entries(options)) {
-    const given = (parsed[name] as string[]).map((text) => parseValue(name, option, text));
+    const given = (parsed[keyOf(name)] as string[]).map((text) => parseValue(name, option, text));
     values[name] = option.repeated ? given : given.at(-1);
     const count = option.value === undefined ? new Set(given).size : given.length;
     // The values are omitted, because they may contain credentials.
@@ -89,6 +89,11 @@ export function readArguments(args: readonly string[], options: Options): Argume
     }
   }
   return new Arguments(parsed._.map(String), values, warnings);
+}
+
+/** The library would read `no-run` as a negation, and a name with dots as a path. */
+function keyOf(name: string): string {
+  return `option:${name.replaceAll(".", ":")}`;
 }
 
 function parseValue(name: string, { value }: Option, text: string): string | boolean {
@@ -101,7 +106,7 @@ function parseValue(name: string, { value }: Option, text: string): string | boo
   return /FILE|DIR/.test(value) ? expandPath(name, text) : text;
 }
 
-/** Rewrites each option as `--name=value`, and moves the positional arguments after `--`. */
+/** Rewrites each option as `--key=value`, and moves the positional arguments after `--`. */
 function normalize(args: readonly string[], options: Options): string[] {
   const named: string[] = [];
   const positional: string[] = [];
@@ -115,7 +120,7 @@ function normalize(args: readonly string[], options: Options): string[] {
     const uses = word.startsWith("--") ? [longOption(word, options)] : shortOptions(word, options);
     for (const { name, attached } of uses) {
       const text = attached ?? (takesNext(name, options[name], args[i + 1]) ? args[++i] : "true");
-      named.push(`--${name}=${text}`);
+      named.push(`--${keyOf(name)}=${text}`);
     }
   }
   return [...named, "--", ...positional, ...args.slice(i + 1)];

@@ -99,3 +99,15 @@ Deno.test("arguments: integer() names a minimum only if the option has one", () 
 Deno.test("arguments: a long name with one dash is not read as an attached value", () => {
   assertThrows(() => read("-topic", "a"), ArgumentError, "did you mean --topic?");
 });
+
+Deno.test("readArguments: no option name has a special meaning", () => {
+  for (const name of ["no-run", "log.dir", "constructor", "_"]) {
+    const flag = readArguments([`--${name}`], { [name]: { summary: "" } });
+    const option = readArguments([`--${name}=a\nb`, "c"], { [name]: { value: "X", summary: "" } });
+    assertEquals(
+      [flag.has(name), option.text(name), option.positional],
+      [true, "a\nb", ["c"]],
+      name,
+    );
+  }
+});
