@@ -39,7 +39,7 @@ async function installJava(log: (line: string) => void): Promise<void> {
   await buildIfChanged("kafka", [compatFile("install/pom.xml")], log, installKafka);
   await buildIfChanged(
     "tiered-storage",
-    [compatFile("install/pom.xml")],
+    ["install/pom.xml", "install/mod.ts"].map(compatFile),
     log,
     installTieredStorage,
   );
@@ -86,7 +86,7 @@ export function installKafkaRelease(version: string, log: (line: string) => void
   return buildIfChanged(`kafka-${version}`, [compatFile(`install/${pom}`)], log, build);
 }
 
-/** Kafka's test JAR has the only RemoteStorageManager that it publishes. It is not on the class path. */
+/** Kafka's test fixtures have the only RemoteStorageManager that it publishes. It is not on the class path. */
 async function installTieredStorage(directory: string): Promise<void> {
   await mustDownload([
     "mvn",
@@ -94,7 +94,7 @@ async function installTieredStorage(directory: string): Promise<void> {
     "--quiet",
     `--file=${compatFile("install/pom.xml")}`,
     "dependency:copy",
-    "-Dartifact=org.apache.kafka:kafka-storage:${kafka.version}:jar:test",
+    "-Dartifact=org.apache.kafka:kafka-storage:${kafka.version}:jar:test-fixtures",
     `-DoutputDirectory=${directory}`,
   ]);
 }

@@ -67,6 +67,9 @@ const add = (name: string, bytes: Uint8Array): DirectoryChange => (directory) =>
 /** A topic in which a segment's log file is deleted but its indexes remain. */
 const RECORDS_LOST = "orphaned-index";
 
+/** Kafka fails to start with this corruption, so only Takhin gets it. */
+const STOPS_KAFKA = "txnindex-garbage";
+
 /** Corruption of a single partition, by topic name. */
 const PARTITIONS: Readonly<Record<string, DirectoryChange>> = {
   "none": () => Promise.resolve(),
@@ -88,7 +91,7 @@ const PARTITIONS: Readonly<Record<string, DirectoryChange>> = {
   "snapshots-garbage": each(".snapshot", overwriteWithGarbage),
   "snapshots-empty": each(".snapshot", empty),
   "snapshots-truncated": each(".snapshot", (path) => Deno.truncate(path, 20)),
-  "txnindex-garbage": add(`${"0".repeat(20)}.txnindex`, garbage(34)),
+  [STOPS_KAFKA]: add(`${"0".repeat(20)}.txnindex`, garbage(34)),
   "txnindex-short": add(`${"0".repeat(20)}.txnindex`, garbage(10)),
   "epochs-missing": each("leader-epoch-checkpoint", remove),
   "epochs-empty": each("leader-epoch-checkpoint", empty),
@@ -217,10 +220,9 @@ export async function corruption(report: Report): Promise<void> {
       isClean ? "after a graceful shutdown" : "after a kill"
     }`;
     await report.check(name, async () => {
-      const change = (copy: Copy) => corruptPartitions(copy, isClean);
       return requireRead(
-        await open(startKafka, change, inspect),
-        await open(startTakhin, change, inspect),
+        await open(startKafka, (copy) => corruptPartitions(copy, isClean, STOPS_KAFKA), inspect),
+        await open(startTakhin, (copy) => corruptPartitions(copy, isClean), inspect),
       );
     });
   }
@@ -243,8 +245,14 @@ export async function corruption(report: Report): Promise<void> {
   }
 }
 
-async function corruptPartitions({ logDirs, find }: Copy, isClean: boolean): Promise<void> {
-  for (const [topic, change] of Object.entries(PARTITIONS)) await change(find(`${topic}-0`));
+async function corruptPartitions(
+  { logDirs, find }: Copy,
+  isClean: boolean,
+  except?: string,
+): Promise<void> {
+  for (const [topic, change] of Object.entries(PARTITIONS)) {
+    if (topic !== except) await change(find(`${topic}-0`));
+  }
   if (isClean) return;
   for (const logDir of logDirs) await Deno.remove(joinPath(logDir, ".kafka_cleanshutdown"));
 }
