@@ -361,7 +361,7 @@ function readBootstrapSnapshot(files: FileSystem, log: string): Uint8Array[] {
     return files.exists(path) ? readSnapshot(files, path).values : [];
   } catch (error) {
     if (!(error instanceof MalformedFileError) && !isUnreadable(error)) throw error;
-    // A cluster that has started no longer needs them, and recovery reports the damage.
+    // A cluster that has started no longer needs them. Recovery reports the corrupt snapshot.
     if (liveSegments(files, log).some((segment) => files.status(segment)!.size > 0)) return [];
     throw error;
   }

@@ -8,6 +8,7 @@ import {
   USED_SCHEMA_IDS,
   type UsedSchemaIds,
 } from "../../../config/used_schema_ids.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
 
 /** The registry stays available without a controller. The next change records what this one could not. */
@@ -31,10 +32,7 @@ export class IdRecorder {
   async record(recorded: UsedSchemaIds, byContext: UsedSchemaIds["byContext"]): Promise<void> {
     const value = JSON.stringify(raiseUsedIds(recorded, { byContext, all: 0 }));
     if (this.isWriting || value === JSON.stringify(recorded)) return;
-    const { promise: timeout, resolve } = Promise.withResolvers<void>();
-    const timer = this.options.clock.schedule(WAIT_MS_MAX, resolve);
-    await Promise.race([this.write(value), timeout]);
-    timer.cancel();
+    await awaitWithTimeout(this.options.clock, WAIT_MS_MAX, this.write(value));
   }
 
   private async write(value: string): Promise<void> {
