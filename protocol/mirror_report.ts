@@ -1,0 +1,47 @@
+/** A broker's part of the mirror's status: the node report `takhin.report.mirror` (ADR 23). */
+
+export interface MirrorPartitionReport {
+  readonly partition: number;
+  readonly leaderEpoch: number;
+  readonly logEndOffset: number;
+  readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  /** The source's high watermark when it last responded, or null if this leader has never seen it. */
+  readonly sourceEndOffset: number | null;
+  /** The time since the request that returned `sourceEndOffset` was sent. */
+  readonly sourceAgeMs: number | null;
+  /** Whether the last local batch has been compared with the source since the last reconnection. */
+  readonly isCompared: boolean;
+  /** Why the copy is not advancing, with the remedy. */
+  readonly problem: string | null;
+  /** The number of open transactions that a forced seal aborted. */
+  readonly abortedTransactions: number;
+}
+
+export interface MirrorTopicReport {
+  readonly name: string;
+  /** The revision of the topic's state that these partitions have applied. */
+  readonly revision: number;
+  /** The partitions that this broker leads. */
+  readonly partitions: readonly MirrorPartitionReport[];
+}
+
+export interface MirrorGroupsReport {
+  /**
+   * For each partition of `__consumer_offsets` that this broker coordinates: the metadata offset at the start of its
+   * last complete copy of stable offsets.
+   */
+  readonly copiedAt: Readonly<Record<number, number>>;
+  /** The groups whose offsets are not copied, because they have been used in this cluster. */
+  readonly skipped: readonly string[];
+  readonly problem: string | null;
+}
+
+/** A broker without a mirror returns an empty report. One that returns none cannot mirror. */
+export interface MirrorReport {
+  readonly metadataOffset: number;
+  readonly topics: readonly MirrorTopicReport[];
+  readonly bytesPerSecond: number;
+  readonly offsetsPerSecond: number;
+  readonly groups: MirrorGroupsReport | null;
+}
