@@ -25,11 +25,8 @@ export class TaskScheduler {
   private next = 0;
   /** The size of all state buffers, during a slice. */
   private stateBytes = 0;
-  private readonly merged: ReadonlySet<string>;
 
-  constructor(private readonly output: OutputBuffer, order: OrderPlan) {
-    this.merged = new Set(order.locallyMerged.map(({ id }) => id));
-  }
+  constructor(private readonly output: OutputBuffer, private readonly order: OrderPlan) {}
 
   /** Runs the tasks in turn until none can continue, the time slice ends or the buffers are full. */
   runSlice(tasks: LocalTasks): SliceResult {
@@ -48,7 +45,8 @@ export class TaskScheduler {
 
   /** Each turn returns whether it made progress. */
   private turnsOf({ running, restoring }: LocalTasks): (() => boolean)[] {
-    const { merged } = this;
+    // This can change with every rebalance.
+    const merged = new Set(this.order.locallyMerged.map(({ id }) => id));
     const turns = running.map((task) => {
       // A task in a merge needs its own turn too, for its timers and the results of `mapAsync`.
       const timestampMax = merged.has(task.layout.subtopology.id) ? NO_STREAM_TIME : Infinity;
