@@ -55,8 +55,8 @@ const DECODERS: Readonly<Record<string, string>> = {
 
 /** Directories that are pending deletion still have the index space that Kafka preallocated. */
 const PENDING_DELETION = /-delete\//;
-/** 10 MiB, rounded down to a multiple of the entry size. */
-const PREALLOCATED_TIME_INDEX_BYTES = 10_485_756;
+/** 10 MiB, rounded down to a multiple of each entry size. */
+const PREALLOCATED_INDEX_BYTES = [10_485_760, 10_485_756];
 const DUMPED = /\/(\d{20}\.(log|index|timeindex|txnindex|snapshot)|[^/]*\.checkpoint)$/;
 /** The files that `takhin dump-log` supports, which exclude the transaction index. */
 const TAKHIN_DUMPED = /\.(log|index|timeindex|snapshot|checkpoint)$/;
@@ -87,9 +87,9 @@ export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> 
   await checkCorruption(report, tools);
 }
 
-/** Kafka 4.4 does not trim the time index of its metadata log at shutdown, and its own check rejects it. */
+/** Kafka 4.4 does not trim the indexes of its metadata log at shutdown, and its own checks reject them. */
 function isPreallocatedByKafka(path: string): boolean {
-  return path.includes(METADATA_LOG) && Deno.statSync(path).size === PREALLOCATED_TIME_INDEX_BYTES;
+  return path.includes(METADATA_LOG) && PREALLOCATED_INDEX_BYTES.includes(Deno.statSync(path).size);
 }
 
 /** Summarizes the number of files of each type. */
@@ -123,7 +123,8 @@ class DirectoryDump {
   }
 
   async check(): Promise<void> {
-    const { part, files, report } = this;
+    const { part, report } = this;
+    const files = this.files.filter((path) => !isPreallocatedByKafka(path));
     await report.check(`kafka-dump-log finds all of ${part} valid`, async () => {
       const batches = requireValid(await this.dumpQuietly(files));
       return `${batches} batches`;
@@ -135,15 +136,14 @@ class DirectoryDump {
       return `${indexes.length} indexes`;
     });
     await report.check(`kafka-dump-log --index-sanity-check passes ${part}`, async () => {
-      const trimmed = indexes.filter((path) => !isPreallocatedByKafka(path));
-      const output = await this.dumpQuietly(trimmed, "--index-sanity-check");
+      const output = await this.dumpQuietly(indexes, "--index-sanity-check");
       const passed = output.match(/(passed sanity check|is empty)\.$/gm) ?? [];
-      requireTrue(passed.length === trimmed.length, output);
+      requireTrue(passed.length === indexes.length, output);
     });
     for (const [topic, decoder] of Object.entries(DECODERS)) await this.decode(topic, decoder);
     await report.check(`takhin dump-log --check passes ${part}`, async () => {
       const { code, stderr } = await takhinDumpLog(
-        files.filter((path) => TAKHIN_DUMPED.test(path)),
+        this.files.filter((path) => TAKHIN_DUMPED.test(path)),
       );
       requireTrue(code === 0 && stderr === "", stderr);
     });
