@@ -60,6 +60,8 @@ export interface ClusterOptions {
    * other broker is fenced, because such a client does not poll the metadata to find that out.
    */
   readonly open?: (address: Address) => Promise<PeerConnection>;
+  /** Runs on each new connection before any other request uses it. If it rejects, the connection is closed. */
+  readonly verify?: (broker: Broker, address: Address) => Promise<void>;
 }
 
 type DecodedMetadata = Decoded<typeof Metadata.response>;
@@ -145,13 +147,14 @@ export class ClusterClient {
         clientSoftwareVersion: "1",
       });
       requireNoError(response.errorCode);
-      if (this.closed) throw new ConnectionError("the client is closed");
       const versions = new Map(
         response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [
           apiKey,
           { min: minVersion, max: maxVersion },
         ]),
       );
+      if (this.options.verify) await this.options.verify({ connection, versions }, address);
+      if (this.closed) throw new ConnectionError("the client is closed");
       return { connection, versions };
     } catch (error) {
       connection.close();

@@ -7,15 +7,18 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
-import { readClientSecurity } from "../../security/client_security.ts";
+import { type ClientSecuritySource, readClientSecurity } from "../../security/client_security.ts";
 import { secureConnect } from "../../security/secure_connect.ts";
 import { entryLocation } from "../config/file.ts";
 import type { SecurityEntries } from "./client_config.ts";
 
 const PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
-/** Throws `ConfigError` with the path, line and key. */
-export async function createSecureConnect({ path, entries }: SecurityEntries): Promise<Connect> {
+/** Validates the settings and passes them to `read`. Throws `ConfigError` with the path, line and key. */
+export async function readSecurityEntries<T>(
+  { path, entries }: SecurityEntries,
+  read: (source: ClientSecuritySource, hasTls: boolean, mechanism: string | null) => Promise<T>,
+): Promise<T> {
   const valueOf = (key: string) => entries.get(key)?.value.trim();
   const protocol = valueOf("security.protocol")!.toUpperCase();
   try {
@@ -30,11 +33,16 @@ export async function createSecureConnect({ path, entries }: SecurityEntries): P
     const config = ListenerConfig.ofClient(new BrokerConfig(new Map(securityConfigs)));
     checkSecuritySettings(config, { isClient: true, usesTls: protocol.endsWith("SSL"), mechanism });
     const source = { config, files: systemFiles, clock: systemClock };
-    const security = await readClientSecurity(source, protocol.endsWith("SSL"), mechanism);
-    return secureConnect(Deno.connect, security, systemRandom);
+    return await read(source, protocol.endsWith("SSL"), mechanism);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const location = entryLocation(path, entries.get(error.key)?.line);
     throw new ConfigError(error.key, `${location}: ${error.message}`);
   }
+}
+
+/** Throws like `readSecurityEntries`. */
+export async function createSecureConnect(entries: SecurityEntries): Promise<Connect> {
+  const security = await readSecurityEntries(entries, readClientSecurity);
+  return secureConnect(Deno.connect, security, systemRandom);
 }
