@@ -41,6 +41,8 @@ export interface MirrorGroupsReport {
 export interface MirrorReport {
   readonly metadataOffset: number;
   readonly topics: readonly MirrorTopicReport[];
+  /** The total since this broker started to copy. */
+  readonly copiedBytes?: number;
   readonly bytesPerSecond: number;
   readonly offsetsPerSecond: number;
   readonly groups: MirrorGroupsReport | null;
