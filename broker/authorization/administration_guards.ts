@@ -1,6 +1,7 @@
 /** Authorizes topic creation and deletion, and the config APIs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic } from "../../cluster/image/used_schema_ids.ts";
+import { isMirrorKey, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { REGISTRY_KEYS, USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
@@ -139,10 +140,11 @@ function* authorizeResources<T extends ConfigResource>(
   resources: readonly T[],
   operation: "DESCRIBE_CONFIGS" | "ALTER_CONFIGS",
   access: Access,
+  isExempt: (resource: T) => boolean,
 ) {
   const failed: (ConfigResource & { errorCode: number; errorMessage: string })[] = [];
   const allowed = yield* filterInSteps(resources, (resource) => {
-    const errorCode = configDenial(resource, operation, access);
+    const errorCode = isExempt(resource) ? null : configDenial(resource, operation, access);
     if (errorCode === null) return true;
     const { resourceType, resourceName } = resource;
     failed.push({ resourceType, resourceName, errorCode, errorMessage: errorMessage(errorCode) });
@@ -183,6 +185,17 @@ function isRegistryQuery({ resources }: DescribeConfigsRequest, access: Access):
     access.permitsQuietly("READ", "TOPIC", resourceName);
 }
 
+/** A topic's mirror state is as visible as its offsets. */
+function isMirrorStateQuery(
+  { resourceType, resourceName, configurationKeys: keys }:
+    DescribeConfigsRequest["resources"][number],
+  access: Access,
+): boolean {
+  return resourceType === ConfigResourceType.TOPIC && keys?.length === 1 &&
+    keys[0] === MIRROR_STATE &&
+    access.permitsQuietly("DESCRIBE", "TOPIC", resourceName);
+}
+
 function raisesSchemaIds(resources: readonly AlteredResource[], access: Access): boolean {
   if (resources.length !== 1 || resources[0].configs.length !== 1) return false;
   const [{ resourceType, resourceName, configs: [{ name, value, configOperation }] }] = resources;
@@ -202,6 +215,7 @@ const describeConfigs = guard(DescribeConfigs, function* (request, access) {
     request.resources,
     "DESCRIBE_CONFIGS",
     access,
+    (resource) => isMirrorStateQuery(resource, access),
   );
   return { request: { ...request, resources: allowed }, complete: withDenied("results", failed) };
 });
@@ -223,6 +237,26 @@ function mayAlterApiKeys({ configs }: AlteredResource, access: Access): boolean 
     access.permits("ALTER", "CLUSTER");
 }
 
+/** AlterConfigs cannot change a mirror key. */
+function editsMirror({ name, configOperation }: AlteredResource["configs"][number]): boolean {
+  return configOperation !== undefined && isMirrorKey(name);
+}
+
+/** Such a change is authorized on the cluster instead of the topic. */
+function isMirrorTopicChange({ resourceType, configs }: AlteredResource): boolean {
+  return resourceType === ConfigResourceType.TOPIC && configs.length > 0 &&
+    configs.every(editsMirror);
+}
+
+/** A mirror creates ACLs, so it requires Alter too. Brokers report the state of its topics. */
+function mayAlterMirror(resource: AlteredResource, access: Access): boolean {
+  if (!resource.configs.some(editsMirror)) return true;
+  const isBroker = access.context.isRelayed !== true &&
+    access.permitsQuietly("CLUSTER_ACTION", "CLUSTER");
+  return (isBroker && isMirrorTopicChange(resource)) ||
+    (access.permits("ALTER", "CLUSTER") && access.permits("ALTER_CONFIGS", "CLUSTER"));
+}
+
 /** A relayed request has this node's principal, which would become the owner of the dead letters. */
 function relaysDeadLetters({ configs }: AlteredResource, { context }: Access): boolean {
   return context.isRelayed === true && configs.some(({ name }) => DEAD_LETTER_KEYS.includes(name));
@@ -236,11 +270,14 @@ const alterConfigsGuard = <Q extends Fields, S extends Fields>(api: Api<Q, S>): 
       request.resources,
       "ALTER_CONFIGS",
       access,
+      isMirrorTopicChange,
     );
     const errorCode = CLUSTER_AUTHORIZATION_FAILED;
     const [resources, denied] = yield* authorizeEach(
       allowed,
-      (resource) => mayAlterApiKeys(resource, access) && !relaysDeadLetters(resource, access),
+      (resource) =>
+        mayAlterApiKeys(resource, access) && mayAlterMirror(resource, access) &&
+        !relaysDeadLetters(resource, access),
       ({ resourceType, resourceName }) => ({
         resourceType,
         resourceName,

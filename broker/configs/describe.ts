@@ -1,4 +1,5 @@
 /** Builds the DescribeConfigs (32) entries of each resource type (KIP-133, KIP-226, KIP-569). */
+import { mirrorConfigsOf } from "../../cluster/image/mirror_topics.ts";
 import {
   type BrokerConfig,
   brokerConfigKey,
@@ -17,6 +18,11 @@ import {
   groupConfigSynonyms,
   storedGroupConfigText,
 } from "../../config/group_config.ts";
+import {
+  MIRROR_CREDENTIALS,
+  MIRROR_SETTING_KEYS,
+  MIRROR_SOURCE,
+} from "../../config/mirror/keys.ts";
 import { canonicalValue } from "../../config/parse.ts";
 import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import {
@@ -147,15 +153,28 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
         source === ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
       );
       return describe(key, value, synonyms);
-    });
+    }).concat(mirrorEntries(services, options));
   }
   const all = options.shared.getOrCreate(
     "broker",
     () => brokerKeys(config).map((key) => describe(key, config.value(key), config.synonyms(key))),
   );
-  // Clients name this key to detect whether the broker supports it (ADR 32).
-  const isUnset = options.hasKeys && !all.has(REASSIGNMENT_RATE);
-  return [...all.values(), ...isUnset ? [describe(REASSIGNMENT_RATE, null, [])] : []];
+  // Clients name these keys to detect whether the broker supports them (ADR 32).
+  const probes = [REASSIGNMENT_RATE, MIRROR_SOURCE].filter((key) =>
+    options.hasKeys && !all.has(key)
+  );
+  return [...all.values(), ...probes.map((key) => describe(key, null, []))];
+}
+
+function mirrorEntries({ image }: Services, options: DescribeOptions): ConfigEntry[] {
+  const stored = mirrorConfigsOf(image);
+  const source = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
+  return [...MIRROR_SETTING_KEYS, MIRROR_CREDENTIALS].filter((name) => stored.has(name)).map(
+    (name) => {
+      const value = name === MIRROR_CREDENTIALS ? null : stored.get(name)!;
+      return entry(name, value, brokerConfigKey(name), [{ name, value, source }], options);
+    },
+  );
 }
 
 function brokerKeys(config: BrokerConfig): string[] {

@@ -3,6 +3,7 @@ import type { ResourceChange } from "../../cluster/controller/configs.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
+import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -56,11 +57,13 @@ export function* checkSecurityChange(
   };
 }
 
-/** API keys are excluded: they are validated by their type, and need no listener. */
+/** API keys and mirror settings are excluded: they have their own validation, and need no listener. */
 function* securitySettings(names: readonly string[]): Steps<string[]> {
   const found = new Set<string>();
   for (const name of names) {
-    if (apiKeyNameOf(name) === null && isSecuritySetting(name)) found.add(name);
+    if (apiKeyNameOf(name) === null && !isMirrorKey(name) && isSecuritySetting(name)) {
+      found.add(name);
+    }
     yield;
   }
   return [...found];

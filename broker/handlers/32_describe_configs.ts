@@ -1,6 +1,7 @@
 /** API 32, DescribeConfigs: returns config values with their sources and documentation. */
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
+import { MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
@@ -9,6 +10,7 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
+import { mirrorStateEntries } from "../configs/mirror_configs.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { type DescribeOptions, describeResource, SharedEntries } from "../configs/describe.ts";
 import { inSteps } from "../dispatch/incremental.ts";
@@ -22,6 +24,8 @@ const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
 
 /** Every group and subscription name has configs, so the cluster's state does not bound their number. */
 const NON_TOPIC_RESOURCES_MAX = 10_000;
+
+const hasLargeValue = (key: string): boolean => key === USED_SCHEMA_IDS || key === MIRROR_STATE;
 
 type Resource = DescribeConfigsRequest["resources"][number];
 
@@ -40,6 +44,9 @@ function describe(
         name: USED_SCHEMA_IDS,
         value: JSON.stringify(usedSchemaIdsOf(services.image)),
       });
+    }
+    if (keys.has(MIRROR_STATE) && resourceType === ConfigResourceType.TOPIC) {
+      configs.push(...mirrorStateEntries(services.image, resourceName));
     }
     return { errorCode: ErrorCode.NONE, errorMessage: "", resourceType, resourceName, configs };
   } catch (error) {
@@ -66,7 +73,7 @@ function* limitResources(resources: readonly Resource[]): Steps<void> {
   let nonTopics = 0;
   for (const { resourceType: type, resourceName: name, configurationKeys } of resources) {
     yield;
-    if (configurationKeys?.length && !configurationKeys.includes(USED_SCHEMA_IDS)) continue;
+    if (configurationKeys?.length && !configurationKeys.some(hasLargeValue)) continue;
     // A node ID has many spellings, such as "1" and "01".
     counter.child(type).add(type === BROKER || type === BROKER_LOGGER ? Number(name) : name);
     if (type !== TOPIC && ++nonTopics > NON_TOPIC_RESOURCES_MAX) {

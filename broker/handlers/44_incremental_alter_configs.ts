@@ -2,12 +2,16 @@
  * API 44, IncrementalAlterConfigs: sets, deletes, appends to or subtracts from individual configs
  * (KIP-339, KIP-412).
  */
-import { incrementalAlterConfigs as decideChanges } from "../../cluster/controller/configs.ts";
+import {
+  incrementalAlterConfigs as decideChanges,
+  isMirrorChange,
+} from "../../cluster/controller/configs.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
 import {
   IncrementalAlterConfigs,
   type IncrementalAlterConfigsRequest,
 } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { loadMirrorRules } from "../configs/mirror_configs.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { allFailed, alterResources, checkKeys, requireStoredType } from "../configs/alter.ts";
 import { isAddressedBroker, requireThisNode } from "../configs/node_name.ts";
@@ -55,11 +59,15 @@ export const incrementalAlterConfigs = apiHandler({
       resources,
       (resource) => preprocess(resource, validateOnly, context),
       {
-        decide: (changes) =>
-          services.controller.submit(function* (controllerContext) {
-            const result = yield* decideChanges(changes, controllerContext);
+        decide: async (changes) => {
+          const decide = changes.some(isMirrorChange)
+            ? (await loadMirrorRules()).alterWithMirror
+            : decideChanges;
+          return await services.controller.submit(function* (controllerContext) {
+            const result = yield* decide(changes, controllerContext);
             return validateOnly ? { ...result, records: [] } : result;
-          }),
+          });
+        },
         forward: (rest) =>
           forward(IncrementalAlterConfigs, { resources: rest, validateOnly }, context),
       },

@@ -5,6 +5,7 @@
 import { checkClientMetricsConfigs } from "../../config/client_metrics_config.ts";
 import { checkGroupConfigs } from "../../config/group_config.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
+import { isMirrorKey, MIRROR_SETTING_KEYS, withoutMirrorKeys } from "../../config/mirror/keys.ts";
 import { checkTopicConfigs, topicConfigKey } from "../../config/topic/topic_config.ts";
 import { listOf } from "../../config/parse.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
@@ -12,6 +13,7 @@ import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
+import { mirrorConfigsOf } from "../image/mirror_topics.ts";
 import { ENCRYPTION, encryptionProblem } from "./topic_encryption.ts";
 import { isCordoningSupported, isElrEnabled } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
@@ -56,6 +58,31 @@ const VALUE_BYTES_MAX = 32767;
 const MIN_ISR = "min.insync.replicas";
 const CORDONED_LOG_DIRS = "cordoned.log.dirs";
 
+/** Whether `cluster/mirror/alter_mirror.ts` handles the change. No other change can write a mirror key. */
+export function isMirrorChange({ resource, operations }: ResourceChange): boolean {
+  return (resource.type === ConfigResourceType.TOPIC || isClusterWide(resource)) &&
+    operations.size > 0 && [...operations.keys()].every(isMirrorKey);
+}
+
+function isClusterWide({ type, name }: ConfigResource): boolean {
+  return type === ConfigResourceType.BROKER && name === "";
+}
+
+/** A tool may write back the settings that it has described. Credentials are never compared. */
+function requireUnchangedMirrorKey(
+  resource: ConfigResource,
+  name: string,
+  value: string | null,
+  { image }: ControllerContext,
+): void {
+  const isSetting = isClusterWide(resource) && MIRROR_SETTING_KEYS.includes(name);
+  if (isSetting && mirrorConfigsOf(image).get(name) === value) return;
+  throw new KafkaError(
+    "INVALID_CONFIG",
+    `Cannot change ${name} with this request. Use the \`takhin mirror\` commands.`,
+  );
+}
+
 /** Handles IncrementalAlterConfigs. Each resource succeeds or fails independently. */
 export function incrementalAlterConfigs(
   changes: readonly ResourceChange[],
@@ -76,7 +103,8 @@ export function legacyAlterConfigs(
   return alterResources(changes, context, ({ resource, operations }) => {
     const existing = configsOf(context.image, resource.type, resource.name);
     const removed = [...existing.keys()].filter((name) =>
-      !operations.has(name) && !isRetainedIfOmitted(name, operations, context.config)
+      !operations.has(name) && !isMirrorKey(name) &&
+      !isRetainedIfOmitted(name, operations, context.config)
     );
     return configChangeRecords(resource, operations, removed, context, false);
   });
@@ -113,7 +141,7 @@ export function configChangeRecords(
   isNew: boolean,
 ): MetadataRecord[] {
   const existing = configsOf(context.image, resource.type, resource.name);
-  const all = new Map<string, string>(existing);
+  const all = withoutMirrorKeys(existing);
   const records: MetadataRecord[] = [];
   const put = (name: string, requested: string | null) => {
     const value = resource.type === ConfigResourceType.TOPIC
@@ -128,6 +156,10 @@ export function configChangeRecords(
   for (const [name, operation] of operations) {
     const current = existing.get(name) ?? null;
     const value = valueAfter(resource, name, current, operation);
+    if (isMirrorKey(name)) {
+      requireUnchangedMirrorKey(resource, name, value, context);
+      continue;
+    }
     if (name === USED_SCHEMA_IDS && isSchemasTopic(resource.type, resource.name)) {
       records.push(usedIdsChangeRecord(value, context.image));
       continue;

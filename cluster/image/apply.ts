@@ -1,6 +1,7 @@
 /** Replays metadata records onto an image to produce the next image. Pure. */
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
+import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
@@ -336,7 +337,7 @@ class ImageBuilder {
 function isSupportedConfig(type: number, name: string): boolean {
   switch (type) {
     case ConfigResourceType.TOPIC:
-      return topicConfigKey(name) !== undefined;
+      return topicConfigKey(name) !== undefined || isMirrorKey(name);
     case ConfigResourceType.GROUP:
       return groupConfigKey(name) !== undefined;
     case ConfigResourceType.CLIENT_METRICS:

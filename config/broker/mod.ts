@@ -14,6 +14,7 @@ import { HTTP_PROXY_CONFIGS } from "./http_proxies.ts";
 import { LOG_CONFIGS } from "./log.ts";
 import { LOG_DIR_CONFIGS } from "./log_dirs.ts";
 import { METADATA_CONFIGS } from "./metadata.ts";
+import { MIRROR_CONFIGS } from "./mirror.ts";
 import { NETWORK_CONFIGS } from "./network.ts";
 import { NODE_CONFIGS } from "./node.ts";
 import { ONE_NODE_DEFAULTS, SINGLE_NODE_ONLY } from "./one_node_defaults.ts";
@@ -72,6 +73,7 @@ const ALL_CONFIGS = {
   ...HTTP_PROXY_CONFIGS,
   ...REMOTE_STORE_CONFIGS,
   ...REPLICATION_THROTTLE_CONFIGS,
+  ...MIRROR_CONFIGS,
   ...REVOCATION_CONFIGS,
   ...TAKHIN_CONFIGS,
 } as const satisfies ConfigKeys;

@@ -19,6 +19,8 @@ export interface MirrorTopic {
   readonly state: MirrorState;
   /** The metadata offset at the last change of state. An image with a higher offset includes that change. */
   readonly revision: number;
+  /** The revision before that change, by which the controller recognizes a retry. */
+  readonly previousRevision?: number;
   readonly sourceClusterId: string;
   /** Null if the source has no topic IDs. */
   readonly sourceTopicId: string | null;
@@ -49,7 +51,12 @@ export type MirrorAction =
   | { readonly kind: "caught-up"; readonly atMs: number }
   | { readonly kind: "seal"; readonly isForced: boolean }
   | { readonly kind: "unseal" }
-  | { readonly kind: "promote"; readonly endOffsets: readonly number[] }
+  | {
+    readonly kind: "promote";
+    readonly endOffsets: readonly number[];
+    /** For a forced promotion of `_schemas`, the highest ID in its records. */
+    readonly highestSchemaId?: number;
+  }
   | { readonly kind: "roll-back" };
 
 export interface MirrorChange {

@@ -1,0 +1,72 @@
+/**
+ * Reads a mirror's state from the image (ADR 59). Requests address the settings as cluster-wide
+ * configs, but they are stored in a hidden resource, as `incarnation.ts` describes. So neither Takhin
+ * nor Kafka applies them as broker configs or resolves providers in them.
+ */
+import { MIRROR_CREDENTIALS, MIRROR_STATE } from "../../config/mirror/keys.ts";
+import type { MirrorSettings, MirrorTopic } from "../../config/mirror/model.ts";
+import {
+  decodeMirrorSettings,
+  decodeMirrorTopic,
+  joinValue,
+} from "../../config/mirror/stored_values.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  type ConfigsOfResource,
+  type MetadataImage,
+} from "./metadata_image.ts";
+
+export const MIRROR_RESOURCE = "-4";
+
+/** A cluster that has had a mirror issues no producer ID below this one. */
+export const MIRROR_PRODUCER_ID_MIN = 2 ** 48;
+
+/** Returns the same object until the resource's configs change. */
+function cached<T>(decode: (configs: ConfigsOfResource) => T): (configs: ConfigsOfResource) => T {
+  const cache = new WeakMap<ConfigsOfResource, T>();
+  return (configs) => {
+    if (!cache.has(configs)) cache.set(configs, decode(configs));
+    return cache.get(configs)!;
+  };
+}
+
+const topicIn = cached(decodeMirrorTopic);
+const settingsIn = cached(decodeMirrorSettings);
+const credentialsIn = cached((configs) => joinValue(MIRROR_CREDENTIALS, configs));
+
+/** Returns null unless a mirror created the topic. The state outlives the settings. */
+export function mirrorTopicOf(image: MetadataImage, name: string): MirrorTopic | null {
+  const configs = configsOf(image, ConfigResourceType.TOPIC, name);
+  return configs.has(MIRROR_STATE) ? topicIn(configs) : null;
+}
+
+export function* mirrorTopicsOf(image: MetadataImage): Generator<[string, MirrorTopic]> {
+  for (const name of image.topicsByName.keys()) {
+    const topic = mirrorTopicOf(image, name);
+    if (topic !== null) yield [name, topic];
+  }
+}
+
+/** Whether the topic is mirroring, failed or sealed. */
+export function awaitsPromotion(topic: MirrorTopic | null): boolean {
+  return topic !== null && topic.state !== "promoted" && topic.state !== "rolled-back";
+}
+
+export function mirrorConfigsOf(image: MetadataImage): ConfigsOfResource {
+  return configsOf(image, ConfigResourceType.BROKER, MIRROR_RESOURCE);
+}
+
+export function mirrorSettingsOf(image: MetadataImage): MirrorSettings | null {
+  return settingsIn(mirrorConfigsOf(image));
+}
+
+export function mirrorCredentialsOf(image: MetadataImage): string | null {
+  return credentialsIn(mirrorConfigsOf(image));
+}
+
+/** Whether an ID was issued before the first mirror, so that a source's producer may have it too. */
+export function isPreMirrorProducerId(image: MetadataImage, producerId: number): boolean {
+  return producerId >= 0 && producerId < MIRROR_PRODUCER_ID_MIN &&
+    image.nextProducerId >= MIRROR_PRODUCER_ID_MIN;
+}
