@@ -35,6 +35,7 @@ import { type OpenDirectories } from "./open_directories.ts";
 import { checkReadOnlyMode } from "./read_only_checks.ts";
 import { checkTiering } from "./tiering_checks.ts";
 import { requireNoReplacedDirectory } from "./missing_directories.ts";
+import { MirrorHost } from "./mirror_host.ts";
 import { NodeCoordinators } from "./node_coordinators.ts";
 import {
   failureReportTimeoutError,
@@ -83,6 +84,7 @@ export class Broker {
   readonly serviceHost: NodeServiceHost;
   private readonly serviceRunner: ServiceRunner;
   private readonly connect: NodeConnect;
+  private readonly mirror: MirrorHost;
   /** Null unless the broker has an object store. */
   private tiering: Tiering | ReadOnlyTiering | null = null;
   private bound: readonly BoundListener[] = [];
@@ -139,6 +141,7 @@ export class Broker {
       users: security.httpCredentials,
       storeDivergence: () => this.tiering?.context.claim.divergence ?? null,
     });
+    this.mirror = new MirrorHost({ services, environment, serviceHost: host });
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
       services,
@@ -280,6 +283,7 @@ export class Broker {
       serviceHost: () => this.serviceHost,
       serviceRunner: () => this.serviceRunner,
       connect: () => this.connect,
+      mirror: () => this.mirror,
     });
   }
 
@@ -337,6 +341,7 @@ export class Broker {
     this.control.internalTopics.check();
     if (isController) await this.registerController();
     if (isBroker) await this.serveClients(signal);
+    this.mirror.start(loader);
     this.security.auditTopic?.start(this.serviceHost.internalClient("audit"));
     this.monitoring.state.transitionTo("running");
   }
@@ -563,6 +568,7 @@ export class Broker {
 
   private async closeGracefully(): Promise<void> {
     this.monitoring.state.transitionTo("stopping");
+    this.mirror.stop();
     // Tasks commit their work before their partitions move.
     await this.connect.close();
     // Transfer leadership while still serving. The last broker has no successor, so it serves
@@ -614,6 +620,7 @@ export class Broker {
   /** Releases all resources immediately, like a crash. Used by tests and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
+    this.mirror.stop();
     this.connect.abandon();
     void this.serviceRunner.stop();
     this.serviceHost.close();

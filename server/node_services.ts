@@ -16,6 +16,7 @@ import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
 import type { NodeConnect } from "./connect/node_connect.ts";
+import type { MirrorHost } from "./mirror_host.ts";
 import type { NodeControl } from "./node_control.ts";
 import type { NodeCoordinators } from "./node_coordinators.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
@@ -59,6 +60,7 @@ export interface NodeComponents {
   readonly serviceHost: () => NodeServiceHost;
   readonly serviceRunner: () => ServiceRunner;
   readonly connect: () => NodeConnect;
+  readonly mirror: () => MirrorHost;
 }
 
 export function nodeServices(parts: NodeComponents): Services {
@@ -130,7 +132,7 @@ export function nodeServices(parts: NodeComponents): Services {
 }
 
 function nodeReports(
-  { connect, serviceHost }: NodeComponents,
+  { connect, mirror, serviceHost }: NodeComponents,
   services: () => Services,
 ): Services["reports"] {
   return {
@@ -138,6 +140,8 @@ function nodeReports(
     localReport: async (kind) =>
       kind === "connect"
         ? connect().localTasks()
+        : kind === "mirror"
+        ? mirror().report()
         : kind === "storage"
         ? storageReport(services())
         : await serviceHost().reportCollector?.localReport(kind) ?? null,

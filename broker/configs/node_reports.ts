@@ -9,7 +9,15 @@ import type {
 } from "../../protocol/messages/32_describe_configs.ts";
 import { reportKey } from "../../protocol/node_report.ts";
 
-const REPORT_KINDS = ["clients", "traffic", "problems", "tiering", "connect", "storage"] as const;
+const REPORT_KINDS = [
+  "clients",
+  "traffic",
+  "problems",
+  "tiering",
+  "connect",
+  "storage",
+  "mirror",
+] as const;
 
 export type ReportKind = typeof REPORT_KINDS[number];
 

@@ -98,11 +98,11 @@ function* describeAll(
   return { results: yield* mapInSteps(resources, (each) => describe(each, options, context)) };
 }
 
-/** Only the storage report is meant for clients too. */
+/** Only the storage and mirror reports are meant for clients too. */
 function mayReadReport(kind: ReportKind, context: RequestContext): boolean {
   const access = Access.of(DescribeConfigs.name, context);
   return !access || access.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ||
-    (kind === "storage" && access.permitsQuietly("DESCRIBE", "CLUSTER"));
+    ((kind === "storage" || kind === "mirror") && access.permitsQuietly("DESCRIBE", "CLUSTER"));
 }
 
 export const describeConfigs = apiHandler({

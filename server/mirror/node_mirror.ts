@@ -1,0 +1,66 @@
+/** Runs the mirror's loops on one node, and replaces them if the source's address or credentials change. */
+import { openSource } from "../../client/mirror/source_client.ts";
+import type { ImageChanges } from "../../cluster/image/apply.ts";
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import { mirrorCredentialsOf, mirrorSettingsOf } from "../../cluster/image/mirror_topics.ts";
+import { membershipOf } from "../../config/membership.ts";
+import type { MirrorReport } from "../../protocol/mirror_report.ts";
+import type { MirrorNode } from "../mirror_host.ts";
+import type { MirrorContext, MirrorLoop } from "./context.ts";
+
+type CreateLoop = (context: MirrorContext) => MirrorLoop;
+
+const BROKER_LOOPS: readonly CreateLoop[] = [];
+
+/** These run on every controller, and must check whether it is the active one. */
+const CONTROLLER_LOOPS: readonly CreateLoop[] = [];
+
+function connectionOf(image: MetadataImage) {
+  const { source, sourceClusterId } = mirrorSettingsOf(image)!;
+  return { source, sourceClusterId, credentials: mirrorCredentialsOf(image) };
+}
+
+export class NodeMirror {
+  private loops: MirrorLoop[] = [];
+  private connection: ReturnType<typeof connectionOf>;
+
+  constructor(private readonly node: MirrorNode) {
+    this.connection = connectionOf(node.services.image);
+    this.startLoops();
+  }
+
+  private startLoops(): void {
+    const { connection, node: { services, environment, serviceHost } } = this;
+    const { clock, random, connect, logger } = environment;
+    const context: MirrorContext = {
+      services,
+      environment,
+      clock,
+      logger,
+      openSource: (options) => openSource({ clock, random, connect, ...options, ...connection }),
+      openLocal: (clientId) => serviceHost.internalClient(clientId),
+    };
+    const { isBroker, isController } = membershipOf(services.config, services.nodeId);
+    this.loops = [...isBroker ? BROKER_LOOPS : [], ...isController ? CONTROLLER_LOOPS : []]
+      .map((create) => create(context));
+    for (const loop of this.loops) loop.start();
+  }
+
+  onImage(image: MetadataImage, changes: ImageChanges): void {
+    const before = this.connection;
+    const { source, sourceClusterId, credentials } = this.connection = connectionOf(image);
+    const isSame = source === before.source && sourceClusterId === before.sourceClusterId &&
+      credentials === before.credentials;
+    if (isSame) return this.loops.forEach((loop) => loop.onImage(image, changes));
+    this.stop();
+    this.startLoops();
+  }
+
+  report(): Partial<MirrorReport> {
+    return Object.assign({}, ...this.loops.map((loop) => loop.report?.()));
+  }
+
+  stop(): void {
+    for (const loop of this.loops.splice(0)) loop.stop();
+  }
+}
