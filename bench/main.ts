@@ -13,6 +13,7 @@ import { UnsupportedError } from "./programs.ts";
 import {
   EMPTY_REPORT,
   readReport,
+  withEnvironment,
   withMissing,
   withSection,
   writeReport,
@@ -165,7 +166,8 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
   const run = await describeRun(args, planned);
   const writes = args.has("write");
   let report = planned.full || !writes ? EMPTY_REPORT : await readReport();
-  if (writes) report = { ...report, environment: await describeMachine(kafka.version) };
+  let environment: Run["environment"];
+  if (writes) [report, environment] = withEnvironment(report, await describeMachine(kafka.version));
   await using runner = await Runner.create(planned, kafka);
   const outcomes: string[][] = [];
   const runStartMs = performance.now();
@@ -176,7 +178,7 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
     try {
       const section = await runner.run(name);
       print(section);
-      const measured = { ...section, run: { ...run, seconds: secondsSince(startMs) } };
+      const measured = { ...section, run: { ...run, seconds: secondsSince(startMs), environment } };
       report = withSection(report, name, measured, PART_NAMES);
     } catch (error) {
       const isSkipped = error instanceof UnsupportedError;

@@ -36,12 +36,17 @@ export interface Row {
   };
 }
 
+/** Hardware and software versions, as table rows of a name and a value. */
+export type Environment = readonly (readonly string[])[];
+
 /** How a section was measured. */
 export interface Run {
   readonly commit: string;
   readonly rounds: number;
   readonly date?: string;
   readonly seconds?: number;
+  /** The rows that differ from the report's environment. */
+  readonly environment?: Environment;
 }
 
 export interface Section {

@@ -21,9 +21,10 @@ const METHOD = `
 
 export function describeRun(run: Run | undefined): string {
   if (run === undefined) return "an unknown commit";
-  const { commit, rounds, date } = run;
+  const { commit, rounds, date, environment = [] } = run;
   const details = [rounds === 1 ? "1 round" : `${rounds} rounds`, ...date ? [date] : []];
-  return `commit ${commit} (${details.join(", ")})`;
+  const differences = environment.map(([name, value]) => `; ${name}: ${value}`).join("");
+  return `commit ${commit} (${details.join(", ")}${differences})`;
 }
 
 /** States the commit once if all sections share it, and otherwise lists the sections of each. */

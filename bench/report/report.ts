@@ -12,7 +12,7 @@ import { methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
 import { resultsJson } from "./results_json.ts";
 import { isText, sectionMarkdown } from "./section.ts";
-import type { Section, TextSection } from "../result_types.ts";
+import type { Environment, Section, TextSection } from "../result_types.ts";
 import { summaryMarkdown } from "./summary.ts";
 import { type Explanations, targetsMarkdown } from "./targets.ts";
 
@@ -26,14 +26,25 @@ const MISSED = joinPath(BENCH_DIRECTORY, "missed.yaml");
 const OVERVIEW = "overview";
 
 export interface Report {
-  /** The hardware and software versions of the latest run, as table rows. */
-  readonly environment: readonly (readonly string[])[];
+  /** The environment of the run that created the report. Later runs record their differences. */
+  readonly environment: Environment;
   readonly sections: readonly (Section | TextSection)[];
   /** The parts that produced no results, and whether they failed or were skipped. */
   readonly missing?: Readonly<Record<string, string>>;
 }
 
 export const EMPTY_REPORT: Report = { environment: [], sections: [] };
+
+/** Returns the report to which a run in `current` adds its sections, and that run's `environment`. */
+export function withEnvironment(
+  report: Report,
+  current: Environment,
+): [report: Report, differences: Environment | undefined] {
+  if (report.sections.length === 0) return [{ ...report, environment: current }, undefined];
+  const recorded = new Map(report.environment.map(([name, value]) => [name, value]));
+  const differences = current.filter(([name, value]) => recorded.get(name) !== value);
+  return [report, differences.length === 0 ? undefined : differences];
+}
 
 /** Adds or replaces the section of a part. `order` lists the names of all parts. */
 export function withSection(

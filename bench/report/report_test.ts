@@ -7,6 +7,7 @@ import {
   readReport,
   render,
   type Report,
+  withEnvironment,
   withMissing,
   withSection,
 } from "./report.ts";
@@ -70,6 +71,17 @@ Deno.test("report: the commit is stated once, unless the sections come from diff
   assertEquals(render(add(first, MICRO), {}).page.match(/abc1234/g)?.length, 1);
   const mixed = render(add(first, MICRO, "def5678"), {}).page;
   assertMatch(mixed, /different commits[^]*def5678.*: Micro\n.*abc1234.*: Produce\n/);
+});
+
+Deno.test("report: a run in another environment records its differences, and other sections keep theirs", () => {
+  const original = [["machine", "2 cores"], ["Kafka", "4.3.1"]];
+  const first = add(withEnvironment(EMPTY, original)[0], produce(90));
+  assertEquals(withEnvironment(first, original), [first, undefined]);
+  const [report, environment] = withEnvironment(first, [original[0], ["Kafka", "4.4.0"]]);
+  assertEquals(report.environment, original);
+  const run = { commit: "abc1234", rounds: 3, environment };
+  const { page } = render(withSection(report, "micro", { ...MICRO, run }, ORDER), {});
+  assertMatch(page, /\(3 rounds; Kafka: 4\.4\.0\): Micro\n.*\(3 rounds\): Produce\n/);
 });
 
 Deno.test("report: a failed part is named until it has been run again", () => {
