@@ -294,6 +294,12 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/connector/plugins.ts")).connectorKeys,
   },
   {
+    name: "mirror status",
+    summary: "Show the state and lag of mirror topics",
+    isReadOnly: true,
+    load: async () => (await import("./commands/mirror/status.ts")).mirrorStatus,
+  },
+  {
     name: "client list",
     summary: "List the clients connected to a node",
     isDestructive: false,

@@ -37,6 +37,20 @@ export interface MirrorGroupsReport {
   readonly problem: string | null;
 }
 
+/** The result of a broker's periodic check of the source. Ages count from the start of a check. */
+export interface MirrorSourceReport {
+  readonly checkAgeMs: number;
+  /** Why the last check was incomplete. */
+  readonly problem: string | null;
+  /** The age of the last listing of the source's topics, or null if none has succeeded. */
+  readonly listingAgeMs: number | null;
+  /** The number of mirror partitions of the listed topics. */
+  readonly localPartitions: number;
+  /** The selected topics that have no mirror topic, or one with too few partitions. */
+  readonly missing: readonly { readonly topic: string; readonly durationMs: number }[];
+  readonly writtenAfterPromotion: readonly { readonly topic: string; readonly offsets: number }[];
+}
+
 /** A broker without a mirror returns an empty report. One that returns none cannot mirror. */
 export interface MirrorReport {
   readonly metadataOffset: number;
@@ -46,4 +60,8 @@ export interface MirrorReport {
   readonly bytesPerSecond: number;
   readonly offsetsPerSecond: number;
   readonly groups: MirrorGroupsReport | null;
+  /** Absent until the first check has ended. */
+  readonly source?: MirrorSourceReport;
+  /** Why the controller cannot copy some topics, configs or ACLs. */
+  readonly controllerProblems?: readonly { readonly resource: string; readonly message: string }[];
 }

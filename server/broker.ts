@@ -145,6 +145,7 @@ export class Broker {
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
       services,
+      mirror: () => this.mirror.current?.monitor ?? null,
       brokers: this.peers.brokers,
       server: this.server,
       security,

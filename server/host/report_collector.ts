@@ -20,7 +20,7 @@ import type {
   TrafficReport,
 } from "../../services/host.ts";
 import { healthInput } from "../monitoring/health_input.ts";
-import { findHealthProblems } from "../monitoring/health_problems.ts";
+import { findHealthProblems, mirrorProblems } from "../monitoring/health_problems.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
 import { storageReport } from "../monitoring/storage_report.ts";
 import { tieringReport } from "../monitoring/tiering_report.ts";
@@ -50,7 +50,10 @@ export class ReportCollector implements ClusterReports {
     const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
       clients: async () => await pacer.run(mergeClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
-      problems: async () => findHealthProblems(await pacer.run(healthInput(view))),
+      problems: async () => [
+        ...findHealthProblems(await pacer.run(healthInput(view))),
+        ...await mirrorProblems(view, true),
+      ],
       tiering: async () => await pacer.run(tieringReport(view.tiering())),
       storage: () => Promise.resolve(storageReport(view.services)),
       connect: () => Promise.resolve(view.connect.localTasks()),

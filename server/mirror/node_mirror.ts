@@ -7,10 +7,14 @@ import { membershipOf } from "../../config/membership.ts";
 import type { MirrorReport } from "../../protocol/mirror_report.ts";
 import type { MirrorNode } from "../mirror_host.ts";
 import type { MirrorContext, MirrorLoop } from "./context.ts";
+import { MirrorMonitor } from "./monitoring/mirror_monitor.ts";
+import { SourceWatch } from "./monitoring/source_watch.ts";
 
 type CreateLoop = (context: MirrorContext) => MirrorLoop;
 
-const BROKER_LOOPS: readonly CreateLoop[] = [];
+const BROKER_LOOPS: readonly CreateLoop[] = [
+  (context) => new SourceWatch(context),
+];
 
 /** These run on every controller, and must check whether it is the active one. */
 const CONTROLLER_LOOPS: readonly CreateLoop[] = [];
@@ -21,10 +25,12 @@ function connectionOf(image: MetadataImage) {
 }
 
 export class NodeMirror {
+  readonly monitor: MirrorMonitor;
   private loops: MirrorLoop[] = [];
   private connection: ReturnType<typeof connectionOf>;
 
   constructor(private readonly node: MirrorNode) {
+    this.monitor = new MirrorMonitor(node.services, () => this.report());
     this.connection = connectionOf(node.services.image);
     this.startLoops();
   }

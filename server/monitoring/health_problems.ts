@@ -8,6 +8,7 @@ import type { NodeHealthInput } from "./health_input.ts";
 import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
 import { metadataProblems } from "./metadata_health.ts";
+import type { NodeView } from "./node_view.ts";
 import { repairProblems } from "./repair_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
 
@@ -34,6 +35,11 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...memoryProblems(facts.memory),
     ...loadProblems(facts),
   ];
+}
+
+export async function mirrorProblems(view: NodeView, showsNames: boolean): Promise<Problem[]> {
+  const mirror = view.mirror();
+  return mirror === null ? [] : await view.services.pacer.run(mirror.problems(showsNames));
 }
 
 function* readinessProblems({ toRecover, notReadyBecause }: NodeHealthInput): Iterable<Problem> {

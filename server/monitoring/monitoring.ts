@@ -28,6 +28,7 @@ export interface MonitoredComponents {
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   /** Null without an object store, and until the broker has opened it. */
   readonly tiering: () => TieringView | null;
+  readonly mirror: NodeView["mirror"];
   readonly loader: MetadataLoader;
   readonly serviceHost: NodeServiceHost;
   readonly serviceRunner: ServiceRunner;
@@ -82,6 +83,7 @@ export class Monitoring {
         serviceRunner,
         connect: components.connect,
         tiering: components.tiering,
+        mirror: components.mirror,
         state,
         eventLoop,
         memory,

@@ -3,7 +3,10 @@ import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
-import type { TaskReport } from "../../services/host.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
+import type { Family } from "../../metrics/family.ts";
+import type { Selection } from "./selection.ts";
+import type { Problem, TaskReport } from "../../services/host.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
@@ -18,6 +21,12 @@ export interface WorkerReport {
   readonly connector: string;
   readonly cpuSeconds: number;
   readonly residentBytes: number;
+}
+
+/** server/mirror/ implements it, so that a node without a mirror loads none of that code. */
+export interface MirrorView {
+  problems(showsNames: boolean): Steps<Problem[]>;
+  families(selection: Selection): Steps<Family[]>;
 }
 
 export interface NodeView {
@@ -36,6 +45,8 @@ export interface NodeView {
   };
   /** Null without an object store, and until the broker has opened it. */
   readonly tiering: () => TieringView | null;
+  /** Null unless the cluster has a mirror. */
+  readonly mirror: () => MirrorView | null;
   readonly state: NodeState;
   readonly eventLoop: EventLoopMonitor;
   readonly memory: MemoryMonitor;

@@ -9,7 +9,7 @@ import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
 import { connectHealthInput, REMOTE_TASKS_UNKNOWN } from "./connect_health.ts";
 import { healthInput, notReadyReason, withoutNames } from "./health_input.ts";
-import { findHealthProblems } from "./health_problems.ts";
+import { findHealthProblems, mirrorProblems } from "./health_problems.ts";
 import type { HttpRoutes } from "../http/http_server.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
 import type { RequestOrigin } from "../http/request_origin.ts";
@@ -126,6 +126,7 @@ export function healthRoutes(view: NodeView): MonitoringRoutes {
         const facts = showsNames ? all : withoutNames(all);
         const problems = [
           ...findHealthProblems(facts),
+          ...await mirrorProblems(view, showsNames),
           ...isComplete ? [] : [REMOTE_TASKS_UNKNOWN],
         ];
         return json({ ...facts, problems });

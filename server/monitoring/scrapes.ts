@@ -131,6 +131,8 @@ export class Scrapes {
     if (isSelected(topic, group)) {
       families.push(...await pacer.run(trafficFamilies(view, selection)));
       families.push(...await pacer.run(tieringFamilies(view, selection)));
+      const mirror = view.mirror();
+      if (mirror !== null) families.push(...await pacer.run(mirror.families(selection)));
       if (showsNames) families.push(...await pacer.run(topicFamilies(view, selection)));
     }
     families.push(...shareLeaderFamilies(view, selection));

@@ -26,6 +26,7 @@ import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts
 import { TIERING_METRICS } from "../../server/monitoring/families/tiering.ts";
 import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
 import { SERVICE_PROCESS_METRICS } from "../../server/monitoring/families/service_process.ts";
+import { MIRROR_METRICS } from "../../server/mirror/monitoring/metrics.ts";
 import { CONNECT_METRICS } from "../../server/monitoring/families/connect.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
 import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
@@ -54,6 +55,11 @@ const CATEGORIES: readonly MetricCategory[] = [
     title: "Kafka Connect",
     note: "Each broker reports the tasks that it runs. A figure that is unknown is omitted.",
     metrics: CONNECT_METRICS,
+  },
+  {
+    title: "Mirroring",
+    note: "Each broker reports the partitions that it leads. A lag that is unknown is omitted.",
+    metrics: Object.values(MIRROR_METRICS),
   },
   {
     title: "Log directories",

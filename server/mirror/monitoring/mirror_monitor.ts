@@ -1,0 +1,41 @@
+/** Supplies a node's health check and metrics with the state of its mirror. */
+import type { Services } from "../../../broker/dispatch/services.ts";
+import { mirrorTopicsOf } from "../../../cluster/image/mirror_topics.ts";
+import type { MirrorTopic } from "../../../config/mirror/model.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Family } from "../../../metrics/family.ts";
+import type { MirrorReport } from "../../../protocol/mirror_report.ts";
+import type { Problem } from "../../../services/host.ts";
+import type { MirrorView } from "../../monitoring/node_view.ts";
+import type { Selection } from "../../monitoring/selection.ts";
+import { describeProblems, findProblems } from "./health.ts";
+import { mirrorFamilies } from "./metrics.ts";
+
+export class MirrorMonitor implements MirrorView {
+  private readonly startMs: number;
+
+  constructor(
+    private readonly services: Services,
+    private readonly report: () => Partial<MirrorReport>,
+  ) {
+    this.startMs = services.clock.monotonic();
+  }
+
+  private *topics(): Steps<Map<string, MirrorTopic>> {
+    const topics = new Map<string, MirrorTopic>();
+    for (const [name, topic] of mirrorTopicsOf(this.services.image)) {
+      topics.set(name, topic);
+      yield;
+    }
+    return topics;
+  }
+
+  *problems(showsNames: boolean): Steps<Problem[]> {
+    return describeProblems(yield* findProblems(yield* this.topics(), this.report()), showsNames);
+  }
+
+  *families(selection: Selection): Steps<Family[]> {
+    const uptimeMs = this.services.clock.monotonic() - this.startMs;
+    return yield* mirrorFamilies(yield* this.topics(), this.report(), selection, uptimeMs);
+  }
+}
