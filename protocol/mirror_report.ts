@@ -34,6 +34,8 @@ export interface MirrorGroupsReport {
   readonly copiedAt: Readonly<Record<number, number>>;
   /** The groups whose offsets are not copied, because they have been used in this cluster. */
   readonly skipped: readonly string[];
+  /** The skipped groups whose offsets differ from the source's, with the unpromoted topics in which they do. */
+  readonly stale?: readonly { readonly group: string; readonly topics: readonly string[] }[];
   readonly problem: string | null;
 }
 

@@ -80,6 +80,10 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     this.usage = new GroupUsage(this.groups, this.offsets);
   }
 
+  get partition(): number {
+    return this.context.partition;
+  }
+
   replay(record: GroupRecord, offset: number, producerId: number): void {
     this.usage.replay(record);
     switch (record.type) {

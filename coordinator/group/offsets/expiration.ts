@@ -7,6 +7,7 @@ import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { Group, OffsetExpiry } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { type CommittedOffset, NO_EXPIRY, offsetTombstone } from "./committed_offset.ts";
+import type { MirrorRetention } from "./mirror_retention.ts";
 import type { OffsetStore } from "./offset_store.ts";
 
 /** The expiration result of one group. */
@@ -22,9 +23,11 @@ export interface GroupExpiration {
 export function* expireOffsets(
   { context, settings, groups }: GroupEnvironment,
   store: OffsetStore,
+  mirrorRetention: MirrorRetention,
 ): Generator<GroupExpiration, void> {
   const nowMs = expiryTime(context);
   const retentionMs = settings.offsetsRetentionMs;
+  const isMirrored = mirrorRetention.startCheck(context.image, nowMs, retentionMs);
   const isExpired = ({ commitTimeMs, expireTimeMs }: CommittedOffset, expiry: OffsetExpiry) =>
     expireTimeMs === NO_EXPIRY
       ? nowMs - expiry.baseMs(commitTimeMs) >= retentionMs
@@ -41,7 +44,7 @@ export function* expireOffsets(
       for (const { topic, partition, offset } of store.groupOffsets(groupId)) {
         if (
           isExpired(offset, expiry) && !expiry.retains(topic) &&
-          !store.hasPending(groupId, topic, partition)
+          !store.hasPending(groupId, topic, partition) && !isMirrored(topic, offset)
         ) {
           records.push(offsetTombstone(groupId, topic, partition));
         } else {

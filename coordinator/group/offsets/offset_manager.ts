@@ -25,7 +25,7 @@ import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { type FetchedGroup, fetchFailure, type RequestedGroup } from "./responses.ts";
 import { commitOffsets, type OffsetHooks } from "./commit.ts";
-import type { OffsetRecord } from "./committed_offset.ts";
+import type { CommittedOffset, OffsetRecord } from "./committed_offset.ts";
 import {
   deleteAllOffsets,
   type DeletedTopic,
@@ -34,12 +34,14 @@ import {
 } from "./deletion.ts";
 import { expireOffsets, type GroupExpiration } from "./expiration.ts";
 import { fetchOffsets } from "./fetch.ts";
+import { MirrorRetention } from "./mirror_retention.ts";
 import { OffsetStore } from "./offset_store.ts";
 import type { VisitOffset } from "./offset_table.ts";
 import { commitTransactionalOffsets } from "./transactional_commit.ts";
 
 export class OffsetManager {
   private readonly store = new OffsetStore();
+  private readonly mirrorRetention = new MirrorRetention();
 
   constructor(
     private readonly environment: GroupEnvironment,
@@ -58,6 +60,15 @@ export class OffsetManager {
 
   growthOf(record: OffsetRecord): number {
     return this.store.growthOf(record);
+  }
+
+  find(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
+    return this.store.find(groupId, topic, partition);
+  }
+
+  /** Whether an open transaction has an offset for the partition. */
+  hasPending(groupId: string, topic: string, partition: number): boolean {
+    return this.store.hasPending(groupId, topic, partition);
   }
 
   /** Calls `visit` for each committed offset of a group. */
@@ -112,7 +123,7 @@ export class OffsetManager {
 
   /** See `expireOffsets`. */
   expire(): Iterable<GroupExpiration> {
-    return expireOffsets(this.environment, this.store);
+    return expireOffsets(this.environment, this.store, this.mirrorRetention);
   }
 
   /** The log offset after the last replayed offset record. */

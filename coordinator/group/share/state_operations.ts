@@ -30,7 +30,10 @@ import type { TopicEntries, TopicEntry } from "./state_partitions.ts";
 const CHECKED_PARTITIONS_MAX = 500;
 
 /** Records the intent of an initialization. It responds null if there is nothing to initialize. */
-type Begin = (state: StateChanges) => CoordinatorResult<GroupRecord, Initialization | null>;
+type Begin = (
+  state: StateChanges,
+  shard: GroupShard,
+) => CoordinatorResult<GroupRecord, Initialization | null>;
 
 type StartOffsetOf = (key: SharePartitionKey, initialization: Initialization) => number;
 
@@ -178,11 +181,12 @@ export class ShareStateOperations {
 
   /**
    * Handles AlterShareGroupOffsets (91) for existing partitions, by topic ID. Throws
-   * GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP or a coordinator error.
+   * GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP or a coordinator error. Nothing changes unless `isAllowed` returns true.
    */
   alterOffsets(
     groupId: string,
     topics: ReadonlyMap<string, TopicOffsets>,
+    isAllowed: (shard: GroupShard) => boolean = () => true,
   ): Promise<PartitionErrors> {
     return this.exclusively(groupId, (write) => {
       const entries: TopicEntries = new Map(
@@ -196,7 +200,8 @@ export class ShareStateOperations {
       return this.storeUnfenced(
         groupId,
         write,
-        (state) => state.beginAlter(groupId, entries),
+        (state, shard) =>
+          isAllowed(shard) ? state.beginAlter(groupId, entries) : withoutRecords(null),
         offsetOf,
       );
     });
@@ -227,9 +232,9 @@ export class ShareStateOperations {
       highest = Math.max(highest, stateEpoch);
     });
     if (highest === 0) return errors;
-    const beginAbove: Begin = (state) => {
+    const beginAbove: Begin = (state, shard) => {
       state.skipStateEpoch(groupId, highest);
-      return begin(state);
+      return begin(state, shard);
     };
     return await this.store(groupId, write, beginAbove, startOffsetOf);
   }
@@ -240,7 +245,7 @@ export class ShareStateOperations {
     begin: Begin,
     startOffsetOf: StartOffsetOf,
   ): Promise<PartitionErrors> {
-    const begun = await write(({ share }) => begin(share.state));
+    const begun = await write((shard) => begin(shard.share.state, shard));
     if (begun === null) return new Map();
     const { stateEpoch, topics } = begun;
     const check = coordinatorCheck(write);

@@ -1,0 +1,182 @@
+/** One copy of the source's offsets, for the groups that this broker coordinates. */
+import type { Services } from "../../../broker/dispatch/services.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { TopicPartition } from "../../../client/consumer/fetch.ts";
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
+import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { chunks } from "../../../lib/collections/chunks.ts";
+import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { OffsetLimits } from "./offset_limits.ts";
+import { OFFSETS_PER_STEP, OffsetWriter } from "./offset_writer.ts";
+import {
+  type GroupOffsets,
+  listSourceGroups,
+  readCommittedOffsets,
+  readStartOffsets,
+  type SourceGroup,
+  type SourceOffset,
+} from "./source_groups.ts";
+
+const GROUPS_PER_REQUEST = 100;
+
+/** Limits the search for pending first commits, which names every sealed partition for every group. */
+const NAMED_OFFSETS_MAX = 100_000;
+
+const REMEDIES: Readonly<Record<number, string>> = {
+  [ErrorCode.GROUP_AUTHORIZATION_FAILED]: "; grant the source principal Describe on the group",
+  [ErrorCode.UNSTABLE_OFFSET_COMMIT]: "; wait for its open transaction in the source to end",
+};
+
+const describeCode = (code: number) => errorName(code) + (REMEDIES[code] ?? "");
+
+export class CopyRound {
+  readonly image: MetadataImage;
+  /** The partitions of the offsets topic that were loaded at the start. */
+  readonly partitions = new Set<number>();
+  /** Set if the copy is incomplete. While topics are sealed, only their partitions count. */
+  problem: string | null = null;
+  private readonly topics = new Set<string>();
+  private readonly sealed = new Set<string>();
+  private readonly endOffsets = new Map<GroupShard, number>();
+  private readonly limits: OffsetLimits;
+  private readonly writer: OffsetWriter;
+
+  constructor(
+    private readonly services: Services,
+    private readonly source: ClusterClient,
+    local: ClusterClient,
+  ) {
+    this.image = services.image;
+    this.limits = new OffsetLimits(source, local, this.image);
+    this.writer = new OffsetWriter(services, this.image, this.endOffsets);
+  }
+
+  get isFinal(): boolean {
+    return this.sealed.size > 0;
+  }
+
+  /** See `OffsetWriter.skipped`. */
+  get skipped(): ReadonlyMap<string, ReadonlySet<string>> {
+    return this.writer.skipped;
+  }
+
+  /** Sets `problem` instead of rejecting. */
+  run(): Promise<void> {
+    return this.copyAll().catch((error) => this.fail("copy group offsets", error));
+  }
+
+  private async copyAll(): Promise<void> {
+    const { image, services: { groups, pacer, autoTopics } } = this;
+    await pacer.run(forEachInSteps(image.topicsByName.keys(), (name) => {
+      const topic = mirrorTopicOf(image, name);
+      if (topic?.state === "sealed" && !topic.isForced) this.sealed.add(name);
+      if (topic?.state === "mirroring" || this.sealed.has(name)) this.topics.add(name);
+    }));
+    if (this.topics.size === 0) return;
+    if (!image.topicsByName.has(GROUP_METADATA_TOPIC)) {
+      autoTopics.create([GROUP_METADATA_TOPIC]);
+      throw new Error(
+        `${GROUP_METADATA_TOPIC} does not exist yet; it needs offsets.topic.replication.factor live brokers`,
+      );
+    }
+    await groups.readAll((shard) =>
+      forEachInSteps([shard], ({ partition, offsets }) => {
+        this.partitions.add(partition);
+        this.endOffsets.set(shard, offsets.endOffset);
+      })
+    );
+    if (this.partitions.size === 0) return;
+    const hasGroups = this.endOffsets.keys().some(({ groups }) => groups.size > 0);
+    const listing = await listSourceGroups(this.source, this.isFinal, hasGroups);
+    if (listing.problem !== null) this.fail("list the source's groups", listing.problem);
+    const owned = listing.groups.filter(({ groupId }) =>
+      this.partitions.has(groups.partitionOf(groupId)!)
+    );
+    const stable = this.stablePartitions(owned.length);
+    for (
+      const batch of Map.groupBy(owned, (each) => `${each.coordinator.id} ${each.isShare}`).values()
+    ) {
+      try {
+        for (const chunk of chunks(batch, GROUPS_PER_REQUEST)) await this.copyGroups(chunk, stable);
+      } catch (error) {
+        this.fail(`copy group offsets from source broker ${batch[0].coordinator.id}`, error);
+      }
+    }
+  }
+
+  private stablePartitions(groupCount: number): TopicPartition[] | null {
+    if (!this.isFinal) return null;
+    const partitions = [...this.sealed].flatMap((topic) =>
+      this.image.topicsByName.get(topic)!.partitions.map((_, partition) => ({ topic, partition }))
+    );
+    return partitions.length * groupCount <= NAMED_OFFSETS_MAX ? partitions : [];
+  }
+
+  private async copyGroups(
+    groups: readonly SourceGroup[],
+    stable: readonly TopicPartition[] | null,
+  ): Promise<void> {
+    const { source, writer, services: { pacer } } = this;
+    const [{ isShare }] = groups;
+    const found = isShare
+      ? await readStartOffsets(source, groups)
+      : await readCommittedOffsets(source, pacer, groups, stable);
+    if (found.length < groups.length) this.fail("read group offsets", "the source omitted a group");
+    const topics = new Set<string>();
+    await pacer.run(forEachInSteps(found, ({ offsets }) => {
+      for (const { topic } of offsets) if (this.topics.has(topic)) topics.add(topic);
+    }));
+    await this.limits.load(topics);
+    const writes: Promise<void>[] = [];
+    let offsetsInStep = 0;
+    for (const group of found) {
+      const { groupId } = group;
+      const offsets = this.cappedOffsets(group);
+      if (offsets.length > 0) {
+        const write = isShare
+          ? writer.writeStartOffsets(groupId, offsets)
+          : writer.writeCommitted(groupId, offsets);
+        writes.push(
+          write.catch((error) => this.fail(`store the offsets of group ${groupId}`, error)),
+        );
+      }
+      if ((offsetsInStep += group.offsets.length) < OFFSETS_PER_STEP) continue;
+      offsetsInStep = 0;
+      await pacer.yield();
+    }
+    await Promise.all(writes);
+  }
+
+  private cappedOffsets({ groupId, errorCode, offsets }: GroupOffsets): SourceOffset[] {
+    const action = `copy the offsets of group ${groupId}`;
+    if (errorCode !== ErrorCode.NONE) {
+      if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) this.fail(action, describeCode(errorCode));
+      return [];
+    }
+    return offsets.flatMap((each) => {
+      const { topic, partition, errorCode, offset } = each;
+      if (!this.topics.has(topic)) return [];
+      // Promotion compares the partition counts.
+      if (partition < 0 || partition >= this.image.topicsByName.get(topic)!.partitions.length) {
+        return [];
+      }
+      const limit = this.limits.of(topic, partition);
+      if (errorCode === ErrorCode.NONE && limit !== undefined) {
+        return offset <= limit ? each : { ...each, offset: limit };
+      }
+      if (this.isFinal && !this.sealed.has(topic)) return [];
+      const reason = errorCode === ErrorCode.NONE
+        ? "its leader here is unavailable, or the source no longer has the topic"
+        : describeCode(errorCode);
+      this.fail(`${action} for ${topic}-${partition}`, reason);
+      return [];
+    });
+  }
+
+  private fail(action: string, cause: unknown): void {
+    this.problem ??= `Failed to ${action}: ${cause instanceof Error ? cause.message : cause}`;
+  }
+}

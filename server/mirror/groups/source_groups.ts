@@ -1,0 +1,149 @@
+/** Reads the source's groups and offsets. Whatever could not be read is reported, never treated as absent. */
+import { listAvailableGroups } from "../../../client/admin/all_groups.ts";
+import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
+import { shareOffsetsOn } from "../../../client/admin/share_groups.ts";
+import { coordinatorsUnavailableError } from "../../../client/availability.ts";
+import type { ClusterClient, Node } from "../../../client/cluster.ts";
+import type { TopicPartition } from "../../../client/consumer/fetch.ts";
+import { UNINITIALIZED_START_OFFSET } from "../../../coordinator/share/persister.ts";
+import { mapInSteps, type Pacer } from "../../../lib/async/pacer.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
+import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+
+const TOPIC_NAMES_VERSION_MAX = 9;
+
+/** These group IDs have consecutive hash codes, so they cover an offsets topic with up to 200 partitions. */
+const PROBE_IDS = Array.from(
+  { length: 200 },
+  (_, i) => `takhin-mirror-${String.fromCharCode(0x100 + i)}`,
+);
+
+export interface SourceGroup {
+  readonly groupId: string;
+  readonly isShare: boolean;
+  readonly coordinator: Node;
+}
+
+export interface SourceOffset extends PartitionOffset {
+  readonly metadata: string;
+  readonly errorCode: number;
+}
+
+export interface GroupOffsets {
+  readonly groupId: string;
+  readonly errorCode: number;
+  readonly offsets: readonly SourceOffset[];
+}
+
+interface Listing {
+  readonly groups: readonly SourceGroup[];
+  /** Set if groups may be missing. */
+  readonly problem: string | null;
+}
+
+/** @param hasCopiedGroups Shows that the source has an offsets topic, even if it lists no group now. */
+export async function listSourceGroups(
+  source: ClusterClient,
+  isFinal: boolean,
+  hasCopiedGroups: boolean,
+): Promise<Listing> {
+  const groups = new Map<string, SourceGroup>();
+  let problem: string | null = null;
+  const list = async () => {
+    const listing = await listAvailableGroups(source, { states: [], types: [] });
+    for (const { groupId, type } of listing.groups) {
+      const coordinator = listing.coordinators.get(groupId)!;
+      groups.set(groupId, { groupId, isShare: type === "Share", coordinator });
+    }
+    if (listing.unavailableCoordinators.length > 0) {
+      problem = coordinatorsUnavailableError(listing.unavailableCoordinators).message;
+    }
+    return listing;
+  };
+  const { isVerified } = await list();
+  if (isFinal && problem === null) {
+    // FindCoordinator would create a missing offsets topic in the source.
+    if (!isVerified && (hasCopiedGroups || groups.size > 0)) {
+      problem = await probeCoordinators(source);
+    }
+    // Neither coordinator may list a group while it moves between them.
+    await list();
+  }
+  return { groups: [...groups.values()], problem };
+}
+
+/** Detects an offline coordinator if the principal may not describe the offsets topic. */
+async function probeCoordinators(source: ClusterClient): Promise<string | null> {
+  const { coordinators } = await source.request(FindCoordinator, { coordinatorKeys: PROBE_IDS });
+  const failed = coordinators.find(({ errorCode }) =>
+    errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED
+  );
+  return failed ? `a group coordinator is offline (${errorName(failed.errorCode)})` : null;
+}
+
+/** @param stable The partitions to check for a pending first commit, or null to accept unstable offsets. */
+export async function readCommittedOffsets(
+  source: ClusterClient,
+  pacer: Pacer,
+  groups: readonly SourceGroup[],
+  stable: readonly TopicPartition[] | null,
+): Promise<GroupOffsets[]> {
+  const read = async (topics: { name: string; partitionIndexes: number[] }[] | null) => {
+    const response = await source.sendToNode(groups[0].coordinator, OffsetFetch, {
+      groups: groups.map(({ groupId }) => ({ groupId, topics })),
+      requireStable: stable !== null,
+    }, TOPIC_NAMES_VERSION_MAX);
+    return pacer.run(mapInSteps(response.groups, ({ groupId, errorCode, topics }) => {
+      const offsets = topics.flatMap(({ name: topic, partitions }) =>
+        partitions
+          .filter((each) => each.committedOffset >= 0 || each.errorCode !== ErrorCode.NONE)
+          .map((each) => ({
+            topic,
+            partition: each.partitionIndex,
+            offset: each.committedOffset,
+            metadata: each.metadata ?? "",
+            errorCode: each.errorCode,
+          }))
+      );
+      return { groupId, errorCode, offsets };
+    }));
+  };
+  if (stable === null || stable.length === 0) return await read(null);
+  // A request for all offsets omits a partition whose first commit is in an open transaction.
+  const named = await read(Array.from(
+    Map.groupBy(stable, ({ topic }) => topic),
+    ([name, all]) => ({ name, partitionIndexes: all.map(({ partition }) => partition) }),
+  ));
+  const unstable = new Map(
+    named.filter(({ errorCode, offsets }) =>
+      errorCode !== ErrorCode.NONE ||
+      offsets.some((each) => each.errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT)
+    ).map((group) => [group.groupId, group]),
+  );
+  return (await read(null)).map((group) => unstable.get(group.groupId) ?? group);
+}
+
+export async function readStartOffsets(
+  source: ClusterClient,
+  groups: readonly SourceGroup[],
+): Promise<GroupOffsets[]> {
+  const found = await shareOffsetsOn(
+    source,
+    groups[0].coordinator,
+    groups.map(({ groupId }) => groupId),
+  );
+  return found.map(({ groupId, errorCode, offsets }) => ({
+    groupId,
+    errorCode,
+    offsets: offsets.map(({ topic, partition, startOffset, errorCode }) => (
+      {
+        topic,
+        partition,
+        offset: startOffset ?? UNINITIALIZED_START_OFFSET,
+        metadata: "",
+        errorCode,
+      }
+    )),
+  }));
+}
