@@ -178,6 +178,12 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/schema.ts")).schemaDelete,
   },
   {
+    name: "schema import",
+    summary: "Copy another schema registry, keeping its schema IDs",
+    isDestructive: false,
+    load: async () => (await import("./commands/schema_import.ts")).schemaImport,
+  },
+  {
     name: "connector list",
     summary: "List connectors with their task states and lag",
     isReadOnly: true,

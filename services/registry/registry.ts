@@ -156,17 +156,19 @@ export class Registry implements SequencedReader {
       const run = this.startOperation();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const status = await translateStoreErrors(this.topic.status());
-        const [{ changes, response }, lastSequence] = await run((view) => {
+        const [{ changes, response, isImport }, lastSequence] = await run((view) => {
           const { state } = view;
           state.topicConfigs = status?.configs ?? null;
           const result = computeChange(view);
-          if (status !== null) requireSafeWrite(result.changes, state, status);
+          if (status !== null) requireSafeWrite(result.changes, state, status, result.isImport);
           requireCapacity(result.changes, state, this.options.stateBytesMax ?? Infinity);
           return [result, this.topic.lastSequence] as const;
         });
         if (status === null && changes.length > 0) {
           // Only the configs of the new topic show which IDs an earlier one used.
-          await translateStoreErrors(this.topic.create());
+          await translateStoreErrors(
+            isImport ? this.topic.create() : this.topic.createUnlessMirrored(),
+          );
           await this.catchUp();
         } else if (changes.length === 0 || await this.append(changes, lastSequence, audit)) {
           const recorded = status?.configs?.usedIds;
@@ -221,6 +223,10 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
     }
     if (error.errorName === "MESSAGE_TOO_LARGE" || error.errorName === "RECORD_LIST_TOO_LARGE") {
       throw schemaTooLarge();
+    }
+    // A mirror topic rejects writes until its promotion. Serializers would retry a 5xx status.
+    if (error.errorName === "POLICY_VIOLATION") {
+      throw notPermitted(`The registry is read-only. ${error.message}`);
     }
     if (error.errorName === "REQUEST_TIMED_OUT") throw timedOut(error.message);
     throw storeFailed(`_schemas: ${error.message}`);

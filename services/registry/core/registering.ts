@@ -39,6 +39,8 @@ const SIZE_CHECK_CHARACTERS_MIN = RECORD_BYTES_MAX / 2;
 export interface RegistryResult<T> {
   readonly changes: readonly Change[];
   readonly response: T;
+  /** Set if the schemas keep the IDs of another registry, whatever the mode. */
+  readonly isImport?: boolean;
 }
 
 /** A schema as submitted by a client. */

@@ -2,6 +2,7 @@
 import { SequencedTopic, type SequencedTopicOptions } from "../../../client/sequenced_topic.ts";
 import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
 import { RECORD_BYTES_MAX } from "../core/records.ts";
+import { requireNoPendingMirror } from "./mirror_guard.ts";
 import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 
 export { SCHEMAS_TOPIC };
@@ -18,6 +19,12 @@ export class SchemasTopic extends SequencedTopic {
       recordBytesMax: RECORD_BYTES_MAX,
       configs: { [CLEANUP_POLICY]: SCHEMAS.cleanupPolicy },
     }, options);
+  }
+
+  /** Throws `RegistryError` if a mirror is expected to create the topic. */
+  async createUnlessMirrored(): Promise<void> {
+    await requireNoPendingMirror(this.cluster);
+    await this.create();
   }
 
   /**

@@ -72,6 +72,7 @@ export function requireSafeWrite(
   changes: readonly Change[],
   state: RegistryState,
   { configs, partitions, logStartOffset }: TopicStatus,
+  isImport = false,
 ): void {
   if (changes.length === 0) return;
   if (configs !== null && !isSafePolicy(SCHEMAS, configs.cleanupPolicy)) {
@@ -89,7 +90,7 @@ export function requireSafeWrite(
   const reason = incompleteLogReason(partitions, logStartOffset) ??
     unknownIdsReason(configs?.usedIds);
   if (reason === null || (configs?.firstId ?? 0) > 0) return;
-  if (!changes.some((change) => assignsId(change, state))) return;
+  if (isImport || !changes.some((change) => assignsId(change, state))) return;
   const { consequence, remedy } = SCHEMAS.completeLog;
   const permission = configs === null
     ? " The client then needs the DescribeConfigs permission on the topic."
