@@ -122,7 +122,7 @@ function replicationFactor({ brokers }: MetadataImage, wanted: number): number {
   return Math.max(1, Math.min(wanted, usable.length));
 }
 
-function configRecords(
+export function configRecords(
   topic: string,
   wanted: ConfigsOfResource,
   current: ConfigsOfResource,

@@ -1,0 +1,105 @@
+/** Warns about the source's state that a mirror does not copy. */
+import { CONNECT_CONFIGS_TOPIC, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
+import { listOf } from "../../../config/parse.ts";
+import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import {
+  brokerResource,
+  describeConfigs,
+  groupResource,
+  listConfigResources,
+  readConfigs,
+} from "../../admin/configs.ts";
+import { describeQuotas } from "../../admin/quotas.ts";
+import { nullOn, requireAll, viaBroker } from "../../admin/requests.ts";
+import { describeUsers } from "../../admin/scram_passwords.ts";
+import { type ClusterClient, ConnectionError } from "../../cluster.ts";
+import { type CheckContext, localConfig, namesText } from "./findings.ts";
+
+const MASK_FIELDS = "takhin.mask.fields";
+
+async function userNames(client: ClusterClient): Promise<string[]> {
+  return (await describeUsers(client)).map(({ name }) => name);
+}
+
+async function quotaEntities(client: ClusterClient): Promise<string[]> {
+  return (await describeQuotas(client)).map(({ entity }) =>
+    Object.entries(entity).map(([type, name]) => `${type}=${name ?? "<default>"}`).sort().join(" ")
+  );
+}
+
+async function missingHere(
+  { source, local }: CheckContext,
+  list: (client: ClusterClient) => Promise<string[]>,
+): Promise<string[]> {
+  return [...new Set(await list(source)).difference(new Set(await list(local.client)))];
+}
+
+async function configuredGroups(
+  source: ClusterClient,
+  groupIds: readonly string[],
+): Promise<string[]> {
+  // A group can have configs before it exists.
+  const resources = await listConfigResources(source, ["group"])
+    .catch(nullOn("UNSUPPORTED_VERSION", "CLUSTER_AUTHORIZATION_FAILED"));
+  return requireAll(await describeConfigs(source, resources ?? groupIds.map(groupResource)))
+    .filter(({ configs }) => configs.some((each) => each.source === "group")).map(({ name }) =>
+      name
+    );
+}
+
+async function maskingRules(
+  { source, sourceNodes: [node], local }: CheckContext,
+): Promise<string[]> {
+  const configs = await readConfigs(viaBroker(source, node), brokerResource(node.id), {
+    keys: [MASK_FIELDS],
+  });
+  const rules = listOf(configs.find(({ name }) => name === MASK_FIELDS)?.value ?? "");
+  const here = listOf(localConfig(local, MASK_FIELDS) ?? "");
+  return rules.filter((rule) => rule !== "" && !here.includes(rule));
+}
+
+async function checkInternalTopics({ findings, source, selected }: CheckContext): Promise<void> {
+  if (!selected.some(({ name }) => name === SCHEMAS_TOPIC)) {
+    findings.warn(
+      SCHEMAS_TOPIC,
+      `${SCHEMAS_TOPIC} is missing at the source or not selected; if you use a schema registry, ` +
+        'select it, or run "takhin schema import URL"',
+    );
+  }
+  const { topics: [connectors] } = await source.metadata([CONNECT_CONFIGS_TOPIC]);
+  if (connectors?.errorCode !== ErrorCode.NONE) return;
+  findings.warn(
+    "connectors",
+    "connectors and their source offsets are not copied; recreate them after promotion",
+  );
+}
+
+export async function checkNotCopied(
+  context: CheckContext,
+  groupIds: readonly string[],
+): Promise<void> {
+  const { findings, source } = context;
+  await checkInternalTopics(context);
+  const subjects: [resource: string, subject: string, list: () => Promise<string[]>][] = [
+    ["users", "SCRAM users", () => missingHere(context, userNames)],
+    ["quotas", "client quotas", () => missingHere(context, quotaEntities)],
+    ["groups", "group configs", () => configuredGroups(source, groupIds)],
+    ["masking", `a Takhin source's masking rules (${MASK_FIELDS})`, () => maskingRules(context)],
+  ];
+  for (const [resource, subject, list] of subjects) {
+    const prefix = `${subject} are not copied`;
+    try {
+      const names = await list().catch(nullOn("UNSUPPORTED_VERSION")) ?? [];
+      if (names.length > 0) {
+        findings.warn(resource, `${prefix}; recreate them: ${namesText(names)}`);
+      }
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
+      const reason = error instanceof KafkaError ? error.errorName : error.message;
+      findings.warn(
+        resource,
+        `${prefix}, and cannot be listed (${reason}); recreate any that you use`,
+      );
+    }
+  }
+}

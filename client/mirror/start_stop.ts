@@ -1,0 +1,72 @@
+/** `mirror start` and `mirror stop`. Both wait for the brokers, so that the next command sees the change. */
+import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { type RequestSender, viaBroker } from "../admin/requests.ts";
+import { topicMetadata } from "../admin/topics.ts";
+import { type ClusterClient, isRetriableError } from "../cluster.ts";
+import { checkMirror, type CheckResult } from "./check/check_mirror.ts";
+import type { MirrorRequest } from "./check/findings.ts";
+import { encodeCredentials } from "./source_credentials.ts";
+import { deleteMirrorSettings, readMirrorSettings, writeMirrorSettings } from "./state.ts";
+
+const APPLY_TIMEOUT_MS = 15_000;
+const POLL_MS_MIN = 20;
+const POLL_MS_MAX = 500;
+
+/** Returns false on a timeout. */
+async function awaitBrokers(
+  mirror: ClusterClient,
+  hasApplied: (broker: RequestSender) => Promise<boolean>,
+): Promise<boolean> {
+  const { clock } = mirror;
+  const deadlineMs = clock.monotonic() + APPLY_TIMEOUT_MS;
+  const poll = async (): Promise<boolean> => {
+    try {
+      const brokers = (await mirror.nodes()).map((node) => viaBroker(mirror, node));
+      return !(await Promise.all(brokers.map(hasApplied))).includes(false);
+    } catch (error) {
+      if (isRetriableError(error)) return false;
+      throw error;
+    }
+  };
+  for (let delayMs = POLL_MS_MIN; clock.monotonic() < deadlineMs; delayMs *= 2) {
+    if (await awaitWithTimeout(clock, deadlineMs - clock.monotonic(), poll())) return true;
+    await sleep(clock, Math.min(delayMs, POLL_MS_MAX));
+  }
+  return false;
+}
+
+/** Changes nothing if the result has a blocker. `credentials` must be those with which `source` was opened. */
+export async function startMirror(
+  mirror: ClusterClient,
+  source: ClusterClient,
+  request: MirrorRequest,
+  credentials: string | null,
+): Promise<CheckResult> {
+  const result = await checkMirror(mirror, source, request);
+  if (result.blockers.length > 0) return result;
+  const settings = { ...request, sourceClusterId: result.sourceClusterId! };
+  // The brokers must connect as the check did, so a plaintext source replaces stored credentials too.
+  await mirror.withRetries(() =>
+    writeMirrorSettings(mirror, settings, credentials ?? encodeCredentials({}))
+  );
+  const isApplied = await awaitBrokers(
+    mirror,
+    async (broker) =>
+      (await readMirrorSettings(broker))?.source === request.source &&
+      (await topicMetadata(broker, result.topics))
+        .every(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+  );
+  if (isApplied) return result;
+  const message = 'not all mirror topics exist yet; run "takhin mirror status" to see why';
+  return { ...result, warnings: [...result.warnings, { resource: "topics", message }] };
+}
+
+/** Returns the source's address, or null if there was no mirror. Throws like `deleteMirrorSettings`. */
+export async function stopMirror(mirror: ClusterClient): Promise<string | null> {
+  const settings = await readMirrorSettings(mirror);
+  // The broker's metadata may lag, so the controller is called regardless.
+  await mirror.withRetries(() => deleteMirrorSettings(mirror));
+  await awaitBrokers(mirror, async (broker) => await readMirrorSettings(broker) === null);
+  return settings?.source ?? null;
+}

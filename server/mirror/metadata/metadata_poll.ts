@@ -1,0 +1,260 @@
+/** One poll of the source by the active controller: it copies ACLs and topics, and fails deleted topics. */
+import { describeAcls } from "../../../client/admin/acls.ts";
+import { nullOn } from "../../../client/admin/requests.ts";
+import {
+  type ClusterClient,
+  ConnectionError,
+  type TopicMetadata,
+} from "../../../client/cluster.ts";
+import {
+  configErrorText,
+  explainAbsences,
+  isSameTopic,
+  readSourceConfigs,
+  sourceTopicIdOf,
+  topicsByName,
+} from "../../../client/mirror/source_topics.ts";
+import {
+  type ControllerOperation,
+  RECORDS_PER_REQUEST_MAX,
+} from "../../../cluster/controller/operation.ts";
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import {
+  awaitsPromotion,
+  mirrorSettingsOf,
+  mirrorTopicOf,
+  mirrorTopicsOf,
+} from "../../../cluster/image/mirror_topics.ts";
+import { aclRecords } from "../../../cluster/mirror/copy_acls.ts";
+import { copyTopics, revisionOf, type TopicCopy } from "../../../cluster/mirror/copy_topics.ts";
+import { type MirrorProblem, problemRecords } from "../../../cluster/mirror/problems.ts";
+import { mirrorChangeRecords } from "../../../cluster/mirror/transitions.ts";
+import type { MirrorChange, MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
+import { topicSelector } from "../../../config/mirror/topic_selection.ts";
+import { chunks } from "../../../lib/collections/chunks.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";
+import type { MirrorContext } from "../context.ts";
+import { awaitsFinalCopy, planPoll } from "./poll_plan.ts";
+
+/** Bounds the configs in memory. Their records fit in about one batch. */
+const TOPICS_PER_STEP = 500;
+
+/** A topic fails only if two polls this far apart agree, because all brokers can be stale after a restart. */
+const ABSENT_MS_MIN = 4_000;
+
+/** The settings or the active controller changed during the poll. */
+export class PollAbandoned extends Error {
+  override name = "PollAbandoned";
+}
+
+/** What a poll passes to the next one. */
+export interface PollHistory {
+  readonly pollCount: number;
+  readonly problems: readonly MirrorProblem[];
+  /** The monotonic time since which a topic has been absent, by its local ID. */
+  readonly absentSinceMs: ReadonlyMap<string, number>;
+}
+
+export const NO_HISTORY: PollHistory = { pollCount: 0, problems: [], absentSinceMs: new Map() };
+
+/** Whether the mirror has topics, and none of them follows the source any longer. */
+function isCutOver(image: MetadataImage): boolean {
+  const { sourceClusterId } = mirrorSettingsOf(image)!;
+  let hasTopics = false;
+  for (const [, topic] of mirrorTopicsOf(image)) {
+    if (awaitsPromotion(topic) && !topic.isForced) return false;
+    hasTopics ||= topic.sourceClusterId === sourceClusterId;
+  }
+  return hasTopics;
+}
+
+function sourceFailure(error: unknown): string {
+  if (error instanceof KafkaError || error instanceof ConnectionError) return error.message;
+  throw error;
+}
+
+export class MetadataPoll {
+  /** It is older than every response, so a seal in it precedes the final copy. */
+  private readonly image: MetadataImage;
+  private readonly settings: MirrorSettings;
+  private readonly problems: MirrorProblem[] = [];
+  private readonly topicProblems = new Map<string, string>();
+  private readonly absentSinceMs = new Map<string, number>();
+
+  constructor(
+    private readonly context: Pick<MirrorContext, "services" | "clock" | "logger">,
+    private readonly source: ClusterClient,
+    private readonly history: PollHistory,
+  ) {
+    this.image = context.services.image;
+    this.settings = mirrorSettingsOf(this.image)!;
+  }
+
+  /** Throws `PollAbandoned`. */
+  async run(): Promise<PollHistory> {
+    try {
+      await this.copy();
+    } catch (error) {
+      const message = `cannot copy topics, configs and ACLs: ${sourceFailure(error)}`;
+      // After the cutover, the source may be shut down.
+      if (!isCutOver(this.image)) this.problems.push({ resource: "source", message });
+    }
+    const problems = this.problems.concat(
+      [...this.topicProblems.keys()].sort().map(
+        (resource) => ({ resource, message: this.topicProblems.get(resource)! }),
+      ),
+    );
+    await this.submit(({ image }) => ({
+      records: problemRecords(image, problems),
+      response: null,
+    }));
+    return { pollCount: this.history.pollCount + 1, problems, absentSinceMs: this.absentSinceMs };
+  }
+
+  private async submit<R>(operation: ControllerOperation<R>): Promise<R> {
+    try {
+      return await this.context.services.controller.submit((context) => {
+        const isCurrent =
+          JSON.stringify(mirrorSettingsOf(context.image)) === JSON.stringify(this.settings);
+        if (!isCurrent || this.source.isClosed) throw new PollAbandoned();
+        return operation(context);
+      });
+    } catch (error) {
+      throw error instanceof KafkaError && error.errorName === "NOT_CONTROLLER"
+        ? new PollAbandoned()
+        : error;
+    }
+  }
+
+  private async copy(): Promise<void> {
+    const { image, history: { pollCount, problems } } = this;
+    const listed = topicsByName((await this.source.metadata(null)).topics);
+    const isSelected = topicSelector(this.settings);
+    const retried = new Set(problems.map(({ resource }) => resource));
+    const { due, missing, hasNewTopics } = await this.context.services.pacer
+      .run(planPoll({ image, listed, isSelected, pollCount, retried }));
+    const isLocalTopic = (name: string): boolean =>
+      image.topicsByName.has(name) && revisionOf(image, name) === null &&
+      (listed.has(name) || !isSelected(name));
+    // ACLs come first, so that a new topic is never readable before its DENY exists.
+    const aclProblem = await this.copyAcls(isLocalTopic, hasNewTopics).catch((error) =>
+      `cannot list the source's ACLs, which requires Describe on the cluster: ${
+        sourceFailure(error)
+      }`
+    );
+    if (aclProblem !== null) this.problems.push({ resource: "acls", message: aclProblem });
+    for (const topics of chunks(due, TOPICS_PER_STEP)) {
+      await this.applyTopics(await this.readTopics(topics, aclProblem === null));
+    }
+    await this.failAbsentTopics(missing);
+  }
+
+  /** Returns a problem, or null. */
+  private async copyAcls(
+    isLocalTopic: (name: string) => boolean,
+    hasNewTopics: boolean,
+  ): Promise<string | null> {
+    const { copiesAcls, sourceClusterId } = this.settings;
+    const hasEnded = (image: MetadataImage): boolean => !hasNewTopics && isCutOver(image);
+    if (!copiesAcls || hasEnded(this.image)) return null;
+    // A broker without an authorizer has not revoked anything.
+    const acls = await describeAcls(this.source).catch(nullOn("SECURITY_DISABLED"));
+    if (acls === null) return null;
+    if (this.context.services.authorizer === null) {
+      return acls.some(isCopiedAcl) ? NO_AUTHORIZER : null;
+    }
+    for (;;) {
+      const { records, problem } = await this.submit(function* ({ image }) {
+        const response = hasEnded(image)
+          ? { records: [], problem: null }
+          : yield* aclRecords({ sourceClusterId, acls, isLocalTopic }, image);
+        return { records: response.records.slice(0, RECORDS_PER_REQUEST_MAX), response };
+      });
+      if (records.length > 0) {
+        this.context.logger.info("copied ACLs from the mirror's source", {
+          changes: records.length,
+        });
+      }
+      if (records.length <= RECORDS_PER_REQUEST_MAX) return problem;
+    }
+  }
+
+  private async readTopics(
+    topics: readonly TopicMetadata[],
+    hasAcls: boolean,
+  ): Promise<TopicCopy[]> {
+    const names = topics.map(({ name }) => name!);
+    const described = await readSourceConfigs(this.source, names);
+    // Configs are read by name. Those of a recreated topic could compact the old topic's records.
+    const after = topicsByName((await this.source.metadata(names)).topics);
+    return topics.flatMap((topic): TopicCopy[] => {
+      const [name, sourceTopicId] = [topic.name!, sourceTopicIdOf(topic)];
+      if (!isSameTopic(after.get(name), sourceTopicId)) return [];
+      const [configs, revision] = [described.get(name)!, revisionOf(this.image, name)];
+      if (configs instanceof KafkaError) {
+        this.topicProblems.set(name, configErrorText(configs));
+        if (revision === null) return [];
+      }
+      return [{
+        name,
+        revision,
+        sourceTopicId,
+        partitionCount: topic.partitions.length,
+        highestEpoch: topic.partitions.reduce((max, each) => Math.max(max, each.leaderEpoch), 0),
+        configs: configs instanceof KafkaError ? null : configs.values,
+        isFinal: hasAcls && awaitsFinalCopy(mirrorTopicOf(this.image, name)),
+      }];
+    });
+  }
+
+  private async applyTopics(topics: readonly TopicCopy[]): Promise<void> {
+    while (topics.length > 0) {
+      const { remaining, problems } = await this.submit((context) => copyTopics(topics, context));
+      for (const [name, problem] of problems) this.topicProblems.set(name, problem);
+      topics = remaining;
+    }
+  }
+
+  private async failAbsentTopics(missing: ReadonlyMap<string, MirrorTopic>): Promise<void> {
+    const ids = new Map(missing.entries().map(([name, topic]) => [name, topic.sourceTopicId]));
+    const nowMs = this.context.clock.monotonic();
+    const changes: MirrorChange[] = [];
+    for (const [topic, absence] of await explainAbsences(this.source, ids)) {
+      if (absence === "unauthorized") {
+        this.topicProblems.set(
+          topic,
+          "the source denies access to the topic; grant the mirror's principal Read on it",
+        );
+        continue;
+      }
+      const { id } = this.image.topicsByName.get(topic)!;
+      const sinceMs = this.history.absentSinceMs.get(id) ?? nowMs;
+      this.absentSinceMs.set(id, sinceMs);
+      if (nowMs - sinceMs < ABSENT_MS_MIN) continue;
+      const event = absence === "deleted"
+        ? "deleted"
+        : "deleted and recreated with another topic ID";
+      const reason = `the source topic was ${event}; delete this copy, or promote it with --force`;
+      changes.push({
+        topic,
+        revision: missing.get(topic)!.revision,
+        action: { kind: "fail", reason },
+      });
+    }
+    while (changes.length > 0) {
+      await this.submit(function* ({ image }) {
+        let records: MetadataRecord[] = [];
+        for (const change of changes.splice(0, TOPICS_PER_STEP)) {
+          yield;
+          if (records.length >= RECORDS_PER_REQUEST_MAX) changes.push(change);
+          else if (revisionOf(image, change.topic) === change.revision) {
+            records = records.concat(mirrorChangeRecords(image, change));
+          }
+        }
+        return { records, response: null };
+      });
+    }
+  }
+}
