@@ -300,10 +300,28 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/connector/plugins.ts")).connectorKeys,
   },
   {
+    name: "mirror check",
+    summary: "Check whether this cluster can mirror a source cluster",
+    isReadOnly: true,
+    load: async () => (await import("./commands/mirror/start.ts")).mirrorCheck,
+  },
+  {
+    name: "mirror start",
+    summary: "Start mirroring a source cluster, or update the settings",
+    isDestructive: false,
+    load: async () => (await import("./commands/mirror/start.ts")).mirrorStart,
+  },
+  {
     name: "mirror status",
     summary: "Show the state and lag of mirror topics",
     isReadOnly: true,
     load: async () => (await import("./commands/mirror/status.ts")).mirrorStatus,
+  },
+  {
+    name: "mirror stop",
+    summary: "Stop mirroring, and discard the source's credentials",
+    isDestructive: false,
+    load: async () => (await import("./commands/mirror/stop.ts")).mirrorStop,
   },
   {
     name: "client list",

@@ -7,6 +7,7 @@ import { membershipOf } from "../../config/membership.ts";
 import type { MirrorReport } from "../../protocol/mirror_report.ts";
 import type { MirrorNode } from "../mirror_host.ts";
 import type { MirrorContext, MirrorLoop } from "./context.ts";
+import { MetadataCopier } from "./metadata/metadata_copier.ts";
 import { GroupCopy } from "./groups/group_copy.ts";
 import { MirrorMonitor } from "./monitoring/mirror_monitor.ts";
 import { SourceWatch } from "./monitoring/source_watch.ts";
@@ -19,7 +20,7 @@ const BROKER_LOOPS: readonly CreateLoop[] = [
 ];
 
 /** These run on every controller, and must check whether it is the active one. */
-const CONTROLLER_LOOPS: readonly CreateLoop[] = [];
+const CONTROLLER_LOOPS: readonly CreateLoop[] = [(context) => new MetadataCopier(context)];
 
 function connectionOf(image: MetadataImage) {
   const { source, sourceClusterId } = mirrorSettingsOf(image)!;
