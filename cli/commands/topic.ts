@@ -26,7 +26,7 @@ import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connectio
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
-import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
+import { mirrorOf, partitionStatuses, printTopicStatus } from "./topic_status.ts";
 import { DRY_RUN_OPTION, NOTHING_CHANGED, reportDryRun } from "../dry_run.ts";
 import { topicPermissionWarnings } from "../../client/admin/data_loss/permissions.ts";
 import { LossPreview } from "../../client/admin/data_loss/preview.ts";
@@ -209,7 +209,8 @@ export const topicDescribe: Command = {
         const isTiered = configValues(configs)["remote.storage.enable"] === "true";
         const { partitions, warnings } = await partitionStatuses(monitored, nodes, topic, isTiered);
         const overrides = error === null ? configValues(configs, "topic") : null;
-        const status = { name, id: topic.topicId, configs: overrides, partitions };
+        const mirror = error === null ? await mirrorOf(monitored.cluster, name) : undefined;
+        const status = { name, id: topic.topicId, configs: overrides, partitions, mirror };
         if (args.has("json")) printJson(status);
         else printTopicStatus(status);
         if (Deno.stdout.isTerminal() && !args.has("json") && isSystemTopic(name)) {

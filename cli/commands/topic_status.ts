@@ -4,10 +4,13 @@ import {
   leaderSizes,
   type PartitionValues,
 } from "../../client/admin/cluster_offsets.ts";
+import { configValues, readConfigs, topicResource } from "../../client/admin/configs.ts";
 import { partitionName } from "../../client/admin/group_offsets.ts";
 import type { MonitoredCluster } from "../../client/availability.ts";
-import type { Node, TopicMetadata } from "../../client/cluster.ts";
+import type { ClusterClient, Node, TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, EARLIEST_LOCAL, LATEST } from "../../client/consumer/reader.ts";
+import { MIRROR_STATE } from "../../config/mirror/keys.ts";
+import { type MirrorOverview, mirrorOverview } from "../../config/mirror/overview.ts";
 import { printLine } from "../format/output.ts";
 import { UNKNOWN } from "../format/result.ts";
 import { sizeText } from "../format/size.ts";
@@ -35,6 +38,23 @@ export interface TopicStatus {
   /** The topic's overrides, or null if the caller may not read them. */
   readonly configs: Readonly<Record<string, string>> | null;
   readonly partitions: readonly PartitionStatus[];
+  /** Only for a topic that a mirror created. */
+  readonly mirror?: MirrorOverview;
+}
+
+export async function mirrorOf(
+  cluster: ClusterClient,
+  name: string,
+): Promise<MirrorOverview | undefined> {
+  const configs = await readConfigs(cluster, topicResource(name), { keys: [MIRROR_STATE] });
+  return mirrorOverview(new Map(Object.entries(configValues(configs, "topic")))) ?? undefined;
+}
+
+function printMirror({ state, ...notes }: MirrorOverview): void {
+  printLine(`  mirror state: ${state}${state === "promoted" ? "" : " (read-only)"}`);
+  for (const [label, note] of Object.entries(notes)) {
+    if (note !== null) printLine(`    ${label}: ${note}`);
+  }
 }
 
 /** Returns the partitions of a topic, and a warning for each kind of value that is missing. */
@@ -80,7 +100,7 @@ export async function partitionStatuses(
   };
 }
 
-export function printTopicStatus({ name, id, configs, partitions }: TopicStatus): void {
+export function printTopicStatus({ name, id, configs, partitions, mirror }: TopicStatus): void {
   const size = (bytes: number | null) => bytes === null ? UNKNOWN : sizeText(bytes);
   const total = partitions.reduce<number | null>(
     (sum, { sizeBytes }) => sum === null || sizeBytes === null ? null : sum + sizeBytes,
@@ -89,6 +109,7 @@ export function printTopicStatus({ name, id, configs, partitions }: TopicStatus)
   const isTiered = partitions.some(({ localStartOffset }) => localStartOffset !== undefined);
   const sizeLabel = isTiered ? "local size" : "size";
   printLine(`${name}  id ${id}  partitions ${partitions.length}  ${sizeLabel} ${size(total)}`);
+  if (mirror !== undefined) printMirror(mirror);
   if (configs === null) printLine(`  configs ${UNKNOWN}`);
   for (const [key, value] of Object.entries(configs ?? {})) printLine(`  ${key}=${value}`);
   const header = ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET"];

@@ -243,12 +243,14 @@ groups:
           summary: "The lag of consumer group {{ $labels.consumergroup }} on topic {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
           action: "Some partitions of the topic are unavailable. Find them with takhin cluster status. A share group's lag is also unknown while a share coordinator is down, and until its first fetch."
 
+      # A mirror topic has no produce rate, so any lag would count as infinite.
       - alert: TakhinGroupBehind
         expr: >-
           sum by (consumergroup, topic) (kafka_consumergroup_lag_sum)
           / on (topic) group_left ()
           sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{topic!=""}[15m]))
           > 600
+          unless on (topic) takhin_mirror_topic_read_only
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -297,3 +299,33 @@ groups:
         annotations:
           summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} keeps restarting."
           action: "The task's status has the cause. Check that its external system is available."
+
+      - alert: TakhinMirrorFailed
+        expr: max by (job) (takhin_mirror_topics{state="failed"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} mirror topics have failed and are no longer copied."
+          action: "takhin mirror status has the cause. Delete the topics to copy them again, or force their promotion."
+
+      - alert: TakhinMirrorSourceWritten
+        expr: max by (job) (takhin_mirror_problems{code="mirrorSourceWritten"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The source has records written after the promotion of {{ $value }} topics."
+          action: "This cluster lacks those records. Move the source's producers here. takhin mirror status lists the topics."
+
+      - alert: TakhinMirrorProblem
+        expr: max by (job, code) (takhin_mirror_problems{code!~"mirrorTopicFailed|mirrorSourceWritten"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror reports {{ $labels.code }}, so a failover could lose data."
+          action: "takhin mirror status has the cause, and /health has the remedy."
+
+      - alert: TakhinMirrorLagGrowing
+        expr: min_over_time(takhin_mirror_lag_records[10m]) > max_over_time(takhin_mirror_lag_records[10m] offset 15m) + 1000
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror on {{ $labels.instance }} copies more slowly than the source is written."
+          action: "Raise the --throttle of takhin mirror start, and check the source's quotas, the network and the disks."

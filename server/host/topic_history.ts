@@ -1,5 +1,6 @@
 /** Reconstructs a topic's change history from the retained metadata log. */
 import { ConfigResourceType, type TopicImage } from "../../cluster/image/metadata_image.ts";
+import { isMirrorKey } from "../../config/mirror/keys.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
@@ -36,7 +37,7 @@ export function* topicHistory(
         partitionsNow = Math.max(partitionsNow, data.partitionId + 1);
       } else if (
         type === "ConfigRecord" && data.resourceType === ConfigResourceType.TOPIC &&
-        data.resourceName === name
+        data.resourceName === name && !isMirrorKey(data.name)
       ) {
         items.push({ timestamp, what: "config", name: data.name, value: data.value });
       }

@@ -16,6 +16,9 @@ import { findProblems, PROBLEM_CODES } from "./health.ts";
 
 export const MIRROR_METRICS = {
   topics: gauge("takhin_mirror_topics", "Mirror topics in the cluster, by state.", ["state"]),
+  readOnly: gauge("takhin_mirror_topic_read_only", "1 for a mirror topic that is not promoted.", [
+    "topic",
+  ]),
   lag: gauge("takhin_mirror_lag_records", "Offsets of the source that are not yet committed here."),
   topicLag: gauge("takhin_mirror_topic_lag_records", "Mirror lag of a topic.", ["topic"]),
   unknown: gauge("takhin_mirror_lag_unknown_partitions", "Partitions whose mirror lag is unknown."),
@@ -57,7 +60,15 @@ export function* mirrorFamilies(
     ({ topic }) => labels({ topic }),
     ({ lag }) => lag,
   );
-  if (selected !== null) return [byTopic];
+  const readOnly = rows(
+    MIRROR_METRICS.readOnly,
+    [...showsNames ? topics : []].filter(([name, { state }]) =>
+      state !== "promoted" && (selected ?? name) === name
+    ),
+    ([topic]) => labels({ topic }),
+    () => 1,
+  );
+  if (selected !== null) return [byTopic, readOnly];
   const findings = yield* findProblems(topics, report);
   const byState = Map.groupBy(topics.values(), ({ state }) => state);
   const ifKnown = (descriptor: Descriptor, value: number | null): Family =>
@@ -80,5 +91,6 @@ export function* mirrorFamilies(
       (code) => findings.get(code)?.count ?? 0,
     ),
     byTopic,
+    readOnly,
   ];
 }

@@ -19,6 +19,7 @@ import {
 } from "./common.ts";
 import { Config, ConfigChange, ConfigValues } from "./configs.ts";
 import { dataLossFields } from "./data_loss.ts";
+import { TopicMirror } from "./mirror.ts";
 import { PartitionTiering, TopicTiering } from "./tiering.ts";
 
 export const TOPIC_SORTS = [
@@ -79,6 +80,9 @@ export const Topic = z.object({
   bytes: Count.nullable().meta({ description: "Size on disk, counting one replica per partition" }),
   tiering: TopicTiering.nullable().meta({
     description: "Null if the topic is not tiered, or if `quick` omitted it",
+  }),
+  mirror: TopicMirror.nullable().meta({
+    description: "Null unless a mirror created the topic, or if its configs are unavailable",
   }),
   recordsPerSecond: z.number().nullable().meta({
     description: "Null until two samples have been taken, and while a partition is unavailable",

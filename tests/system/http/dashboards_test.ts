@@ -8,6 +8,7 @@ import { createTopic, type TestBroker } from "../../support/test_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
+import { MIRROR_METRICS } from "../../../server/mirror/monitoring/metrics.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
@@ -81,6 +82,8 @@ Deno.test("every metric that the dashboards and alerts query is exported", async
   names.add("takhin_connect_task_problems");
   // This one has a series only after the first scrub; damage_reports_test.ts checks its name.
   names.add("takhin_last_scrub_timestamp_seconds");
+  // These have series only in a cluster with a mirror; mirror/status_test.ts checks that.
+  for (const { name } of Object.values(MIRROR_METRICS)) names.add(name);
   const missing = (expected: readonly string[]) => expected.filter((name) => !names.has(name));
   assertEquals(missing(STRIMZI).filter((name) => name !== "process_open_fds"), []);
   for (const path of ["deploy/prometheus/takhin.rules.yml", "deploy/grafana/takhin.json"]) {

@@ -28,6 +28,8 @@ const CRITICAL_CODES = [
   "metadataDamaged",
   "diskStalled",
   "heapFull",
+  "mirrorTopicFailed",
+  "mirrorSourceWritten",
 ];
 
 const QUORUM_REMEDY = "Until a majority of the controllers is running and connected, leaders " +

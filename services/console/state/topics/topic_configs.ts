@@ -3,6 +3,7 @@ import { configValues, describeConfigs, topicResource } from "../../../../client
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ifAvailable } from "../../../../client/availability.ts";
 import type { ConfigValues } from "../../../../config/broker_config.ts";
+import type { MIRROR_STATE } from "../../../../config/mirror/keys.ts";
 import type { TopicConfigName } from "../../../../config/topic/topic_configs.ts";
 import { getClusterState } from "../cluster_state.ts";
 
@@ -15,7 +16,7 @@ const NO_OVERRIDES: ConfigValues = new Map();
 export async function topicOverrides(
   serviceHost: ServiceHost,
   topics: readonly TopicImage[],
-  keys: readonly TopicConfigName[],
+  keys: readonly (TopicConfigName | typeof MIRROR_STATE)[],
 ): Promise<Map<string, ConfigValues>> {
   const { client } = getClusterState(serviceHost).nodes;
   const withConfigs = new Set(serviceHost.topicsWithConfigs);

@@ -7,6 +7,8 @@ import {
   type TopicImage,
 } from "../../../host.ts";
 import { CLEANUP_POLICY, SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
+import { MIRROR_STATE } from "../../../../config/mirror/keys.ts";
+import { mirrorOverview } from "../../../../config/mirror/overview.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -136,7 +138,7 @@ export async function topicRows(
     wait(state.sizes),
     wait(state.tiered),
     wait(state.consumers),
-    topicOverrides(serviceHost, topics, [CLEANUP_POLICY]),
+    topicOverrides(serviceHost, topics, [CLEANUP_POLICY, MIRROR_STATE]),
     defaultCleanupPolicies(serviceHost),
   ]);
   const consumersOf = visibleConsumers(
@@ -178,6 +180,7 @@ export async function topicRows(
         records: countRecords(logOffsets),
         bytes: sizes === null ? null : bytesOf(topic, sizes),
         tiering: tiered && topicTiering(tiered, topic),
+        mirror: configs === undefined ? null : mirrorOverview(configs),
         recordsPerSecond: state.rates.observe(id, sumEndOffsets(logOffsets)),
         groups: consumers === null
           ? null

@@ -37,14 +37,56 @@ function idleRemedy(values: Notice["values"]): string {
 const WAL_WARNING = "PostgreSQL 源连接器恢复运行之前，WAL 会一直保留在数据库磁盘上。";
 
 /** The example in parentheses is an error message, which has no translation. */
+const exampleIn = (english: string): string => /\((.*)\)\.$/s.exec(english)?.[1] ?? english;
+
 function connectIssue(problem: string, remedy: string): Translation {
   return ({ tasks, slots }, english) => ({
-    message: `${tasks} 个连接器任务${problem}（${/\((.*)\)\.$/s.exec(english)?.[1] ?? english}）。`,
+    message: `${tasks} 个连接器任务${problem}（${exampleIn(english)}）。`,
     remedy: slots ? remedy + WAL_WARNING : remedy,
   });
 }
 
+function mirrorIssue(problem: string, remedy: string): Translation {
+  return ({ count }, english) => ({
+    message: `${problem.replace("#", String(count))}（${exampleIn(english)}）。`,
+    remedy,
+  });
+}
+
+const MIRROR_RETRY = "请排除“takhin mirror status”显示的原因，复制会自动恢复。";
+
 export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
+  mirrorTopicFailed: mirrorIssue(
+    "# 个镜像主题已失败",
+    "可删除主题以重新复制，或运行“takhin mirror promote --force”保留现有消息。",
+  ),
+  mirrorSourceUnavailable: mirrorIssue(
+    "对源集群的请求失败",
+    "请检查源集群和网络。如需修改地址或凭据，请重新运行“takhin mirror start”；" +
+      "如源集群已无法恢复，请运行“takhin mirror promote --force”。",
+  ),
+  mirrorStalled: mirrorIssue("# 个镜像分区的复制已停滞", MIRROR_RETRY),
+  mirrorTopicsMissing: mirrorIssue(
+    "# 个选中的源主题有分区尚未镜像",
+    "请运行“takhin mirror check”查看并解决问题，或排除该主题。",
+  ),
+  mirrorMetadataFailing: mirrorIssue("源集群的部分主题、配置或 ACL 未能复制", MIRROR_RETRY),
+  mirrorOffsetsFailing: mirrorIssue(
+    "源集群的部分消费组位移未能复制",
+    "请检查两个集群的组协调器，并确认源集群的用户对消费组有 Describe 权限。",
+  ),
+  mirrorTopicSealed: mirrorIssue(
+    "# 个镜像主题已封存",
+    "封存的主题不再复制，也不可写入。如果没有正在进行的提升，请重新运行“takhin mirror promote”。",
+  ),
+  mirrorTopicUnverified: mirrorIssue(
+    "# 个镜像主题可能与源集群不一致",
+    "请运行“takhin mirror verify”。如果校验失败，请删除主题以重新复制。",
+  ),
+  mirrorSourceWritten: mirrorIssue(
+    "# 个主题提升后，源集群仍有消息写入",
+    "请将生产者迁移到本集群，并按需复制这些消息。“takhin mirror stop”会结束此检查。",
+  ),
   connectTaskFailed: connectIssue("已失败", "请排除原因后重启任务。"),
   connectTaskRestarting: connectIssue(
     "失败后正在重启",

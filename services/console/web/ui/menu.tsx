@@ -7,6 +7,8 @@ export interface MenuItem {
   readonly icon?: IconName;
   readonly isDangerous?: boolean;
   readonly isSelected?: boolean;
+  /** If it is set, the item is disabled. */
+  readonly disabledReason?: string;
   readonly onClick: () => void;
 }
 

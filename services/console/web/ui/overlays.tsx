@@ -64,12 +64,14 @@ export function OpenMenu({ trigger, items }: MenuProps) {
       <Menu.Portal>
         <Menu.Positioner className="overlay" sideOffset={4} align="end">
           <Menu.Popup className="popup">
-            {items.map(({ label, icon, isDangerous, isSelected, onClick }, i) => (
+            {items.map(({ label, icon, isDangerous, isSelected, disabledReason, onClick }, i) => (
               <Menu.Item
                 key={i}
                 className="choice"
                 data-danger={isDangerous || undefined}
                 data-selected={isSelected || undefined}
+                disabled={disabledReason !== undefined}
+                title={disabledReason}
                 onClick={onClick}
               >
                 {icon && <Icon name={icon} />}

@@ -5,6 +5,7 @@ import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh } from "../../data/resource.ts";
 import { changeQuery, useRoute } from "../../router.ts";
+import { useReadOnlyReason } from "../../text/mirror.ts";
 import { useRecordsText } from "../../text/records.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
@@ -90,6 +91,7 @@ interface TopicRecordsProps {
 export function TopicRecords({ topic, details }: TopicRecordsProps) {
   const text = useRecordsText();
   const canWrite = useHasRole("write");
+  const readOnlyReason = useReadOnlyReason([details]);
   const [draft, setDraft] = useState<Draft | null>(null);
   const [isReplaying, setReplaying] = useState(false);
   const list = useRecordList(topic, details);
@@ -100,6 +102,8 @@ export function TopicRecords({ topic, details }: TopicRecordsProps) {
     <Button
       kind="primary"
       icon="write"
+      disabled={readOnlyReason !== undefined}
+      title={readOnlyReason}
       onClick={() => setDraft({})}
     >
       {text.produce}
@@ -111,7 +115,7 @@ export function TopicRecords({ topic, details }: TopicRecordsProps) {
     if (!isLive) records.reload();
     void refresh(path("topics", topic));
   };
-  const onProduce = canWrite ? setDraft : undefined;
+  const onProduce = canWrite && readOnlyReason === undefined ? setDraft : undefined;
   const onReplay = canWrite ? () => setReplaying(true) : undefined;
   return (
     <>

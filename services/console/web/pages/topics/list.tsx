@@ -6,6 +6,7 @@ import { useHasRole } from "../../data/me.ts";
 import { refresh } from "../../data/resource.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
 import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
+import { useReadOnlyReason } from "../../text/mirror.ts";
 import { knownBytes, useTieringText } from "../../text/tiering.ts";
 import { useTopicsText } from "../../text/topics.ts";
 import { type FormatTotal, useTotal, useUnavailableText } from "../../text/unavailable.ts";
@@ -19,6 +20,7 @@ import { ListGrid } from "../list_view.tsx";
 import { EditTopicConfigs } from "./edit_configs.tsx";
 import { CreateTopic } from "./create.tsx";
 import { DeleteTopics } from "./delete.tsx";
+import { MirrorTag } from "./mirror.tsx";
 import { PurgeTopics } from "./purge.tsx";
 
 /** The polling interval for the visible rows. */
@@ -36,6 +38,7 @@ function NameCell({ topic }: { readonly topic: Topic }) {
     <>
       <a href={linkTo(["topics", name])} tabIndex={-1}>{name}</a>{" "}
       {(isInternal || name === "_schemas") && <span className="tag">{text.internal}</span>}{" "}
+      {topic.mirror && <MirrorTag mirror={topic.mirror} />}{" "}
       {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.offline}</span>}
       {withoutLeader === 0 && unavailablePartitions.length > 0 && (
         <span className="tag" data-kind="bad">{unavailable}</span>
@@ -182,19 +185,28 @@ function pollIntervalFor(topics: readonly Topic[]): number {
 type DialogName = "create" | "change" | "purge" | "delete" | null;
 
 interface BulkActionsProps {
-  readonly selectedCount: number;
+  readonly selected: ReadonlySet<string>;
+  readonly topics: readonly Topic[];
   readonly onOpen: (dialog: DialogName) => void;
   readonly onClear: () => void;
 }
 
-function BulkActions({ selectedCount, onOpen, onClear }: BulkActionsProps) {
+function BulkActions({ selected, topics, onOpen, onClear }: BulkActionsProps) {
   const text = useTopicsText();
-  if (selectedCount === 0) return null;
+  const readOnlyReason = useReadOnlyReason(topics.filter(({ name }) => selected.has(name)));
+  if (selected.size === 0) return null;
   return (
     <>
-      <strong>{text.selected(selectedCount)}</strong>
+      <strong>{text.selected(selected.size)}</strong>
       <Button small onClick={() => onOpen("change")}>{text.editConfigs}</Button>
-      <Button small onClick={() => onOpen("purge")}>{text.purge}</Button>
+      <Button
+        small
+        disabled={readOnlyReason !== undefined}
+        title={readOnlyReason}
+        onClick={() => onOpen("purge")}
+      >
+        {text.purge}
+      </Button>
       <Button small kind="danger" onClick={() => onOpen("delete")}>{text.delete}</Button>
       <Button small kind="quiet" onClick={onClear}>{text.clearSelection}</Button>
     </>
@@ -280,7 +292,8 @@ export function TopicList() {
           onChange={(internal) => changeQuery({ internal })}
         />
         <BulkActions
-          selectedCount={selected.size}
+          selected={selected}
+          topics={list.items}
           onOpen={setOpenDialog}
           onClear={() => setSelected(new Set())}
         />

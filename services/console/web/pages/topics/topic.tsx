@@ -9,6 +9,7 @@ import { bytes, rate } from "../../format.ts";
 import { formatConfigValue } from "../../format_config.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
+import { useReadOnlyReason } from "../../text/mirror.ts";
 import { knownBytes, uploadLag, useTieringText } from "../../text/tiering.ts";
 import { useTotal } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
@@ -21,6 +22,7 @@ import { AddPartitions } from "./add_partitions.tsx";
 import { DeleteTopics } from "./delete.tsx";
 import { PurgeTopics } from "./purge.tsx";
 import { ImportRecords } from "./import.tsx";
+import { MirrorNotice, MirrorTag } from "./mirror.tsx";
 import { Partitions } from "./partitions.tsx";
 import { ReplayDeadLetters } from "../groups/replay.tsx";
 import { TopicGroups } from "./topic_groups.tsx";
@@ -137,26 +139,29 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
         <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
       )}
       {topic && <ConfigSummary topic={topic} />}
+      {topic?.mirror && <MirrorTag mirror={topic.mirror} />}
     </>
   );
 }
 
 interface TopicMenuProps {
+  readonly topic?: TopicDetails;
   readonly exportItems: readonly MenuItem[];
   readonly onOpen: (dialog: DialogName) => void;
 }
 
-function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
+function TopicMenu({ topic, exportItems, onOpen }: TopicMenuProps) {
   const text = useText();
   const canWrite = useHasRole("write");
   const canChange = useHasRole("admin");
+  const disabledReason = useReadOnlyReason([topic]);
   const writerItems: MenuItem[] = [
-    { icon: "upload", label: text.import, onClick: () => onOpen("import") },
+    { icon: "upload", label: text.import, disabledReason, onClick: () => onOpen("import") },
     { icon: "back", label: text.replay, onClick: () => onOpen("replay") },
   ];
   const adminItems: MenuItem[] = [
-    { icon: "add", label: text.add, onClick: () => onOpen("add") },
-    { icon: "inbox", label: text.purge, onClick: () => onOpen("purge") },
+    { icon: "add", label: text.add, disabledReason, onClick: () => onOpen("add") },
+    { icon: "inbox", label: text.purge, disabledReason, onClick: () => onOpen("purge") },
     { icon: "delete", label: text.delete, isDangerous: true, onClick: () => onOpen("delete") },
   ];
   return (
@@ -256,7 +261,9 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
       title={name}
       breadcrumb={breadcrumb}
       summary={<TopicSummary topic={topic} />}
-      actions={canRead && <TopicMenu exportItems={exports.items} onOpen={setOpenDialog} />}
+      actions={canRead && (
+        <TopicMenu topic={topic} exportItems={exports.items} onOpen={setOpenDialog} />
+      )}
     >
       <Tabs
         label={name}
@@ -264,6 +271,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
         current={current}
       />
       {error && <PageError error={error} onRetry={reload} />}
+      {topic?.mirror && <MirrorNotice mirror={topic.mirror} />}
       {exports.notice && <div className="bar">{exports.notice}</div>}
       {current === "messages" && canRead && (
         <TopicRecords key={recordsVersion} topic={name} details={topic} />
