@@ -16,6 +16,8 @@ export interface MirrorPartitionReport {
   readonly problem: string | null;
   /** The number of open transactions that a forced seal aborted. */
   readonly abortedTransactions: number;
+  /** For a compacted topic, the Unix time in milliseconds up to which this leader has copied it, or 0. */
+  readonly caughtUpAtMs?: number;
 }
 
 export interface MirrorTopicReport {

@@ -38,8 +38,11 @@ function findEpochEndOffset(
     const partition = services.replicas.require(topic, index);
     partition.requireServing(currentLeaderEpoch, !isFromCandidate(partition.image));
     const wantsLogEnd = isFromCandidate(partition.image) && leaderEpoch >= currentLeaderEpoch;
-    const log = replicaId < 0 ? partition.imported ?? partition : partition;
-    const { epoch, endOffset } = wantsLogEnd ? partition.logEnd : log.epochEnd(leaderEpoch);
+    const { epoch, endOffset } = wantsLogEnd
+      ? partition.logEnd
+      : replicaId < 0
+      ? partition.consumerEpochEnd(leaderEpoch)
+      : partition.epochEnd(leaderEpoch);
     return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
   } catch (error) {
     if (!(error instanceof KafkaError)) {

@@ -84,10 +84,16 @@ export class DiskPressure implements FollowerDisks {
 
   /** Throws `KafkaError` unless the leader may append a producer's batch. Returns the space to charge. */
   admitProduced(partition: Partition, bytes: number): DirectorySpace | undefined {
-    const space = this.diskOf(partition)?.space;
-    if (space === undefined || !partition.isLeader || partition.isHeld) return;
     // The append rejects these batches permanently, so the directory must not wait for their space.
     if (partition.imported !== null || bytes > partition.log.config.maxMessageBytes) return;
+    if (partition.mirror !== null && partition.mirror.state !== "promoted") return;
+    return this.admitAppend(partition, bytes);
+  }
+
+  /** Like `admitProduced`, for any batches that a leader appends. */
+  admitAppend(partition: Partition, bytes: number): DirectorySpace | undefined {
+    const space = this.diskOf(partition)?.space;
+    if (space === undefined || !partition.isLeader || partition.isHeld) return;
     // The election may be stuck behind the same disk, in the local metadata log.
     if (this.isSuspended(partition) && this.diskOf(partition)!.watchdog.isTimedOut) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER");

@@ -5,10 +5,11 @@
  * smallest flushed end offset in the ISR, and does not advance while the ISR is smaller than
  * `min.insync.replicas` (KIP-966).
  */
+import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { invariant } from "../../lib/invariant.ts";
 import { type TopicTraffic, UNREPORTED_TRAFFIC } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { BatchView } from "../../protocol/records/batch.ts";
+import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { PreparedBatch } from "../../storage/log/log_appending.ts";
 import type { AppendInfo } from "../../storage/log/log_environment.ts";
@@ -29,6 +30,7 @@ import {
   upperOffsetOf,
 } from "./partition_reading.ts";
 import { type ImportedLog, ReadOnlyTopicError } from "./imported_log.ts";
+import { acceptsMarker, requireWritableMirror, sourceEpochEnd } from "./mirror_guards.ts";
 import type { PartitionTier } from "./partition_tier.ts";
 import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
@@ -70,7 +72,9 @@ export class Partition extends Watchable {
   tier: PartitionTier | null = null;
   /** Set in a read-only cluster. Only followers then read the local log, which has no records. */
   imported: ImportedLog | null = null;
-  /** Set while a leader serves nothing, because the object store may have records that it lacks. */
+  /** Null unless a mirror created the topic. */
+  mirror: MirrorTopic | null = null;
+  /** Set while a leader serves nothing, because its log may be replaced from the store or a source. */
   isHeld = false;
   /** Called when a leader's hold ends, before its epoch starts. */
   onRelease: (() => void) | null = null;
@@ -379,6 +383,11 @@ export class Partition extends Watchable {
     this.requireServing(NO_LEADER_EPOCH, true);
     // Transaction markers are accepted, because their coordinator would retry them forever.
     if (this.imported !== null && origin === "client") throw new ReadOnlyTopicError(this.topic);
+    if (this.mirror !== null) {
+      const { producerId } = new BatchView(bytes);
+      if (origin === "client") requireWritableMirror(this.mirror, this.topic, producerId);
+      else if (!acceptsMarker(this.mirror, this.log, producerId)) return this.skippedAppend();
+    }
     if (origin === "client") this.tier?.requireWritable();
     if (this.host.isStopped) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");
@@ -405,9 +414,16 @@ export class Partition extends Watchable {
     }
   }
 
+  private skippedAppend(): AppendInfo {
+    const { logStartOffset, logEndOffset } = this.log;
+    const offsets = { firstOffset: logEndOffset, lastOffset: logEndOffset - 1, logStartOffset };
+    return { ...offsets, logAppendTimeMs: NO_TIMESTAMP, duplicate: true };
+  }
+
   /** See `PartitionLog.beginVerification`. Throws `KafkaError` if this broker is not the leader. */
   beginVerification(batch: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireServing(NO_LEADER_EPOCH, true);
+    if (this.mirror !== null) requireWritableMirror(this.mirror, this.topic, batch.producerId);
     return this.log.beginVerification(batch, bumpsEpoch);
   }
 
@@ -447,7 +463,14 @@ export class Partition extends Watchable {
     if (this.imported !== null && options.isolation !== "logEnd") {
       return this.imported.read(options);
     }
-    return readLog(this.log, options, this.tier);
+    const end = sourceEpochEnd(this.mirror, this.index, options.lastFetchedEpoch);
+    return readLog(this.log, options, this.tier, options.isolation === "logEnd" ? null : end);
+  }
+
+  /** Like `epochEnd`, for a consumer, whose epoch may be that of another cluster. */
+  consumerEpochEnd(epoch: number): EpochEnd {
+    return sourceEpochEnd(this.mirror, this.index, epoch) ??
+      (this.imported ?? this).epochEnd(epoch);
   }
 
   /**
@@ -478,6 +501,7 @@ export class Partition extends Watchable {
   deleteRecords(offset: number): number {
     this.requireServing(NO_LEADER_EPOCH, true);
     if (this.imported !== null) throw new ReadOnlyTopicError(this.topic);
+    if (this.mirror !== null) requireWritableMirror(this.mirror, this.topic);
     const logStartOffset = deleteRecordsBefore(offset, this.log);
     this.notify();
     return logStartOffset;

@@ -71,14 +71,18 @@ export function requireReadable(log: PartitionLog, epoch: number, clientEpoch: n
   );
 }
 
-/** Reads from the log. Throws `KafkaError` with the Fetch error code. */
+/**
+ * Reads from the log. Throws `KafkaError` with the Fetch error code.
+ * @param sourceEnd The end of `lastFetchedEpoch`, if that is an epoch of a mirror's source.
+ */
 export function readLog(
   log: PartitionLog,
   options: ReadOptions,
   tier: PartitionTier | null = null,
+  sourceEnd: EpochEnd | null = null,
 ): ReadInfo {
   const { highWatermark, lastStableOffset, logStartOffset } = log;
-  const divergingEpoch = divergence(log, options);
+  const divergingEpoch = divergence(log, options, sourceEnd);
   const upperOffset = upperOffsetOf(log, options.isolation);
   const { offset, bytesMax, minOneBatch } = options;
   // A read that is limited to 0 bytes only validates the offset, and touches no file.
@@ -122,16 +126,25 @@ function readRemote(log: PartitionLog, options: ReadOptions, tier: PartitionTier
       lastFetchedEpoch: NO_LEADER_EPOCH,
     });
   }
-  const empty = readLog(log, { ...options, bytesMax: 0, minOneBatch: false });
+  const empty = readLog(log, {
+    ...options,
+    bytesMax: 0,
+    minOneBatch: false,
+    lastFetchedEpoch: NO_LEADER_EPOCH,
+  });
   if (records === "pending") return { ...empty, isRemotePending: true };
   const { slice, aborted } = records;
   const abortedTransactions = options.isolation === "committed" ? aborted : null;
   return { ...empty, slice, abortedTransactions, tooLarge: slice === null };
 }
 
-function divergence(log: PartitionLog, { lastFetchedEpoch, offset }: ReadOptions): EpochEnd | null {
+function divergence(
+  log: PartitionLog,
+  { lastFetchedEpoch, offset }: ReadOptions,
+  sourceEnd: EpochEnd | null,
+): EpochEnd | null {
   if (lastFetchedEpoch === NO_LEADER_EPOCH) return null;
-  const end = epochEndOf(log, lastFetchedEpoch);
+  const end = sourceEnd ?? epochEndOf(log, lastFetchedEpoch);
   if (end.endOffset === UNDEFINED_EPOCH_OFFSET || end.epoch === UNDEFINED_EPOCH) {
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",

@@ -20,6 +20,7 @@ import {
   partitionOf,
   type TopicImage,
 } from "../image/metadata_image.ts";
+import { mirrorTopicOf } from "../image/mirror_topics.ts";
 import { PendingLogDeletions } from "./pending_log_deletions.ts";
 import { NewReplicas } from "./new_replicas.ts";
 import type { ReplicaTiering } from "./replica_tiering.ts";
@@ -297,6 +298,7 @@ export class ReplicaManager {
     );
     const replica = this.opener.open(topic, index, startup);
     if (!(replica instanceof Partition)) return replica;
+    replica.mirror = mirrorTopicOf(this.image, topic.name);
     this.byLog.set(replica.log, replica);
     if (!startup?.partitionDirs.current.has(replica.log.name)) {
       this.tiering?.onCreated(replica, topic.partitions[index]);
@@ -332,7 +334,9 @@ export class ReplicaManager {
     const open = this.replicas.get(topic)?.filter((replica) => replica instanceof Partition) ?? [];
     if (open.length === 0) return;
     const config = this.logConfigs.of(topic);
+    const mirror = mirrorTopicOf(this.image, topic);
     for (const replica of open) {
+      replica.mirror = mirror;
       replica.log.config = config;
       const future = this.options.logs.futures.of(replica.log.partition);
       if (future !== undefined) future.log.config = config;

@@ -10,6 +10,8 @@ import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type LogConfig, logConfigOf, type RemoteLogConfig } from "../../storage/log/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import { mirrorTopicOf } from "../image/mirror_topics.ts";
+import { mirrorLogConfig } from "./mirror_guards.ts";
 
 /** An internal topic is uploaded within this many task intervals. */
 const BACKUP_LAG_INTERVALS = 2;
@@ -29,6 +31,7 @@ export class TopicLogConfigs {
       cached = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
       const remote = this.backupOf(topic);
       if (remote !== null) cached = { ...cached, remote };
+      cached = mirrorLogConfig(cached, mirrorTopicOf(this.image(), topic));
       this.configs.set(topic, cached);
     }
     return cached;

@@ -7,6 +7,7 @@ import { membershipOf } from "../../config/membership.ts";
 import type { MirrorReport } from "../../protocol/mirror_report.ts";
 import type { MirrorNode } from "../mirror_host.ts";
 import type { MirrorContext, MirrorLoop } from "./context.ts";
+import { RecordCopier } from "./records/record_copier.ts";
 import { MetadataCopier } from "./metadata/metadata_copier.ts";
 import { GroupCopy } from "./groups/group_copy.ts";
 import { MirrorMonitor } from "./monitoring/mirror_monitor.ts";
@@ -15,6 +16,7 @@ import { SourceWatch } from "./monitoring/source_watch.ts";
 type CreateLoop = (context: MirrorContext) => MirrorLoop;
 
 const BROKER_LOOPS: readonly CreateLoop[] = [
+  (context) => new RecordCopier(context),
   (context) => new GroupCopy(context),
   (context) => new SourceWatch(context),
 ];

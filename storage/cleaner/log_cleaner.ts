@@ -183,6 +183,7 @@ export class LogCleaner {
   private evaluateLog(log: PartitionLog): LogToClean | null {
     const { logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
+    if (log.config.suspendsCompaction) return null;
     // Removing a tombstone would bring back the records of its key that are in the object store.
     if (log.isTiered && log.logStartOffset < log.localStartOffset) return null;
     const directory = directoryOf(log);

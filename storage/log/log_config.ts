@@ -85,6 +85,9 @@ export interface LogConfig {
   readonly transactionPartitionVerification: boolean;
   /** Null unless tiered storage is enabled. */
   readonly remote: RemoteLogConfig | null;
+  /** Whether the log copies another cluster's, from which a lost tail is fetched again. */
+  readonly isMirroring?: boolean;
+  readonly suspendsCompaction?: boolean;
 }
 
 /** Kafka's defaults. */

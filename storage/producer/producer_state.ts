@@ -72,6 +72,11 @@ export class ProducerState {
     return this.producers;
   }
 
+  /** The producers that have an open transaction. */
+  get openProducerIds(): number[] {
+    return [...this.openTransactions.all.keys()];
+  }
+
   /** The first offset of the oldest open transaction, or undefined if there is none. */
   get firstOpenOffset(): number | undefined {
     // The map is in offset order.

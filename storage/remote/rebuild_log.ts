@@ -78,6 +78,8 @@ export async function completeTransactions(
   leaderEpoch: number,
   nowMs: number,
 ): Promise<void> {
+  // A local marker would take an offset of the source, which has the real one.
+  if (log.config.isMirroring) return;
   const open = [...log.producerState.entries].filter(([, { currentTxnFirstOffset: first }]) =>
     first >= 0 && first < manifest.endOffset
   );

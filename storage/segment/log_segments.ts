@@ -368,7 +368,7 @@ export class LogSegments {
     const at = closed.indexOf(replaced[0]);
     const areAllPresent = at >= 0 && replaced.every((segment, i) => segment === closed[at + i]);
     const isDamaged = this.segments.some(({ integrity }) => integrity.needsRepair);
-    if (!areAllPresent || !this.config.compact || isDamaged) {
+    if (!areAllPresent || !this.config.compact || this.config.suspendsCompaction || isDamaged) {
       const paths = segmentPaths(this.directory, baseOffset, CLEANED_SUFFIX);
       for (const path of paths) files.remove(path);
       return false;

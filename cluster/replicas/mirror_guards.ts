@@ -1,0 +1,67 @@
+/** How the replicas of a mirror topic treat clients (ADR 59). These rules outlive the mirror. */
+import type { MirrorTopic } from "../../config/mirror/model.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogConfig } from "../../storage/log/log_config.ts";
+import { MIRROR_PRODUCER_ID_MIN } from "../image/mirror_topics.ts";
+import type { EpochEnd } from "./partition_reading.ts";
+
+/** Every schema registry writes with this ID, and continues the sequence that it finds in the log. */
+const REGISTRY_PRODUCER_ID = 0x736368656d61;
+
+function mayCollide(producerId: number): boolean {
+  return producerId >= 0 && producerId < MIRROR_PRODUCER_ID_MIN &&
+    producerId !== REGISTRY_PRODUCER_ID;
+}
+
+/** Throws POLICY_VIOLATION unless the topic is promoted, and no producer of the source can have this ID. */
+export function requireWritableMirror(
+  { state }: MirrorTopic,
+  topic: string,
+  producerId = -1,
+): void {
+  if (state === "promoted" && !mayCollide(producerId)) return;
+  throw new KafkaError(
+    "POLICY_VIOLATION",
+    state === "promoted"
+      ? `The producer ID ${producerId} predates the mirror that created ${topic}, so a producer ` +
+        "of the source cluster may have used it too. Restart the producer."
+      : `The topic ${topic} is a read-only mirror topic (${state}). Send the request to the ` +
+        `source cluster${state === "rolled-back" ? "" : ", or run `takhin mirror promote`"}.`,
+  );
+}
+
+/** Any other marker would take an offset of the source, or end one of its transactions. */
+export function acceptsMarker(
+  { state }: MirrorTopic,
+  log: PartitionLog,
+  producerId: number,
+): boolean {
+  if (state === "promoted") return !mayCollide(producerId);
+  return state === "rolled-back" &&
+    (log.producerState.entries.get(producerId)?.currentTxnFirstOffset ?? -1) >= 0;
+}
+
+/** Returns the end of a consumer's leader epoch if that is one of the source's, and otherwise null. */
+export function sourceEpochEnd(
+  mirror: MirrorTopic | null,
+  partition: number,
+  epoch: number,
+): EpochEnd | null {
+  if (mirror === null || epoch < 0 || epoch >= mirror.baseEpoch) return null;
+  if (mirror.promotionOffsets === null) return { epoch, endOffset: Number.MAX_SAFE_INTEGER };
+  const endOffset = mirror.promotionOffsets.at(partition);
+  return endOffset === undefined ? null : { epoch, endOffset };
+}
+
+/** Suspends total retention. Local retention still applies, because it deletes only uploaded segments. */
+export function mirrorLogConfig(config: LogConfig, mirror: MirrorTopic | null): LogConfig {
+  if (mirror === null || mirror.state === "promoted") return config;
+  return {
+    ...config,
+    retentionMs: -1,
+    retentionBytes: -1,
+    isMirroring: mirror.state === "mirroring",
+    suspendsCompaction: mirror.state === "rolled-back",
+  };
+}
