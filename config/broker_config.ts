@@ -14,6 +14,7 @@ import {
   DEFAULTS,
 } from "./broker/mod.ts";
 import { type ConfigKey, declaredKey, password, safeToIgnore, UNUSED } from "./define.ts";
+import { isMirrorKey } from "./mirror/keys.ts";
 import { canonicalValue, ConfigError, listOf, numberOf } from "./parse.ts";
 
 /** Only the plugin knows which of its keys are secret, so all of them are hidden. */
@@ -285,6 +286,12 @@ export function checkBrokerConfigs(
   for (const [name, text] of staticConfigs) {
     const key = brokerConfigKey(name);
     if (key === undefined) throw new ConfigError(name, `Unknown configuration ${name}`);
+    if (isMirrorKey(name)) {
+      throw new ConfigError(
+        name,
+        `${name} is not a static config; remove it, and run \`takhin mirror start\``,
+      );
+    }
     canonicalValue(name, key, text);
     values.set(name, text);
   }

@@ -81,7 +81,12 @@ export class NodeControl {
       metadataEnd: () => raft.highWatermark,
       caughtUpMs: () => raft.caughtUpMs,
     });
-    this.producerIds = new ProducerIds(this.channel, nodeId, () => this.lifecycle.brokerEpoch);
+    this.producerIds = new ProducerIds(
+      this.channel,
+      nodeId,
+      () => this.lifecycle.brokerEpoch,
+      () => metadata.loader.image,
+    );
     this.heartbeatManager = new BrokerHeartbeatManager({
       nodeId,
       controller,

@@ -3,6 +3,7 @@
  * enabled. Unlike Kafka, it waits briefly for their creation, because KafkaJS consumers do not retry
  * UNKNOWN_TOPIC_OR_PARTITION.
  */
+import { deletedMirrorTopicsOf } from "../../cluster/image/deleted_mirror_topics.ts";
 import {
   type MetadataImage,
   NO_LEADER,
@@ -133,7 +134,7 @@ function createMissing(
 
 /** Collects the topics of a response, with existing topics first. */
 class TopicResponses {
-  /** Topics that have valid names but do not exist. */
+  /** Topics that do not exist, and whose names allow auto-creation. */
   readonly missing: string[] = [];
   private readonly found: TopicResponse[] = [];
   private readonly failed: TopicResponse[] = [];
@@ -158,7 +159,7 @@ class TopicResponses {
     const topic = this.image.topicsByName.get(name);
     if (topic !== undefined) return yield* this.add(topic);
     const isValidName = topicNameProblem(name) === null;
-    if (isValidName) this.missing.push(name);
+    if (isValidName && !deletedMirrorTopicsOf(this.image).has(name)) this.missing.push(name);
     const errorCode = isValidName
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       : ErrorCode.INVALID_TOPIC_EXCEPTION;

@@ -3,12 +3,17 @@
  * producers are printed in the format of Kafka's DumpLogSegments, so existing scripts can parse
  * them.
  */
+import { MIRROR_CREDENTIALS } from "../../config/mirror/keys.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { toJson } from "../../protocol/codec/json.ts";
 import { ControlType, decodeRaftControlRecord } from "../../protocol/control_records/mod.ts";
-import { decodeMetadataRecord, metadataMessage } from "../../protocol/metadata_records/mod.ts";
+import {
+  decodeMetadataRecord,
+  metadataMessage,
+  type MetadataRecord,
+} from "../../protocol/metadata_records/mod.ts";
 import {
   type BatchView,
   CorruptBatchError,
@@ -255,7 +260,7 @@ function recordLine(record: Record, batch: BatchView, isMetadata: boolean): stri
     return `${name} ${JSON.stringify(toJson(control.message, control.version, control.data))}`;
   }
   if (isMetadata && record.value !== null) {
-    const decoded = decodeMetadataRecord(record.value);
+    const decoded = withoutSourceCredentials(decodeMetadataRecord(record.value));
     const data = toJson(metadataMessage(decoded.type), decoded.version, decoded.data);
     return `${start} ${decoded.type} version ${decoded.version} ${JSON.stringify(data)}`;
   }
@@ -264,6 +269,14 @@ function recordLine(record: Record, batch: BatchView, isMetadata: boolean): stri
   );
   return `${start} headers: [${headers.join(", ")}] key: ${displayText(record.key)} ` +
     `value: ${displayText(record.value)}`;
+}
+
+/** A mirror's credentials give access to another cluster. */
+function withoutSourceCredentials(record: MetadataRecord): MetadataRecord {
+  if (record.type !== "ConfigRecord" || !record.data.name.startsWith(MIRROR_CREDENTIALS)) {
+    return record;
+  }
+  return { ...record, data: { ...record.data, value: record.data.value && "(hidden)" } };
 }
 
 function parseBaseOffset(path: string): number {

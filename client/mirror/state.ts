@@ -25,6 +25,8 @@ import {
   writeConfigs,
 } from "../admin/configs.ts";
 import { failedTo, type RequestSender, type ResourceResult } from "../admin/requests.ts";
+import { requireMirrorSupport } from "./node_support.ts";
+import type { ClusterClient } from "../cluster.ts";
 
 function valuesOf(configs: readonly ConfigEntry[]): Map<string, string> {
   return new Map(configs.flatMap(({ name, value }) => value === null ? [] : [[name, value]]));
@@ -38,10 +40,11 @@ export async function readMirrorSettings(client: RequestSender): Promise<MirrorS
 
 /** If `credentials` is null, the stored ones are retained, unless the address changes. */
 export async function writeMirrorSettings(
-  client: RequestSender,
+  client: ClusterClient,
   settings: MirrorSettings,
   credentials: string | null,
 ): Promise<void> {
+  if (await readMirrorSettings(client) === null) await requireMirrorSupport(client);
   await writeConfigs(client, brokerResource(), [
     ...encodeMirrorSettings(settings),
     ...credentials === null ? [] : splitValue(MIRROR_CREDENTIALS, credentials),

@@ -25,6 +25,7 @@ import type { OffsetReset } from "./groups/commits.ts";
 import { reconcileGroups } from "./groups/reconcile_groups.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
+import { isUnpromoted } from "./snapshot_mirror.ts";
 
 export interface RestoreOptions {
   readonly files: FileSystem;
@@ -87,7 +88,8 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredSnaps
   const defaults = new BrokerConfig(new Map());
   const configOf = ({ configs }: SnapshotTopic) =>
     logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults);
-  const restored = await restoreLogs({ ...options, configOf });
+  const mirrorTopics = new Set(options.topics.filter(isUnpromoted).map(({ name }) => name));
+  const restored = await restoreLogs({ ...options, configOf, mirrorTopics });
   const cut = options.hasTransactionOutcomes
     ? []
     : restored.abortedTransactions.toSorted((a, b) => a.firstOffset - b.firstOffset);

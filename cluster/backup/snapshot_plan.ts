@@ -8,6 +8,7 @@ import {
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
+import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
@@ -21,8 +22,14 @@ import type { VerifiedSnapshot } from "../../storage/backup/verify.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { LOG_SUFFIX } from "../../storage/segment/file_names.ts";
 import { applyRecords } from "../image/apply.ts";
-import { ConfigResourceType, configsOf, EMPTY_IMAGE } from "../image/metadata_image.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  EMPTY_IMAGE,
+  type MetadataImage,
+} from "../image/metadata_image.ts";
 import { snapshotWarnings } from "./internal_topic_warnings.ts";
+import { highestOwnProducerId, resumedMirrorWarnings } from "./restored_mirror.ts";
 import { PRODUCER_ID_GAP } from "./restored_records.ts";
 import {
   OFFSETS_RETENTION,
@@ -31,6 +38,7 @@ import {
 } from "./restored_settings.ts";
 import { firstSchemaIdAfter } from "./schema_ids.ts";
 import { usesScram } from "./scram_users.ts";
+import { isUnpromoted, mirrorSettingsRecords, withMirrorState } from "./snapshot_mirror.ts";
 import { OMITTED_USERS, readSettings } from "./snapshot_settings.ts";
 import { highestSchemaIdInFiles } from "./source_settings.ts";
 import { preservingConfigs, topicDefaultsOf } from "./topic_defaults.ts";
@@ -65,13 +73,22 @@ export class SnapshotPlan {
   private readonly defaults = new BrokerConfig(new Map());
 
   constructor(private readonly options: SnapshotPlanOptions) {
-    const { selected, snapshot: { manifest, producerIdMax } } = options;
+    const { files, random, snapshotDirectory, snapshot: { manifest, producerIdMax } } = options;
+    const records = readSettings(files, snapshotDirectory, manifest);
+    const { image } = applyRecords(EMPTY_IMAGE, records, 0, 0);
+    const selected = options.selected.map((topic) => withMirrorState(topic, image));
     this.hasTransactionOutcomes =
       manifest.settings?.omittedTopics.includes(TRANSACTION_STATE_TOPIC) === false;
     this.warnOfOmissions();
-    this.settings = [...this.planSettings(), ...this.planOffsetsRetention()];
+    this.settings = [
+      ...this.planSettings(records, image),
+      ...this.planOffsetsRetention(),
+      ...mirrorSettingsRecords(selected, image),
+    ];
+    this.warnings.push(...resumedMirrorWarnings(selected.filter(isUnpromoted).length));
     this.groups = includesGroups(selected) ? manifest.groups ?? [] : [];
-    this.nextProducerId = Math.max(manifest.nextProducerId, producerIdMax + 1) + PRODUCER_ID_GAP;
+    this.nextProducerId = highestOwnProducerId(manifest.nextProducerId, producerIdMax + 1, random) +
+      PRODUCER_ID_GAP;
     this.firstSchemaId = this.planSchemaId();
     this.topics = this.withSchemaId(selected.map((topic) => this.withRetention(topic)));
     if (this.expiring.length === 0) return;
@@ -120,10 +137,11 @@ export class SnapshotPlan {
     this.omitted.push(...omitted, ...contents);
   }
 
-  private planSettings(): MetadataRecord[] {
-    const { files, snapshotDirectory, snapshot: { manifest }, config, initialUsers } = this.options;
-    const records = readSettings(files, snapshotDirectory, manifest);
-    const { image } = applyRecords(EMPTY_IMAGE, records, 0, 0);
+  private planSettings(saved: readonly MetadataRecord[], image: MetadataImage): MetadataRecord[] {
+    const { snapshot: { manifest }, config, initialUsers } = this.options;
+    const records = saved.filter(({ type, data }) =>
+      type !== "ConfigRecord" || !isMirrorKey(data.name)
+    );
     this.defaults.setDynamic(configsOf(image, ConfigResourceType.BROKER, ""), new Map());
     if (image.acls.size > 0) {
       this.warnings.push(
@@ -168,7 +186,7 @@ export class SnapshotPlan {
       ...preservingConfigs(new Map(Object.entries(topic.configs)), inheritedConfigs, possible),
     };
     const config = new TopicConfig(new Map(Object.entries(configs)), this.defaults);
-    const records = this.expiredRecords(topic, config);
+    const records = isUnpromoted(topic) ? 0 : this.expiredRecords(topic, config);
     if (records === 0) return { ...topic, configs };
     const expired = `${pluralize(records, "record")} of ${name}`;
     if ("retention.ms" in configs || "retention.ms" in inheritedConfigs) {

@@ -4,6 +4,7 @@
  */
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
+import { isMirrorKey, MIRROR_SETTING_KEYS } from "../../config/mirror/keys.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   decodeMetadataRecord,
@@ -15,6 +16,7 @@ import type { SourceSettings } from "../../storage/backup/create.ts";
 import { SETTINGS_FILE, type SnapshotManifest } from "../../storage/backup/manifest.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
+import { MIRROR_RESOURCE } from "../image/mirror_topics.ts";
 
 /** These configs describe the source's object store or replicas, and the restored node has neither. */
 const SOURCE_ONLY_CONFIG =
@@ -36,6 +38,10 @@ function isSetting({ type, data }: MetadataRecord): boolean {
     case "DelegationTokenRecord":
       return true;
     case "ConfigRecord":
+      if (isMirrorKey(data.name)) {
+        return data.resourceType === ConfigResourceType.TOPIC ||
+          data.resourceName === MIRROR_RESOURCE;
+      }
       if (data.resourceType === ConfigResourceType.CLIENT_METRICS) return true;
       return data.resourceType === ConfigResourceType.BROKER &&
         /^\d*$/.test(data.resourceName) && !SOURCE_ONLY_CONFIG.test(data.name);
@@ -51,6 +57,9 @@ function omissionOf(record: MetadataRecord, includesCredentials: boolean): strin
   if (credentials !== null) return includesCredentials ? null : credentials;
   if (type === "DelegationTokenRecord") return "delegation tokens";
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return null;
+  if (data.resourceName === MIRROR_RESOURCE) {
+    return MIRROR_SETTING_KEYS.includes(data.name) ? null : "the mirror's credentials";
+  }
   if (data.resourceName !== "") return `dynamic configs of broker ${data.resourceName}`;
   // As in DescribeConfigs, an unknown config counts as a password.
   const isPassword = (brokerConfigKey(data.name)?.type ?? "password") === "password";

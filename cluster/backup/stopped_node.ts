@@ -3,6 +3,7 @@
  * come from its checkpoint files. The caller holds the directory locks, so the files cannot change.
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
+import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   LOG_START_CHECKPOINT,
@@ -90,7 +91,7 @@ export class StoppedNode implements SnapshotSource {
         `partition ${name}-${remotePartition} has no replica on node ${nodeId}`,
       );
     }
-    const overrides = configsOf(this.image, ConfigResourceType.TOPIC, name);
+    const overrides = withoutMirrorKeys(configsOf(this.image, ConfigResourceType.TOPIC, name));
     // A built-in default counts as unknown, because the node may run with configs that this command lacks.
     const inheritedConfigs = preservingConfigs(overrides, this.defaults, [unconfiguredDefaults()]);
     return {

@@ -26,7 +26,7 @@ import {
   type ControllerResult,
   NO_ERROR,
 } from "./operation.ts";
-import { checkReadOnlyTopic } from "./imported_topics.ts";
+import { checkMirrorConfig, checkReadOnlyTopic } from "./imported_topics.ts";
 import { internalConfigValue, usedIdsChangeRecord } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
 import { checkDefaultPolicy, checkInternalTiering, isRetainedIfOmitted } from "./topic_tiering.ts";
@@ -187,6 +187,7 @@ function checkAllowed(
   const reject = (message: string): never => {
     throw new KafkaError("INVALID_CONFIG", message);
   };
+  if (resource.type === ConfigResourceType.TOPIC) checkMirrorConfig(resource.name, name, image);
   const isBrokerResource = resource.type === ConfigResourceType.BROKER;
   if (name === MIN_ISR && isBrokerResource && isElrEnabled(image)) {
     if (resource.name !== "") {

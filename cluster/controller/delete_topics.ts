@@ -8,7 +8,9 @@ import type {
 } from "../../protocol/messages/20_delete_topics.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicPrefix } from "../../storage/remote/layout.ts";
+import { mirrorDeletionRecords } from "../image/deleted_mirror_topics.ts";
 import { incarnationOf } from "../image/incarnation.ts";
+import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { tombstoneRecords } from "../image/topic_tombstones.ts";
 import {
   type ApiError,
@@ -84,27 +86,40 @@ export function* deleteTopics(
   for (const [topicId, name] of toDelete) {
     yield;
     try {
-      requireNotImported(name, image);
-      requireUnprotected(name, context);
-      quota(image.topicsById.get(topicId)!.partitions.length);
-      records.push(metadataRecord("RemoveTopicRecord", 0, { topicId }));
-      if (name === SCHEMAS_TOPIC) records.push(schemasDeletionRecord(image));
+      records.push(...removalRecords(name, topicId, context, quota));
       addResult(name, topicId, NO_ERROR);
     } catch (error) {
       addResult(name, topicId, apiErrorOf(error));
     }
   }
   checkRecordLimit(records);
-  records.push(...remoteTombstones(context, results));
+  const deleted = results.filter(({ errorCode }) => errorCode === NO_ERROR.errorCode);
+  records.push(...remoteTombstones(context, deleted));
+  records.push(...mirrorDeletionRecords(image, deleted.map(({ name }) => name!)));
   return { records, response: { responses: results } };
+}
+
+function removalRecords(
+  name: string,
+  topicId: string,
+  context: ControllerContext,
+  quota: MutationQuota,
+): MetadataRecord[] {
+  const { image } = context;
+  requireNotImported(name, image);
+  // An unpromoted mirror topic is copied again, with the same schema IDs.
+  const isCopy = awaitsPromotion(mirrorTopicOf(image, name));
+  if (!isCopy) requireUnprotected(name, context);
+  quota(image.topicsById.get(topicId)!.partitions.length);
+  const removal = metadataRecord("RemoveTopicRecord", 0, { topicId });
+  return name === SCHEMAS_TOPIC && !isCopy ? [removal, schemasDeletionRecord(image)] : [removal];
 }
 
 /** Marks the remote data of the deleted topics for removal. */
 function remoteTombstones(
   { image }: ControllerContext,
-  results: readonly DeletedTopic[],
+  deleted: readonly DeletedTopic[],
 ): MetadataRecord[] {
   if (incarnationOf(image) === null) return [];
-  const deleted = results.filter(({ errorCode }) => errorCode === NO_ERROR.errorCode);
   return tombstoneRecords(image, deleted.map(({ name, topicId }) => topicPrefix(name!, topicId!)));
 }

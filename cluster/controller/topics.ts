@@ -27,7 +27,7 @@ import {
   UNLIMITED,
 } from "./operation.ts";
 import { defaultDirectory } from "../directory_ids.ts";
-import { requireNotImported } from "./imported_topics.ts";
+import { checkMirrorPartitions, requireNotImported } from "./imported_topics.ts";
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { hasUncordonedDirectory, placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
@@ -367,6 +367,7 @@ function* addPartitions(
   const existing = image.topicsByName.get(topic.name);
   if (existing === undefined) throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION");
   requireNotImported(topic.name, image);
+  checkMirrorPartitions(topic.name, image);
   const currentCount = existing.partitions.length;
   if (topic.count <= currentCount) {
     throw new KafkaError(

@@ -3,13 +3,14 @@
  * configs, but they are stored in a hidden resource, as `incarnation.ts` describes. So neither Takhin
  * nor Kafka applies them as broker configs or resolves providers in them.
  */
-import { MIRROR_CREDENTIALS, MIRROR_STATE } from "../../config/mirror/keys.ts";
+import { isMirrorKey, MIRROR_CREDENTIALS, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import type { MirrorSettings, MirrorTopic } from "../../config/mirror/model.ts";
 import {
   decodeMirrorSettings,
   decodeMirrorTopic,
   joinValue,
 } from "../../config/mirror/stored_values.ts";
+import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   ConfigResourceType,
   configsOf,
@@ -23,7 +24,9 @@ export const MIRROR_RESOURCE = "-4";
 export const MIRROR_PRODUCER_ID_MIN = 2 ** 48;
 
 /** Returns the same object until the resource's configs change. */
-function cached<T>(decode: (configs: ConfigsOfResource) => T): (configs: ConfigsOfResource) => T {
+export function cachedByConfigs<T>(
+  decode: (configs: ConfigsOfResource) => T,
+): (configs: ConfigsOfResource) => T {
   const cache = new WeakMap<ConfigsOfResource, T>();
   return (configs) => {
     if (!cache.has(configs)) cache.set(configs, decode(configs));
@@ -31,9 +34,9 @@ function cached<T>(decode: (configs: ConfigsOfResource) => T): (configs: Configs
   };
 }
 
-const topicIn = cached(decodeMirrorTopic);
-const settingsIn = cached(decodeMirrorSettings);
-const credentialsIn = cached((configs) => joinValue(MIRROR_CREDENTIALS, configs));
+const topicIn = cachedByConfigs(decodeMirrorTopic);
+const settingsIn = cachedByConfigs(decodeMirrorSettings);
+const credentialsIn = cachedByConfigs((configs) => joinValue(MIRROR_CREDENTIALS, configs));
 
 /** Returns null unless a mirror created the topic. The state outlives the settings. */
 export function mirrorTopicOf(image: MetadataImage, name: string): MirrorTopic | null {
@@ -69,4 +72,20 @@ export function mirrorCredentialsOf(image: MetadataImage): string | null {
 export function isPreMirrorProducerId(image: MetadataImage, producerId: number): boolean {
   return producerId >= 0 && producerId < MIRROR_PRODUCER_ID_MIN &&
     image.nextProducerId >= MIRROR_PRODUCER_ID_MIN;
+}
+
+/** Returns the records that make `wanted` the only mirror keys of a resource. */
+export function mirrorConfigRecords(
+  image: MetadataImage,
+  resourceType: number,
+  resourceName: string,
+  wanted: ReadonlyMap<string, string>,
+): MetadataRecord[] {
+  const existing = configsOf(image, resourceType, resourceName);
+  return [...new Set([...existing.keys(), ...wanted.keys()])]
+    .filter((name) => isMirrorKey(name) && existing.get(name) !== wanted.get(name))
+    .map((name) => {
+      const value = wanted.get(name) ?? null;
+      return metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value });
+    });
 }

@@ -8,22 +8,25 @@ import {
 } from "../../config/mirror/keys.ts";
 import type { MirrorSettings } from "../../config/mirror/model.ts";
 import { chunksOf, decodeMirrorSettings, isChunkOf } from "../../config/mirror/stored_values.ts";
+import { topicSelector } from "../../config/mirror/topic_selection.ts";
 import { canonicalValue } from "../../config/parse.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
+import { PatternError } from "../../lib/text/re2.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { ControllerContext } from "../controller/operation.ts";
+import { deletedNamesRecords } from "../image/deleted_mirror_topics.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
 import {
   awaitsPromotion,
   MIRROR_PRODUCER_ID_MIN,
   MIRROR_RESOURCE,
+  mirrorConfigRecords,
   mirrorConfigsOf,
   mirrorSettingsOf,
   mirrorTopicsOf,
 } from "../image/mirror_topics.ts";
 import { isReadOnlyCluster } from "../image/read_only_mode.ts";
-import { mirrorConfigRecords } from "./state_records.ts";
 
 type Edits = ReadonlyMap<string, string | null>;
 
@@ -42,7 +45,7 @@ export function settingsChangeRecords(edits: Edits, context: ControllerContext):
   if (records.length === 0) return [];
   if (values.size === 0) {
     requireAllPromoted(image);
-    return records;
+    return records.concat(deletedNamesRecords(image, []));
   }
   checkSettings(decodeMirrorSettings(values), image);
   checkCredentials(values);
@@ -85,6 +88,7 @@ function checkSettings(settings: MirrorSettings | null, image: MetadataImage): v
         "Use `takhin mirror start` or `takhin mirror stop`.",
     );
   }
+  checkPatterns(settings);
   if (isReadOnlyCluster(image)) {
     throw new KafkaError(
       "POLICY_VIOLATION",
@@ -98,6 +102,15 @@ function checkSettings(settings: MirrorSettings | null, image: MetadataImage): v
     `This cluster mirrors cluster ${current}, not ${settings.sourceClusterId}. ` +
       "Run `takhin mirror stop` before you change the source cluster.",
   );
+}
+
+function checkPatterns(settings: MirrorSettings): void {
+  try {
+    topicSelector(settings);
+  } catch (error) {
+    if (!(error instanceof PatternError)) throw error;
+    throw new KafkaError("INVALID_CONFIG", `Invalid topic pattern: ${error.message}`);
+  }
 }
 
 function checkCredentials(values: ReadonlyMap<string, string>): void {
@@ -115,7 +128,7 @@ function checkCredentials(values: ReadonlyMap<string, string>): void {
 }
 
 /** Copied batches keep their producer IDs. The new range is random, because the source may have jumped too. */
-export function producerIdJumpRecords(
+function producerIdJumpRecords(
   { image, random }: Pick<ControllerContext, "image" | "random">,
 ): MetadataRecord[] {
   if (image.nextProducerId >= MIRROR_PRODUCER_ID_MIN) return [];

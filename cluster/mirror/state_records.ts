@@ -1,26 +1,9 @@
 /** Builds the metadata records that store a mirror's state. */
-import { isMirrorKey } from "../../config/mirror/keys.ts";
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { encodeMirrorTopic } from "../../config/mirror/stored_values.ts";
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
-import { mirrorTopicOf } from "../image/mirror_topics.ts";
-
-/** Returns the records that make `wanted` the only mirror keys of a resource. */
-export function mirrorConfigRecords(
-  image: MetadataImage,
-  resourceType: number,
-  resourceName: string,
-  wanted: ReadonlyMap<string, string>,
-): MetadataRecord[] {
-  const existing = configsOf(image, resourceType, resourceName);
-  return [...new Set([...existing.keys(), ...wanted.keys()])]
-    .filter((name) => isMirrorKey(name) && existing.get(name) !== wanted.get(name))
-    .map((name) => {
-      const value = wanted.get(name) ?? null;
-      return metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value });
-    });
-}
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
+import { mirrorConfigRecords, mirrorTopicOf } from "../image/mirror_topics.ts";
 
 /** The records must be appended in one batch. A null state makes it an ordinary topic. */
 export function mirrorTopicRecords(

@@ -34,6 +34,7 @@ import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import type { Settings } from "../backup/restored_settings.ts";
 import type { TopicDefaults } from "../backup/topic_defaults.ts";
 import { applyInSteps } from "../image/apply.ts";
+import { DELETED_MIRROR_TOPICS_RESOURCE } from "../image/deleted_mirror_topics.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
 import { SCHEMA_IDS_RESOURCE } from "../image/used_schema_ids.ts";
@@ -45,6 +46,12 @@ const SUMMARY_SIZE_BYTES = 4;
 
 /** A checkpoint can be deleted between the listing and the read, because newer ones were written. */
 const READS_MAX = 3;
+
+const PUBLIC_RESOURCES: readonly string[] = [
+  INCARNATION_RESOURCE,
+  SCHEMA_IDS_RESOURCE,
+  DELETED_MIRROR_TOPICS_RESOURCE,
+];
 
 const KEY = /^cluster\/\d{10}-\d{20}\.checkpoint$/;
 
@@ -112,7 +119,7 @@ export async function listCheckpoints(store: Pick<MetadataStore, "list">): Promi
 export function isSecret({ type, data }: MetadataRecord): boolean {
   if (type === "UserScramCredentialRecord" || type === "DelegationTokenRecord") return true;
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return false;
-  if ([INCARNATION_RESOURCE, SCHEMA_IDS_RESOURCE].includes(data.resourceName)) return false;
+  if (PUBLIC_RESOURCES.includes(data.resourceName)) return false;
   if (data.value !== null && hideUrlCredentials(data.value) !== data.value) return true;
   return (brokerConfigKey(data.name)?.type ?? "password") === "password";
 }

@@ -8,12 +8,19 @@ import {
 import type { Clock } from "../../lib/async/clock.ts";
 import { sumOf, totalsOf } from "../../storage/remote/manifest.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
+import {
+  highestOwnProducerId,
+  restoredMirrorTopic,
+  resumedMirrorWarnings,
+} from "../backup/restored_mirror.ts";
 import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_settings.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { batchesIn } from "../../storage/remote/object_builder.ts";
 import { firstSchemaIdAfter, highestSchemaIdIn } from "../backup/schema_ids.ts";
+import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
+import { mirrorTopicRecords } from "../mirror/state_records.ts";
 import { type Checkpoint, generationOfCheckpoint } from "./checkpoint.ts";
 import type { ImageDraft } from "./image_draft.ts";
 import { CheckedObjects, recoverPartition, type RecoveryOptions } from "./partition/recovery.ts";
@@ -106,6 +113,10 @@ export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
     draft.configure(SCHEMAS_TOPIC, { [FIRST_SCHEMA_ID]: `${firstSchemaId}` });
   }
   preserveSettings(draft, checkpoint, config);
+  adaptMirrorTopics(draft, topics);
+  const recovered = topics.flatMap((topic) => topic.partitions).flatMap(({ recovery }) =>
+    recovery?.manifest ?? []
+  );
   const keyIds = new Set(topics.flatMap((topic) => topic.keyIds));
   return {
     ...source,
@@ -120,9 +131,10 @@ export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
     skippedDirectories: partitions.filter((each) => !isInImage(draft.image, each))
       .map(({ objects }) => objects.prefix),
     missingKeyIds: [...keyIds].filter((id) => !options.cipher.keysInUse.byId.has(id)),
-    maxProducerId: manifests.reduce(
-      (max, each) => Math.max(max, each.maxProducerId),
+    maxProducerId: highestOwnProducerId(
       newestImage.nextProducerId,
+      [...manifests, ...recovered].reduce((max, each) => Math.max(max, each.maxProducerId), 0),
+      options.random,
     ),
     maxGeneration: manifests.reduce(
       (max, { writer }) => Math.max(max, writer.generation),
@@ -130,6 +142,23 @@ export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
     ),
     firstSchemaId,
   };
+}
+
+function adaptMirrorTopics(draft: ImageDraft, topics: readonly PlannedTopic[]): void {
+  const { image } = draft;
+  draft.apply(topics.flatMap(({ name, config, partitions }) => {
+    const topic = mirrorTopicOf(image, name);
+    const restored = topic && restoredMirrorTopic(topic, {
+      endOffsets: partitions.map(({ recovery }) => recovery?.manifest.endOffset ?? 0),
+      isCompacted: config.compact,
+      hasGaps: partitions.some(({ recovery }) =>
+        recovery?.losses.some((each) => !each.isTruncated)
+      ),
+    });
+    return mirrorTopicRecords(image, name, restored);
+  }));
+  const unpromoted = topics.filter(({ name }) => awaitsPromotion(mirrorTopicOf(image, name)));
+  draft.warnings.push(...resumedMirrorWarnings(unpromoted.length));
 }
 
 function requireSecrets(checkpoint: Checkpoint, { mayDropSecrets }: PlanOptions): void {

@@ -45,7 +45,6 @@ export interface RestoredLog {
   readonly endOffset: number;
   /** No record has a later epoch. */
   readonly leaderEpoch: number;
-  readonly maxProducerId: number;
 }
 
 interface FencedPartition {
@@ -105,7 +104,7 @@ export class LogsRestoration {
 
   private async restore(fenced: FencedPartition): Promise<void> {
     const { options, options: { files, cipher } } = this;
-    const { topic, partition, manifest: { maxProducerId } } = fenced;
+    const { topic, partition } = fenced;
     const name = partitionDirectoryName(partition);
     options.onStep(`restoring ${name}`);
     const { leaderEpoch } = topic.partitions[partition.partition];
@@ -139,7 +138,7 @@ export class LogsRestoration {
     }
     await files.syncDirectoryInBackground(log.directory);
     const { logStartOffset: startOffset, logEndOffset: endOffset } = log;
-    this.logs.set(name, { partition, startOffset, endOffset, leaderEpoch, maxProducerId });
+    this.logs.set(name, { partition, startOffset, endOffset, leaderEpoch });
   }
 
   private async fill(

@@ -30,11 +30,8 @@ export interface RestoredMetadataOptions {
 
 /** Returns all records but the feature levels and the registration of the node. */
 export function restoredMetadata(options: RestoredMetadataOptions): MetadataRecord[] {
-  const { plan, plan: { image }, restored, incarnation, initialUsers } = options;
-  const highestProducerId = restored.logs.values().reduce(
-    (highest, { maxProducerId }) => Math.max(highest, maxProducerId),
-    Math.max(image.nextProducerId, plan.maxProducerId),
-  );
+  const { plan, plan: { image }, incarnation, initialUsers } = options;
+  const highestProducerId = Math.max(image.nextProducerId, plan.maxProducerId);
   const settings = imageRecords({
     ...image,
     brokers: new Map(),

@@ -12,6 +12,7 @@ import {
   unconfiguredDefaults,
 } from "../backup/topic_defaults.ts";
 import type { MetadataImage, TopicImage } from "../image/metadata_image.ts";
+import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { TopicLogConfigs } from "../replicas/topic_log_configs.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import type { ImageDraft } from "./image_draft.ts";
@@ -118,6 +119,7 @@ export class TopicPlanner {
     const recovery = await recoverPartition({
       ...options,
       isCompacted: config.compact,
+      isMirror: awaitsPromotion(mirrorTopicOf(options.draft.image, name)),
       readsData: options.readsData || staysLocal(config),
       dropsStaleKeys: config.compact && staleKeyTopics.includes(name),
     }, objects);

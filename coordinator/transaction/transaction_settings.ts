@@ -1,5 +1,6 @@
 /** The transaction configs. Each access reads the current value. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import { isPreMirrorProducerId } from "../../cluster/image/mirror_topics.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 
 export class TransactionSettings {
@@ -11,6 +12,11 @@ export class TransactionSettings {
   /** The finalized level of the `transaction.version` feature (KIP-890). */
   get transactionVersion(): number {
     return this.image().features.get("transaction.version") ?? 0;
+  }
+
+  /** Whether InitProducerId must replace the ID, because promoted mirror topics reject it. */
+  isRetired(producerId: number): boolean {
+    return isPreMirrorProducerId(this.image(), producerId);
   }
 
   get maxTimeoutMs(): number {

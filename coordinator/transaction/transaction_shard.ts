@@ -36,7 +36,9 @@ import {
   endTransactionWithBump,
   fence,
   initProducer,
+  isReplacementRetry,
   NEEDS_PRODUCER_ID,
+  replaceProducerId,
   requireExpected,
   requireNotPrepared,
   requireOwner,
@@ -199,14 +201,21 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     if (found === undefined && newProducerId === null) return withoutRecords(NEEDS_PRODUCER_ID);
     const current = found ?? newTransaction(newProducerId!, timeoutMs, nowMs);
     requireNotPrepared(current);
+    const { settings } = this.options;
+    if (
+      expected !== null && settings.isRetired(expected.producerId) &&
+      isReplacementRetry(current, expected)
+    ) {
+      return { records: [this.recordOf(transactionalId, current)], response: current };
+    }
     requireExpected(current, expected);
     if (current.status === TransactionStatus.ONGOING) {
-      const { settings } = this.options;
       const fenced = fence(current, settings.transactionVersion, newProducerId, nowMs);
       if (fenced === NEEDS_PRODUCER_ID) return withoutRecords(fenced);
       return this.prepare(transactionalId, fenced, "aborted");
     }
-    const next = initProducer(current, { timeoutMs, expected, newProducerId, nowMs });
+    const initialize = settings.isRetired(current.producerId) ? replaceProducerId : initProducer;
+    const next = initialize(current, { timeoutMs, expected, newProducerId, nowMs });
     if (next === NEEDS_PRODUCER_ID) return withoutRecords(next);
     return { records: [this.recordOf(transactionalId, next)], response: next };
   }

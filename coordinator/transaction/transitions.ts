@@ -77,6 +77,27 @@ export function initProducer(
   );
 }
 
+/** Like `initProducer`, but always rotates the producer id. */
+export function replaceProducerId(
+  current: TransactionMetadata,
+  options: InitOptions,
+): TransactionMetadata | typeof NEEDS_PRODUCER_ID {
+  const { expected, newProducerId } = options;
+  const next = initProducer(current, options);
+  if (next === NEEDS_PRODUCER_ID || newProducerId === null) return NEEDS_PRODUCER_ID;
+  const lastProducerEpoch = expected?.producerEpoch ?? NO_PRODUCER_EPOCH;
+  return { ...next, producerId: newProducerId, producerEpoch: 0, lastProducerEpoch };
+}
+
+/** Whether the producer has lost the response of `replaceProducerId`. */
+export function isReplacementRetry(
+  current: TransactionMetadata,
+  { producerId, producerEpoch }: ProducerIdAndEpoch,
+): boolean {
+  return current.status === TransactionStatus.EMPTY && producerId !== current.producerId &&
+    producerId === current.previousProducerId && producerEpoch === current.lastProducerEpoch;
+}
+
 /** Throws PRODUCER_FENCED if the request's producer id is not the current one. */
 export function requireExpected(
   current: TransactionMetadata,

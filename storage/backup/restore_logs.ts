@@ -47,6 +47,8 @@ export interface RestoreLogsOptions {
   /** The topics of a verified snapshot. */
   readonly topics: readonly SnapshotTopic[];
   readonly configOf: (topic: SnapshotTopic) => LogConfig;
+  /** Their transactions stay open, because a marker would take one of the source's offsets. */
+  readonly mirrorTopics?: ReadonlySet<string>;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
   /** Called with the bytes processed so far, starting with 0. */
@@ -167,6 +169,7 @@ class LogRestoration {
 
   /** No coordinator may know these transactions, so they would block `read_committed` consumers forever. */
   private completeTransactions(log: PartitionLog): void {
+    if (this.options.mirrorTopics?.has(this.topic.name)) return;
     const { leaderEpoch, committingProducers = [] } = this.partition;
     for (const [producerId, entry] of [...log.producerState.entries]) {
       const { epoch, coordinatorEpoch, currentTxnFirstOffset: firstOffset } = entry;

@@ -2,6 +2,8 @@
  * Generates producer IDs for InitProducerId (22) from blocks that the controller allocates
  * (KIP-730).
  */
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { isPreMirrorProducerId } from "../../../cluster/image/mirror_topics.ts";
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { AllocateProducerIds } from "../../../protocol/messages/67_allocate_producer_ids.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
@@ -18,11 +20,12 @@ export class ProducerIds {
     private readonly controller: Pick<ControllerChannel, "request">,
     private readonly nodeId: number,
     private readonly brokerEpoch: () => number,
+    private readonly image: () => MetadataImage,
   ) {}
 
   /** Returns a unique producer ID. Throws `KafkaError` if no block can be allocated. */
   async generate(): Promise<number> {
-    while (this.next === this.end) {
+    while (this.next === this.end || isPreMirrorProducerId(this.image(), this.next)) {
       this.fetching ??= this.fetchBlock().finally(() => this.fetching = null);
       await this.fetching;
     }

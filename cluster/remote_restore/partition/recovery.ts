@@ -40,6 +40,8 @@ export interface RecoveryOptions {
   readonly readsData: boolean;
   /** Whether to drop the records before a loss too, because their tombstones may be lost. */
   readonly dropsStaleKeys: boolean;
+  /** Set for an unpromoted mirror topic, whose source has the rest of each open transaction. */
+  readonly isMirror?: boolean;
 }
 
 export interface Loss {
@@ -109,7 +111,7 @@ class PartitionRecovery {
     this.aborted = restoreEditsOf(this.manifest).aborted;
     for (const gap of restoreEditsOf(this.manifest).gaps) await this.revisit(gap);
     await this.replaceLost(await this.findLost());
-    await this.abortOpenTransactions();
+    if (!this.options.isMirror) await this.abortOpenTransactions();
     const { entries, aborted, gaps, fillers, losses, cutTransactions, rebuilt } = this;
     const manifest: EditedManifest = {
       ...this.manifest,

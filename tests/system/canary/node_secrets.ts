@@ -1,5 +1,6 @@
 /** Puts a canary in every broker config that is declared as a password, and in the environment. */
 import { BROKER_CONFIGS } from "../../../config/broker/mod.ts";
+import { isMirrorKey } from "../../../config/mirror/keys.ts";
 import { certificate } from "../../../lib/testing/certificates.ts";
 import { plainJaas } from "../../support/credentials.ts";
 import type { Configs } from "../../support/test_broker.ts";
@@ -15,6 +16,7 @@ export function staticSecrets(canaries: Canaries, server: string): Configs {
   const plant = (label: string) => canaries.plant("static secret", label);
   const configs: Record<string, string> = {};
   for (const [name, { type }] of Object.entries(BROKER_CONFIGS)) {
+    if (isMirrorKey(name)) continue;
     if (type === "password") configs[name] = plant(name);
     else if (name.endsWith(".url") && !PUBLIC_URLS.includes(name)) {
       configs[name] = `https://user:${plant(name)}@${server}/?token=${plant(`query of ${name}`)}`;
