@@ -17,7 +17,7 @@ function unsupported(node: string): KafkaError {
 
 /** Checks the running brokers and the active controller. Throws UNSUPPORTED_VERSION. */
 export async function requireMirrorSupport(client: ClusterClient): Promise<void> {
-  await Promise.all((await client.brokers()).map(async (node) => {
+  await Promise.all((await client.nodes()).map(async (node) => {
     const configs = await readConfigs(viaBroker(client, node), brokerResource(node.id), {
       keys: [MIRROR_SOURCE],
     });

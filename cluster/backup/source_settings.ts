@@ -15,7 +15,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
-import { highestSchemaIdIn } from "./schema_ids.ts";
+import { highestSchemaIdIn } from "../../protocol/records/schema_ids.ts";
 import { encodeSettings } from "./snapshot_settings.ts";
 
 /** A running node may replace a file between the listing and the read. */

@@ -6,6 +6,7 @@ import {
   SCHEMAS_TOPIC,
 } from "../../config/internal_topics.ts";
 import type { Clock } from "../../lib/async/clock.ts";
+import { highestSchemaIdIn } from "../../protocol/records/schema_ids.ts";
 import { sumOf, totalsOf } from "../../storage/remote/manifest.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import {
@@ -17,7 +18,7 @@ import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_s
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { batchesIn } from "../../storage/remote/object_builder.ts";
-import { firstSchemaIdAfter, highestSchemaIdIn } from "../backup/schema_ids.ts";
+import { firstSchemaIdAfter } from "../backup/schema_ids.ts";
 import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
 import { mirrorTopicRecords } from "../mirror/state_records.ts";

@@ -1,3 +1,4 @@
+import { MIRROR_PRODUCER_ID_MIN } from "../../cluster/image/mirror_topics.ts";
 import { runToCompletion } from "../../lib/async/pacer.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
@@ -7,7 +8,7 @@ import { TestRuntime } from "../testing/test_runtime.ts";
 import { partitionsByTopic, type TransactionMetadata } from "./transaction_metadata.ts";
 import type { TransactionRecord } from "./transaction_record.ts";
 import { TransactionSettings } from "./transaction_settings.ts";
-import { type MaybeProducer, TransactionShard } from "./transaction_shard.ts";
+import { type InitRequest, type MaybeProducer, TransactionShard } from "./transaction_shard.ts";
 import { NEEDS_PRODUCER_ID } from "./transitions.ts";
 
 const HOUR_MS = 60 * 60 * 1000;
@@ -20,7 +21,7 @@ class Fixture {
   readonly prepared: [id: string, prepared: TransactionMetadata][] = [];
   readonly timedOut: [id: string, current: TransactionMetadata][] = [];
   shard: TransactionShard;
-  private nextProducerId = 1000;
+  nextProducerId = 1000;
 
   constructor(private readonly transactionVersion = 2) {
     this.shard = this.createShard();
@@ -34,7 +35,10 @@ class Fixture {
     };
     const config = new BrokerConfig(checkBrokerConfigs([]));
     const shard = new TransactionShard(this.runtime.context, {
-      settings: new TransactionSettings(config, () => image),
+      settings: new TransactionSettings(
+        config,
+        () => ({ ...image, nextProducerId: this.nextProducerId }),
+      ),
       onPrepared: (_, id, prepared) => this.prepared.push([id, prepared]),
       onTimedOut: (id, current) => this.timedOut.push([id, current]),
     });
@@ -60,9 +64,9 @@ class Fixture {
     return run(this.nextProducerId++) as R;
   }
 
-  init(id = "app", timeoutMs = 60_000) {
+  init(id = "app", timeoutMs = 60_000, expected: InitRequest["expected"] = null) {
     return this.withId((newId) =>
-      this.runtime.run(this.shard.initProducer(id, { timeoutMs, expected: null }, newId))
+      this.runtime.run(this.shard.initProducer(id, { timeoutMs, expected }, newId))
     ) as { producerId: number; producerEpoch: number };
   }
 
@@ -328,4 +332,19 @@ Deno.test("transaction shard: a loaded transaction that started in the future st
   test.restart();
   test.runtime.clock.advance(70_000);
   assertEquals(test.timedOut.length, 1);
+});
+
+Deno.test("InitProducerId replaces an ID from before the mirror once, and fences its other holders", () => {
+  for (const isSameInstance of [false, true]) {
+    const fixture = new Fixture();
+    const old = fixture.init();
+    fixture.nextProducerId = MIRROR_PRODUCER_ID_MIN;
+    const next = fixture.init("app", 60_000, isSameInstance ? old : null);
+    assertEquals([next.producerId, next.producerEpoch], [MIRROR_PRODUCER_ID_MIN, 0]);
+    const retry = () => fixture.init("app", 60_000, old);
+    if (isSameInstance) assertEquals(retry().producerId, next.producerId);
+    else assertThrows(retry, KafkaError, "fenced");
+    assertEquals(fixture.init().producerId, next.producerId);
+    assertThrows(retry, KafkaError, "fenced");
+  }
 });

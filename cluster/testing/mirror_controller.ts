@@ -1,0 +1,70 @@
+/** A test controller with a mirror, which is changed through the same operation as in a node. */
+import { MIRROR_CHANGE } from "../../config/mirror/keys.ts";
+import type { MirrorAction, MirrorSettings, MirrorTopic } from "../../config/mirror/model.ts";
+import { encodeMirrorSettings, splitValue } from "../../config/mirror/stored_values.ts";
+import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import type { ConfigResource, ResourceChange } from "../controller/configs.ts";
+import { ConfigResourceType } from "../image/metadata_image.ts";
+import { mirrorTopicOf } from "../image/mirror_topics.ts";
+import { alterWithMirror } from "../mirror/alter_mirror.ts";
+import { mirrorTopicRecords, newMirrorTopic } from "../mirror/state_records.ts";
+import { TestController } from "./test_controller.ts";
+
+export type Edits = readonly (readonly [name: string, value: string | null])[];
+
+export const MIRROR_SETTINGS: MirrorSettings = {
+  source: "source.invalid:9092",
+  sourceClusterId: "source",
+  include: null,
+  exclude: null,
+  copiesAcls: true,
+  throttleBytesPerSecond: null,
+};
+
+export const CLUSTER_WIDE: ConfigResource = { type: ConfigResourceType.BROKER, name: "" };
+export const onTopic = (name: string): ConfigResource => ({ type: ConfigResourceType.TOPIC, name });
+
+export function resourceChange(resource: ConfigResource, edits: Edits): ResourceChange {
+  return {
+    resource,
+    operations: new Map(
+      edits.map(([name, set]) => [name, set === null ? { delete: true } : { set }]),
+    ),
+  };
+}
+
+export class MirrorController extends TestController {
+  constructor() {
+    super();
+    this.alter(CLUSTER_WIDE, encodeMirrorSettings(MIRROR_SETTINGS));
+  }
+
+  alter(resource: ConfigResource, edits: Edits, operation = alterWithMirror): ErrorName {
+    const [result] = this.submit((context) =>
+      operation([resourceChange(resource, edits)], context)
+    );
+    return errorName(result.errorCode);
+  }
+
+  addMirrorTopic(name: string, partitions = 1, fields: Partial<MirrorTopic> = {}): void {
+    this.createTopic(name, Array(partitions).fill([1]), { "retention.ms": "5" });
+    const topic = newMirrorTopic(this.image, {
+      ...MIRROR_SETTINGS,
+      sourceTopicId: null,
+      baseEpoch: 0,
+    });
+    this.apply(mirrorTopicRecords(this.image, name, { ...topic, ...fields }));
+  }
+
+  stateOf(name: string): MirrorTopic {
+    return mirrorTopicOf(this.image, name)!;
+  }
+
+  editsFor(name: string, action: MirrorAction, revision = this.stateOf(name).revision): Edits {
+    return splitValue(MIRROR_CHANGE, JSON.stringify({ revision, action }));
+  }
+
+  change(name: string, action: MirrorAction, revision?: number): ErrorName {
+    return this.alter(onTopic(name), this.editsFor(name, action, revision));
+  }
+}
