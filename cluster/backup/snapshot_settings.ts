@@ -4,7 +4,7 @@
  */
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
-import { isMirrorKey, MIRROR_SETTING_KEYS } from "../../config/mirror/keys.ts";
+import { isMirrorKey, MIRROR_CREDENTIALS, MIRROR_SETTING_KEYS } from "../../config/mirror/keys.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   decodeMetadataRecord,
@@ -40,7 +40,8 @@ function isSetting({ type, data }: MetadataRecord): boolean {
     case "ConfigRecord":
       if (isMirrorKey(data.name)) {
         return data.resourceType === ConfigResourceType.TOPIC ||
-          data.resourceName === MIRROR_RESOURCE;
+          (data.resourceName === MIRROR_RESOURCE &&
+            [...MIRROR_SETTING_KEYS, MIRROR_CREDENTIALS].includes(data.name));
       }
       if (data.resourceType === ConfigResourceType.CLIENT_METRICS) return true;
       return data.resourceType === ConfigResourceType.BROKER &&

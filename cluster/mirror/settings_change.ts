@@ -27,6 +27,7 @@ import {
   mirrorTopicsOf,
 } from "../image/mirror_topics.ts";
 import { isReadOnlyCluster } from "../image/read_only_mode.ts";
+import { MIRROR_PROBLEMS } from "./problems.ts";
 
 type Edits = ReadonlyMap<string, string | null>;
 
@@ -58,6 +59,8 @@ function valuesAfter(stored: ReadonlyMap<string, string>, edits: Edits): Map<str
     edits.get(MIRROR_SOURCE)?.trim() !== stored.get(MIRROR_SOURCE);
   const keepsCredentials = !isRedirected && ![...edits.keys()].some(isCredential);
   const values = new Map([...stored].filter(([name]) => keepsCredentials || !isCredential(name)));
+  // The problems describe the previous settings, and the next poll reports those that remain.
+  values.delete(MIRROR_PROBLEMS);
   for (const [name, value] of edits) {
     if (!isCredential(name) && !MIRROR_SETTING_KEYS.includes(name)) {
       throw new KafkaError("INVALID_CONFIG", `Unknown mirror config: ${name}`);

@@ -6,6 +6,7 @@
  * The encrypted batches contain the secrets. Everything else can be read without a key.
  */
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { MIRROR_CREDENTIALS } from "../../config/mirror/keys.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import {
   forEachInSteps,
@@ -37,6 +38,7 @@ import { applyInSteps } from "../image/apply.ts";
 import { DELETED_MIRROR_TOPICS_RESOURCE } from "../image/deleted_mirror_topics.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
+import { MIRROR_RESOURCE } from "../image/mirror_topics.ts";
 import { SCHEMA_IDS_RESOURCE } from "../image/used_schema_ids.ts";
 import { ConfigResourceType, EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
 
@@ -120,6 +122,7 @@ export function isSecret({ type, data }: MetadataRecord): boolean {
   if (type === "UserScramCredentialRecord" || type === "DelegationTokenRecord") return true;
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return false;
   if (PUBLIC_RESOURCES.includes(data.resourceName)) return false;
+  if (data.resourceName === MIRROR_RESOURCE) return data.name.startsWith(MIRROR_CREDENTIALS);
   if (data.value !== null && hideUrlCredentials(data.value) !== data.value) return true;
   return (brokerConfigKey(data.name)?.type ?? "password") === "password";
 }
