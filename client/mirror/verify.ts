@@ -12,7 +12,7 @@ import {
   type Difference,
 } from "./logs/compare.ts";
 import { type DescribedLogs, describeLogs, isClusterError, isCompacted } from "./logs/layout.ts";
-import { forEachPartition, LogReader } from "./logs/log_reader.ts";
+import { forEachConcurrently, LogReader } from "./logs/log_reader.ts";
 import { changeMirrorTopics } from "./state.ts";
 import { unmirroredTopics } from "./unmirrored.ts";
 
@@ -109,14 +109,18 @@ async function compareOnce(
     if (found && isLowest()) results.set(name, { name, isVerified: false, partition, ...found });
   };
   const byKey: Comparison[] = [];
-  await forEachPartition(comparisons, (each) =>
+  await forEachConcurrently(comparisons, (each) =>
     run(each, async () => {
       const difference = await compareBatches(each);
       if (difference === null || each.compactedTo === null) return difference;
       byKey.push(each);
       return null;
     }));
-  await forEachPartition(byKey, (each) => run(each, compareCompacted), CONCURRENT_KEY_COMPARISONS);
+  await forEachConcurrently(
+    byKey,
+    (each) => run(each, compareCompacted),
+    CONCURRENT_KEY_COMPARISONS,
+  );
   return trimmed;
 }
 

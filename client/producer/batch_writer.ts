@@ -43,7 +43,7 @@ function keepAsSpare(buffer: ArrayBufferLike): void {
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
 
 /** Every consumer reads gzip, but its window of 32 KiB misses repetitions that the other codecs find. */
-const OVERSIZED_CODECS: readonly CompressionId[] = [
+export const OVERSIZED_CODECS: readonly CompressionId[] = [
   Compression.GZIP,
   Compression.ZSTD,
   Compression.LZ4,

@@ -26,7 +26,7 @@ interface QueuedFetch extends FetchPosition {
 }
 
 /** Runs `task` for a bounded number of items at a time. After a failure, it waits for running tasks and throws. */
-export async function forEachPartition<T>(
+export async function forEachConcurrently<T>(
   items: readonly T[],
   task: (item: T) => Promise<void>,
   concurrency = CONCURRENT_PARTITIONS,

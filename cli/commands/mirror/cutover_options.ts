@@ -1,0 +1,56 @@
+/** The options and output that `mirror verify`, `promote` and `rollback` share. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { Finding } from "../../../client/mirror/cutover.ts";
+import { readMirrorSettings } from "../../../client/mirror/state.ts";
+import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
+import { InputError, JSON_OPTION, noArguments, PROGRAM } from "../../command.ts";
+import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
+import { printError } from "../../format/output.ts";
+import { openMirrorSource, SOURCE_CONFIG_OPTIONS } from "./source_options.ts";
+
+const FINDINGS_SHOWN_MAX = 50;
+
+export const TOPICS_USAGE = "(--topics NAME,... | --all-topics) [OPTION]...";
+
+export const CUTOVER_OPTIONS = {
+  ...CONNECT_OPTIONS,
+  topics: { value: "NAME,...", summary: "Comma-separated mirror topics", repeated: true },
+  "all-topics": { summary: "Select all mirror topics" },
+  ...SOURCE_CONFIG_OPTIONS,
+  json: JSON_OPTION,
+} as const satisfies Options;
+
+/** Returns null for `--all-topics`. Throws `ArgumentError`. */
+export function selectedTopics(args: Arguments): string[] | null {
+  noArguments(args, "; name the topics with --topics");
+  const names = args.texts("topics").flatMap((list) => list.split(",")).map((name) => name.trim());
+  if (args.has("all-topics") === names.length > 0) {
+    throw new ArgumentError("specify either --topics NAME,... or --all-topics");
+  }
+  if (names.includes("")) throw new ArgumentError("--topics: a topic name is empty");
+  return names.length > 0 ? names : null;
+}
+
+export function withBothClusters<T>(
+  args: Arguments,
+  run: (client: ClusterClient, source: ClusterClient) => Promise<T>,
+): Promise<T> {
+  return withCluster(args, async (client) => {
+    const settings = await readMirrorSettings(client);
+    if (settings === null) {
+      throw new InputError(
+        `this cluster has no mirror; set its source with ${PROGRAM} mirror start`,
+      );
+    }
+    using source = await openMirrorSource(args, settings);
+    return await run(client, source);
+  });
+}
+
+export function printFindings(label: string, findings: readonly Finding[]): void {
+  for (const { resource, message } of findings.slice(0, FINDINGS_SHOWN_MAX)) {
+    printError(`${label}: ${resource}: ${message}`);
+  }
+  const omitted = findings.length - FINDINGS_SHOWN_MAX;
+  if (omitted > 0) printError(`${label}: and ${omitted} more, which --json lists`);
+}
