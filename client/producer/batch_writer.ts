@@ -5,6 +5,7 @@
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
+import { isPreMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
@@ -133,6 +134,11 @@ export class BatchWriter {
     }
     const error = new KafkaError(errorName(result.errorCode), result.errorMessage || undefined);
     if (PRODUCER_STATE_ERRORS.includes(error.code)) this.options.identity.isInvalid = true;
+    if (isPreMirrorProducerError(error)) {
+      this.options.identity.isInvalid = true;
+      outcome.inDoubt?.(records, false);
+      throw error;
+    }
     if (count > 1 && TOO_LARGE.includes(error.code)) {
       const half = count >> 1;
       await this.write(partition, records.slice(0, half), outcome);

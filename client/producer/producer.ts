@@ -3,6 +3,7 @@
  * partition, and each partition has at most one batch in flight, which preserves their order.
  */
 import { KafkaError } from "../../protocol/errors.ts";
+import { isPreMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
@@ -365,7 +366,21 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  private async sendBatch(
+  /** A promoted mirror topic rejects old producer IDs, which those in the pool probably are too. */
+  private async sendBatch(...args: Parameters<Producer["writeBatch"]>): Promise<void> {
+    for (let resets = 0;; resets++) {
+      try {
+        return await this.writeBatch(...args);
+      } catch (error) {
+        const mayReset = isPreMirrorProducerError(error) &&
+          args[1].every(({ isComplete }) => !isComplete);
+        if (!mayReset || resets === IDENTITY_RESETS_MAX) throw error;
+        this.identities.clear();
+      }
+    }
+  }
+
+  private async writeBatch(
     partition: number,
     batch: readonly PendingRecord[],
     hooks?: Pick<BatchOutcome<PendingRecord>, "inDoubt" | "checkAttempt">,

@@ -61,6 +61,10 @@ export class ProducerIdentities {
     return this.idle.pop() ?? await ProducerIdentity.create(this.cluster);
   }
 
+  clear(): void {
+    this.idle.length = 0;
+  }
+
   release(identity: ProducerIdentity): void {
     if (!identity.shouldRetire && this.idle.length < IDLE_MAX) this.idle.push(identity);
   }
