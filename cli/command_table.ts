@@ -318,6 +318,25 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/mirror/status.ts")).mirrorStatus,
   },
   {
+    name: "mirror verify",
+    summary: "Compare mirror topics with the source",
+    isDestructive: false,
+    load: async () => (await import("./commands/mirror/verify.ts")).mirrorVerify,
+  },
+  {
+    name: "mirror promote",
+    summary: "Stop copying mirror topics and make them writable",
+    isDestructive: true,
+    load: async () => (await import("./commands/mirror/promote.ts")).mirrorPromote,
+  },
+  {
+    name: "mirror rollback",
+    summary: "Return promoted topics to the source (dry run without --execute)",
+    isDestructive: true,
+    load: async () =>
+      withExplicitDryRun((await import("./commands/mirror/rollback.ts")).mirrorRollback, "execute"),
+  },
+  {
     name: "mirror stop",
     summary: "Stop mirroring, and discard the source's credentials",
     isDestructive: false,

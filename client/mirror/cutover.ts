@@ -3,6 +3,7 @@ import type { MirrorAction, MirrorTopic } from "../../config/mirror/model.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { isRetriable } from "../../protocol/errors.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
+import type { Finding } from "./check/findings.ts";
 import { readLayout } from "./logs/layout.ts";
 import {
   type BrokerReport,
@@ -20,11 +21,7 @@ export const STEP_TIMEOUT_MS = 60_000;
 
 export type Topics = ReadonlyMap<string, MirrorTopic>;
 
-export interface Finding {
-  /** A topic's name, `group:ID` or `cluster`. */
-  readonly resource: string;
-  readonly message: string;
-}
+export type { Finding };
 
 export const CLUSTER = "cluster";
 

@@ -50,7 +50,7 @@ export const groupFinding = (groupId: string, message: string): Finding => (
 );
 
 /** A negative bit field means that the broker did not report the permissions. */
-export function isDenied(authorizedOperations: number, operation: number): boolean {
+function isDenied(authorizedOperations: number, operation: number): boolean {
   return authorizedOperations >= 0 && (authorizedOperations & (1 << operation)) === 0;
 }
 

@@ -1,8 +1,7 @@
 /** Reads everything that a rollback would copy, and finds what prevents it. It changes nothing. */
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { AclOperation } from "../../security/acl.ts";
+import { isAuthorized, topicMetadata } from "../admin/topics.ts";
 import { partitionName } from "../admin/group_offsets.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { readActiveGroups } from "./active_members.ts";
@@ -24,7 +23,6 @@ import {
   type Findings,
   groupFinding,
   type GroupOffset,
-  isDenied,
   planCommits,
   readGroupOffsets,
   type SurveyedTail,
@@ -142,15 +140,12 @@ class Planner implements Findings {
 
   async checkWritePermissions(): Promise<void> {
     const written = this.surveyed.values().filter((tail) => missingRecords(tail) > 0);
-    const { topics } = await this.source.request(Metadata, {
-      topics: Array.from(new Set(written.map(({ topic }) => topic)), (name) => ({ name })),
-      allowAutoTopicCreation: false,
-      includeTopicAuthorizedOperations: true,
-    });
+    const names = [...new Set(written.map(({ topic }) => topic))];
+    const topics = await topicMetadata(this.source, names, { includeOperations: true });
     const message = "the principal of --source-config may not write to it; grant Write in the " +
       "source, and remove any DENY ACL that fences it";
-    for (const { name, topicAuthorizedOperations: allowed } of topics) {
-      if (isDenied(allowed, AclOperation.WRITE)) this.blockers.push({ resource: name!, message });
+    for (const { name } of topics.filter((topic) => isAuthorized(topic, "WRITE") === false)) {
+      this.blockers.push({ resource: name!, message });
     }
   }
 
