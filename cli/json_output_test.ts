@@ -68,6 +68,7 @@ Deno.test("--json: commands that change something print only their result, as JS
       }],
       ["group reset-offsets g -t t --to-time +1h", { oldOffset: null, newOffset: 4, dryRun: true }],
       ["group reset-offsets g -t t --to-time -1h --execute", { newOffset: 0, dryRun: false }],
+      ["mirror status", { source: null, topics: [] }],
       ["group list", { group: "g", lag: 4 }],
       ["group delete-offsets g -t t", { offset: 0, dryRun: true }],
       ["group delete g", { group: "g", deleted: true }],

@@ -1,6 +1,7 @@
 /** Supplies a node's health check and metrics with the state of its mirror. */
 import type { Services } from "../../../broker/dispatch/services.ts";
 import { mirrorTopicsOf } from "../../../cluster/image/mirror_topics.ts";
+import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import type { Family } from "../../../metrics/family.ts";
@@ -16,9 +17,14 @@ export class MirrorMonitor implements MirrorView {
 
   constructor(
     private readonly services: Services,
-    private readonly report: () => Partial<MirrorReport>,
+    private readonly loopReports: () => Partial<MirrorReport>,
   ) {
     this.startMs = services.clock.monotonic();
+  }
+
+  /** A dedicated controller has no loop that reports its problems. */
+  private report(): Partial<MirrorReport> {
+    return { controllerProblems: mirrorProblemsOf(this.services.image), ...this.loopReports() };
   }
 
   private *topics(): Steps<Map<string, MirrorTopic>> {

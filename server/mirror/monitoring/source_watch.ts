@@ -7,6 +7,7 @@ import type { ClusterClient, Node, TopicMetadata } from "../../../client/cluster
 import { LATEST, listOffsetsOn } from "../../../client/consumer/reader.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
 import { topicSelector } from "../../../config/mirror/topic_selection.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -149,12 +150,14 @@ export class SourceWatch implements MirrorLoop {
   }
 
   /** Also advances the next poll, because `mirror status` waits for one that starts after the command. */
-  report(): Pick<MirrorReport, "source"> {
-    const { polled, listedMs, localPartitions, context: { clock } } = this;
-    if (polled === null) return {};
+  report(): Pick<MirrorReport, "source" | "controllerProblems"> {
+    const { polled, listedMs, localPartitions, context: { clock, services } } = this;
+    const controllerProblems = mirrorProblemsOf(services.image);
+    if (polled === null) return { controllerProblems };
     if (this.timer !== null) this.schedule(WATCHED_MS);
     const nowMs = clock.monotonic();
     return {
+      controllerProblems,
       source: {
         checkAgeMs: nowMs - polled.startMs,
         problem: polled.problem,

@@ -27,8 +27,8 @@ function versionsOf(release: string): number[] {
   return RELEASES[release].split(" ").map((each) => each === "-" ? -1 : Number(each));
 }
 
-/** These need a Takhin node, or only save the address. */
-const NOT_FOR_KAFKA = /^(api-key|snapshot|debug|profile) /;
+/** These need a Takhin node or another registry, or only save the address. */
+const NOT_FOR_KAFKA = /^(api-key|snapshot|debug|profile|mirror) |^schema import$/;
 
 Deno.test("older brokers: every command that connects to a broker has a case", async () => {
   const missing: string[] = [];

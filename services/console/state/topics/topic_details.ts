@@ -1,6 +1,8 @@
 /** The details of one topic: its partitions and configs. */
 import { LATEST } from "../../../../client/consumer/reader.ts";
-import type { TopicDetails } from "../../api/topics.ts";
+import { isRetainedConfig } from "../../../../config/mirror/copied_configs.ts";
+import type { Config } from "../../api/configs.ts";
+import type { Topic, TopicDetails } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { comparedTopicConfigs } from "../config_comparison.ts";
@@ -11,6 +13,14 @@ import { offsetsAt, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
 const text = (offset: number | null | undefined) => offset == null ? null : String(offset);
+
+/** Until promotion, the controller rejects changes to the configs that follow a mirror's source. */
+function withCopiedReadOnly(configs: Config[], { mirror }: Topic): Config[] {
+  if (mirror === null || mirror.state === "promoted" || mirror.state === "rolled-back") {
+    return configs;
+  }
+  return configs.map((each) => isRetainedConfig(each.name) ? each : { ...each, isReadOnly: true });
+}
 
 export async function topicDetails(
   context: CallerContext,
@@ -48,6 +58,6 @@ export async function topicDetails(
       bytes: sizeOf(size, leader, name, partition),
       tiering: partitionTiering(tiers, topic, partition),
     })),
-    configs,
+    configs: withCopiedReadOnly(configs, row),
   };
 }
