@@ -226,7 +226,10 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
     }
     // A mirror topic rejects writes until its promotion. Serializers would retry a 5xx status.
     if (error.errorName === "POLICY_VIOLATION") {
-      throw notPermitted(`The registry is read-only. ${error.message}`);
+      throw notPermitted(
+        `The registry is read-only: ${error.message} If _schemas is a mirror topic, change the source's ` +
+          'registry, or run "takhin mirror promote --topics _schemas".',
+      );
     }
     if (error.errorName === "REQUEST_TIMED_OUT") throw timedOut(error.message);
     throw storeFailed(`_schemas: ${error.message}`);
