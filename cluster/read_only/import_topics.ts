@@ -1,5 +1,6 @@
 /** The controller operation that makes the imported topics match a checkpoint of the source cluster. */
 import { findInternalTopic, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
+import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
@@ -94,7 +95,7 @@ function* topicRecords(
   { image, config, random }: ControllerContext,
 ): Steps<MetadataRecord[]> {
   const existing = image.topicsByName.get(name);
-  const wanted = new Map(configsOf(source, ConfigResourceType.TOPIC, name));
+  const wanted = withoutMirrorKeys(configsOf(source, ConfigResourceType.TOPIC, name));
   wanted.set(REMOTE_STORAGE, "true");
   const records = [
     ...existing === undefined ? [metadataRecord("TopicRecord", 0, { name, topicId: id })] : [],
