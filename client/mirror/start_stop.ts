@@ -1,6 +1,6 @@
 /** `mirror start` and `mirror stop`. Both wait for the brokers, so that the next command sees the change. */
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { type RequestSender, viaBroker } from "../admin/requests.ts";
 import { topicMetadata } from "../admin/topics.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
@@ -58,6 +58,14 @@ export async function startMirror(
         .every(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
   );
   if (isApplied) return result;
+  // A dedicated controller has no report, and an older one stores the keys as ordinary configs.
+  if (await readMirrorSettings(mirror) === null) {
+    throw new KafkaError(
+      "REQUEST_TIMED_OUT",
+      "The mirror's settings have not taken effect. If a controller runs an older version, run " +
+        '"takhin mirror stop", upgrade it, and start the mirror again.',
+    );
+  }
   const message = 'not all mirror topics exist yet; run "takhin mirror status" to see why';
   return { ...result, warnings: [...result.warnings, { resource: "topics", message }] };
 }

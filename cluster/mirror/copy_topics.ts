@@ -2,6 +2,7 @@
 import { SCHEMAS, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { isRetainedConfig } from "../../config/mirror/copied_configs.ts";
 import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
+import type { MirrorChange } from "../../config/mirror/model.ts";
 import { NameConflicts } from "../../config/mirror/name_conflicts.ts";
 import { checkTopicConfigs } from "../../config/topic/topic_config.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
@@ -23,6 +24,7 @@ import { ConfigResourceType, configsOf, type MetadataImage } from "../image/meta
 import { mirrorSettingsOf, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { configRecords } from "../read_only/import_topics.ts";
 import { finalMetadataRecords, mirrorTopicRecords, newMirrorTopic } from "./state_records.ts";
+import { mirrorChangeRecords } from "./transitions.ts";
 
 /** Consumers ignore metadata with a lower epoch than they have seen (KIP-320), so the source must never reach ours. */
 const EPOCH_GAP = 1_000_000;
@@ -85,6 +87,22 @@ export function* copyTopics(
     }
   }
   return { records, response: { remaining: topics.slice(done), problems } };
+}
+
+/** Applies the changes whose revisions are current. The response has those that did not fit in this batch. */
+export function* changeTopics(
+  changes: readonly MirrorChange[],
+  { image }: ControllerContext,
+): Steps<ControllerResult<MirrorChange[]>> {
+  const records: MetadataRecord[] = [];
+  let done = 0;
+  while (done < changes.length && records.length < RECORDS_PER_REQUEST_MAX) {
+    yield;
+    const change = changes[done++];
+    if (revisionOf(image, change.topic) !== change.revision) continue;
+    for (const record of mirrorChangeRecords(image, change)) records.push(record);
+  }
+  return { records, response: changes.slice(done) };
 }
 
 function rejectIf(problem: string | null): void {

@@ -101,7 +101,7 @@ export const mirrorStart: Command = {
   usage: "mirror start --source HOST:PORT,... [--throttle RATE] [OPTION]...",
   options: {
     ...OPTIONS,
-    throttle: { value: "RATE", summary: "Limit the bytes copied per second, such as 50MB" },
+    throttle: { value: "RATE", summary: "Limit the bytes per second and broker, such as 50MB" },
   },
   notes:
     `It runs "mirror check" first. Repeating it replaces all settings and the credentials.\n${NOTES}`,

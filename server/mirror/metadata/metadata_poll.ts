@@ -17,6 +17,7 @@ import {
 import {
   type ControllerOperation,
   RECORDS_PER_REQUEST_MAX,
+  runOperationInSteps,
 } from "../../../cluster/controller/operation.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import {
@@ -26,14 +27,17 @@ import {
   mirrorTopicsOf,
 } from "../../../cluster/image/mirror_topics.ts";
 import { aclRecords } from "../../../cluster/mirror/copy_acls.ts";
-import { copyTopics, revisionOf, type TopicCopy } from "../../../cluster/mirror/copy_topics.ts";
+import {
+  changeTopics,
+  copyTopics,
+  revisionOf,
+  type TopicCopy,
+} from "../../../cluster/mirror/copy_topics.ts";
 import { type MirrorProblem, problemRecords } from "../../../cluster/mirror/problems.ts";
-import { mirrorChangeRecords } from "../../../cluster/mirror/transitions.ts";
 import type { MirrorChange, MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
 import { topicSelector } from "../../../config/mirror/topic_selection.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";
 import type { MirrorContext } from "../context.ts";
 import { awaitsFinalCopy, planPoll } from "./poll_plan.ts";
@@ -113,14 +117,21 @@ export class MetadataPoll {
     return { pollCount: this.history.pollCount + 1, problems, absentSinceMs: this.absentSinceMs };
   }
 
+  /** The operation runs twice, so it must have no side effects. */
   private async submit<R>(operation: ControllerOperation<R>): Promise<R> {
+    const { controller, pacer } = this.context.services;
+    const guarded: ControllerOperation<R> = (context) => {
+      const isCurrent =
+        JSON.stringify(mirrorSettingsOf(context.image)) === JSON.stringify(this.settings);
+      if (!isCurrent || this.source.isClosed) throw new PollAbandoned();
+      return operation(context);
+    };
     try {
-      return await this.context.services.controller.submit((context) => {
-        const isCurrent =
-          JSON.stringify(mirrorSettingsOf(context.image)) === JSON.stringify(this.settings);
-        if (!isCurrent || this.source.isClosed) throw new PollAbandoned();
-        return operation(context);
-      });
+      // Submitting no records would append a NoOpRecord, so the metadata log would never be idle.
+      const trial = await pacer.run(
+        controller.inspect((context) => runOperationInSteps(guarded, context)),
+      );
+      return trial.records.length === 0 ? trial.response : await controller.submit(guarded);
     } catch (error) {
       throw error instanceof KafkaError && error.errorName === "NOT_CONTROLLER"
         ? new PollAbandoned()
@@ -220,7 +231,7 @@ export class MetadataPoll {
   private async failAbsentTopics(missing: ReadonlyMap<string, MirrorTopic>): Promise<void> {
     const ids = new Map(missing.entries().map(([name, topic]) => [name, topic.sourceTopicId]));
     const nowMs = this.context.clock.monotonic();
-    const changes: MirrorChange[] = [];
+    let changes: MirrorChange[] = [];
     for (const [topic, absence] of await explainAbsences(this.source, ids)) {
       if (absence === "unauthorized") {
         this.topicProblems.set(
@@ -244,17 +255,7 @@ export class MetadataPoll {
       });
     }
     while (changes.length > 0) {
-      await this.submit(function* ({ image }) {
-        let records: MetadataRecord[] = [];
-        for (const change of changes.splice(0, TOPICS_PER_STEP)) {
-          yield;
-          if (records.length >= RECORDS_PER_REQUEST_MAX) changes.push(change);
-          else if (revisionOf(image, change.topic) === change.revision) {
-            records = records.concat(mirrorChangeRecords(image, change));
-          }
-        }
-        return { records, response: null };
-      });
+      changes = await this.submit((context) => changeTopics(changes, context));
     }
   }
 }
