@@ -35,8 +35,9 @@ Deno.test("mirror registry: follows Takhin's and Confluent's records, and assign
     42205,
   );
   await produceRecords(source.client, "_schemas", [
-    { key: encode({ keytype: "NOOP", magic: 0 }), value: null },
+    { timestamp: 1, key: encode({ keytype: "NOOP", magic: 0 }), value: null },
     {
+      timestamp: 1,
       key: encode({ keytype: "SCHEMA", subject: "Second", version: 1, magic: 1 }),
       value: encode({
         subject: "Second",
