@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/assert.ts";
 import { until } from "../lib/testing/wait.ts";
 import { ConnectNode, fileSink } from "../tests/support/connect/connect_node.ts";
+import { PairNode } from "../tests/support/mirror/mirror_pair.ts";
 import { COMMAND_TABLE } from "./command_table.ts";
 import { type Run, run, runWith } from "./testing/run.ts";
 
@@ -31,6 +32,7 @@ const CASES: readonly (readonly [line: string, preview: RegExp, observer: string
   ["connector alter c --set errors.tolerance=all", /Set errors.tolerance/, "connector config c"],
   ["connector apply $/c.json", /Remove errors.tolerance/, "connector config c"],
   ["connector delete c", /offsets would remain/, "connector config c"],
+  ["mirror promote --topics m --force", /Would promote/, "topic describe m"],
   ["profile delete p", /Would delete .*profile p/, "profile list"],
 ];
 
@@ -97,7 +99,11 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
   const key = await succeed("api-key create admin --role admin --principal User:root");
   await Deno.writeTextFile(files.join("key"), key.out);
   for (const line of SETUP) await succeed(line);
+  await using source = await PairNode.start();
+  await source.succeed("topic", "create", "m");
   for (const [line, preview, observer] of CASES) {
+    // A mirror topic would appear in the previews of the earlier cases.
+    if (line.startsWith("mirror ")) await succeed(`mirror start --source ${source.address}`);
     const before = (await succeed(observer)).out;
     const { out, err } = await succeed(`${line} --dry-run`);
     assertMatch(out + err, preview);

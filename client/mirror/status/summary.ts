@@ -20,7 +20,7 @@ export interface MirrorStatus {
   readonly topics: readonly TopicStatus[];
   /** Selected source topics that do not exist here yet, or lack partitions. */
   readonly pendingTopics: readonly string[];
-  /** The total of the mirroring and pending topics. */
+  /** The total. It is unknown while a topic is pending or has failed. */
   readonly lag: number | null;
   readonly bytesPerSecond: number | null;
   /** The time to copy the current lag at the current rate. */
@@ -96,7 +96,9 @@ export function summarize(snapshot: MirrorSnapshot): MirrorStatus {
   }
   const topics = snapshot.topics
     .map((topic) => topicStatus(topic, pending.has(topic.name), written.get(topic.name)));
-  const lags = topics.filter(({ state }) => state === "mirroring").map(({ lag }) => lag);
+  const lags = topics.filter(({ state }) => state === "mirroring" || state === "failed").map((
+    { lag },
+  ) => lag);
   const lag = lags.length === 0 || pending.size > 0 ? null : totalLag(lags);
   const rate = (field: "bytesPerSecond" | "offsetsPerSecond"): number | null =>
     reports.length === 0 || reports.length < brokers.length

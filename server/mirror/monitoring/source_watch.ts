@@ -35,12 +35,15 @@ interface Comparison {
 }
 
 function* compare(image: MetadataImage, topics: readonly TopicMetadata[]): Steps<Comparison> {
-  const isSelected = topicSelector(mirrorSettingsOf(image)!);
+  const settings = mirrorSettingsOf(image)!;
+  const isSelected = topicSelector(settings);
   const result: Comparison = { missing: [], promoted: [], sourcePartitions: 0, localPartitions: 0 };
   for (const { name, partitions } of topics) {
     yield;
     const topic = name!;
-    const state = mirrorTopicOf(image, topic)?.state;
+    const mirror = mirrorTopicOf(image, topic);
+    // A topic that was promoted from an earlier source is an ordinary local topic.
+    const state = mirror?.sourceClusterId === settings.sourceClusterId ? mirror.state : undefined;
     const localCount = state === undefined ? 0 : image.topicsByName.get(topic)!.partitions.length;
     result.sourcePartitions += partitions.length;
     result.localPartitions += localCount;
