@@ -13,6 +13,7 @@ import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { isPreMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { Compression, MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
 import type { PreparedBatch } from "../../storage/log/log_appending.ts";
@@ -364,7 +365,8 @@ function failureResponse(
   if (!(error instanceof RecordValidationError)) {
     // These codes do not say what is wrong with the batch, so include the detail.
     const hasDetail = error instanceof KafkaError &&
-      (error.errorName === "UNKNOWN_SERVER_ERROR" || error instanceof ReadOnlyTopicError);
+      (error.errorName === "UNKNOWN_SERVER_ERROR" || error instanceof ReadOnlyTopicError ||
+        isPreMirrorProducerError(error));
     return { ...response, logStartOffset, errorMessage: hasDetail ? error.detail : null };
   }
   const recordErrors = error.recordErrors.map(({ batchIndex, message }) => ({

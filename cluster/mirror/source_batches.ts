@@ -1,5 +1,5 @@
 /** Validates a source's batches, and compares one with its local copy. */
-import { Buffer } from "node:buffer";
+import { bytesEqual } from "../../lib/bytes.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { readRecords, type Record } from "../../protocol/records/read.ts";
@@ -46,7 +46,7 @@ export function isRewritten(batch: BatchView): boolean {
 }
 
 function isSameField(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
+  return a === null || b === null ? a === b : bytesEqual(a, b);
 }
 
 function isSameRecord(a: Record, b: Record): boolean {

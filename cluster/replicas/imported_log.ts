@@ -6,11 +6,12 @@ import type { EpochEnd, ReadInfo, ReadOptions } from "./partition_reading.ts";
 export class ReadOnlyTopicError extends KafkaError {
   override name = "ReadOnlyTopicError";
 
-  constructor(topic: string) {
+  constructor(topic: string, message?: string) {
     super(
       "POLICY_VIOLATION",
-      `The topic ${topic} is read-only, because this cluster serves it from the object store of ` +
-        "another cluster (takhin.remote.read.only). Send the request to the source cluster.",
+      message ??
+        `The topic ${topic} is read-only, because this cluster serves it from the object store of ` +
+          "another cluster (takhin.remote.read.only). Send the request to the source cluster.",
     );
   }
 }

@@ -1,9 +1,10 @@
 /** How the replicas of a mirror topic treat clients (ADR 59). These rules outlive the mirror. */
 import type { MirrorTopic } from "../../config/mirror/model.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { preMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogConfig } from "../../storage/log/log_config.ts";
 import { MIRROR_PRODUCER_ID_MIN } from "../image/mirror_topics.ts";
+import { ReadOnlyTopicError } from "./imported_log.ts";
 import type { EpochEnd } from "./partition_reading.ts";
 
 /** Every schema registry writes with this ID, and continues the sequence that it finds in the log. */
@@ -20,14 +21,14 @@ export function requireWritableMirror(
   topic: string,
   producerId = -1,
 ): void {
-  if (state === "promoted" && !mayCollide(producerId)) return;
-  throw new KafkaError(
-    "POLICY_VIOLATION",
-    state === "promoted"
-      ? `The producer ID ${producerId} predates the mirror that created ${topic}, so a producer ` +
-        "of the source cluster may have used it too. Restart the producer."
-      : `The topic ${topic} is a read-only mirror topic (${state}). Send the request to the ` +
-        `source cluster${state === "rolled-back" ? "" : ", or run `takhin mirror promote`"}.`,
+  if (state === "promoted") {
+    if (mayCollide(producerId)) throw preMirrorProducerError(topic, producerId);
+    return;
+  }
+  throw new ReadOnlyTopicError(
+    topic,
+    `The topic ${topic} is a read-only mirror topic (${state}). Send the request to the ` +
+      `source cluster${state === "rolled-back" ? "" : ", or run `takhin mirror promote`"}.`,
   );
 }
 
@@ -61,7 +62,7 @@ export function mirrorLogConfig(config: LogConfig, mirror: MirrorTopic | null): 
     ...config,
     retentionMs: -1,
     retentionBytes: -1,
-    isMirroring: mirror.state === "mirroring",
+    isMirroring: mirror.state === "mirroring" || (mirror.state === "sealed" && !mirror.isForced),
     suspendsCompaction: mirror.state === "rolled-back",
   };
 }

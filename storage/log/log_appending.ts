@@ -6,7 +6,7 @@ import { KEYLESS } from "../encryption/batch_cipher.ts";
 import type { TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducedBatch } from "../producer/producer_entry.ts";
 import { loadRecentBatches } from "../producer/recent_batches.ts";
-import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
+import type { Segment } from "../segment/segment.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
@@ -118,17 +118,19 @@ export function appendAssigned(parts: OpenLogState, bytes: Uint8Array): void {
 
 /**
  * Recovery treats a gap between two segments as lost records, so a gap that a follower copies from
- * a compacted log goes inside the new segment, unless its indexes cannot span it.
+ * a compacted log goes inside the new segment, unless its indexes cannot span it. That segment
+ * then stays empty, which shows recovery that the previous one is complete.
  */
-function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
-  return batch.lastOffset - logEndOffset <= RELATIVE_OFFSET_MAX ? logEndOffset : batch.baseOffset;
+function rollFor(parts: OpenLogState, batch: BatchView): void {
+  if (parts.segments.active.size > 0) parts.roll(parts.offsets.logEndOffset);
+  if (!parts.segments.active.canHold(batch.lastOffset)) parts.roll(batch.baseOffset);
 }
 
 function appendBatch(parts: OpenLogState, batch: BatchView): void {
   const { segments, offsets, producerState, progress, environment } = parts;
   if (batch.baseOffset > offsets.logEndOffset) segments.allowGapsBefore(batch.baseOffset);
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
-  if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
+  if (segments.shouldRollFor(batch)) rollFor(parts, batch);
   const segment = segments.active;
   const aborted = producerState.transactionAbortedBy(batch);
   if (aborted !== null) indexAbortedTransaction(parts, aborted);

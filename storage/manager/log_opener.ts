@@ -58,6 +58,8 @@ function pathOf({ path, directory, partition }: LogToOpen): string {
 }
 
 function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen): RecoveryJob {
+  // A mirror fetches a truncated tail again, but would never notice a hole.
+  if (config.isMirroring) return { ...job, isReplicated: true, treatsGapAsLoss: true };
   // Compaction also leaves gaps, so a compacted log is truncated at one only if other replicas have
   // the committed records.
   return isReplicated

@@ -16,7 +16,7 @@ import { LeaderEpochCache } from "../log/leader_epoch_cache.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { ProducerSnapshots } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { Segment } from "../segment/segment.ts";
+import { RELATIVE_OFFSET_MAX, Segment } from "../segment/segment.ts";
 import { readNextOffset } from "../segment/segment_scan.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName } from "../topic_partition.ts";
@@ -29,6 +29,12 @@ import { replayProducers } from "./recover_producers.ts";
 import { recoverTransactions } from "./recover_transactions.ts";
 import { RecoveryDamage } from "./recovery_damage.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
+
+/**
+ * An empty segment that spans more offsets than this represents a gap that no index can span
+ * (`rollFor`). The margin allows for the offsets of the batch after the gap.
+ */
+const INDEXED_GAP_OFFSETS_MAX = RELATIVE_OFFSET_MAX - 2 ** 24;
 
 /** Maximum number of open segment files. */
 const OPEN_FILES_MAX = 4;
@@ -155,6 +161,9 @@ class LogRecovery {
   private endsInHole(at: number, { nextOffset }: CheckedBatches): boolean {
     const { treatsGapAsLoss = false, recoveryPoint, logStartOffset } = this.job;
     const nextBase = this.segments[at + 1]?.baseOffset ?? nextOffset;
+    if (this.segments[at].size === 0 && nextBase - nextOffset > INDEXED_GAP_OFFSETS_MAX) {
+      return false;
+    }
     return treatsGapAsLoss && nextOffset >= recoveryPoint &&
       Math.max(nextOffset, logStartOffset) < nextBase;
   }

@@ -78,3 +78,11 @@ Deno.test("startup: connecting loads no native library, and TLS and SASL only if
 Deno.test("startup: `config check`, with which a new executable is verified, loads the native libraries", () => {
   assert(matching(loadedBy(moduleOf("config check")), NATIVE_PACKAGE).length >= 4);
 });
+
+Deno.test("startup: a node loads the mirror's code only on demand", () => {
+  const mirror = /^(?:cluster|server|client)\/mirror\//;
+  for (const path of [moduleOf("start"), "server/start_node.ts", "server/node_tiering.ts"]) {
+    assertEquals(matching(loadedBy(path), mirror), []);
+  }
+  assert(matching(loadedBy("server/mirror_host.ts", { followsDynamic: true }), mirror).length > 0);
+});

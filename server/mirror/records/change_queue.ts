@@ -57,9 +57,15 @@ export class ChangeQueue {
     try {
       const changes = batch.map(({ change }) => change);
       const results = await submitMirrorChanges(this.context.services.controllerChannel, changes);
-      results.forEach(({ error }, i) =>
-        error ? batch[i].done.reject(error) : batch[i].done.resolve()
-      );
+      results.forEach(({ error }, i) => {
+        const { done, change: { topic, action } } = batch[i];
+        if (error !== null) return done.reject(error);
+        const { logger } = this.context;
+        if (action.kind === "fail") {
+          logger.warn("mirror topic failed", { topic, reason: action.reason });
+        }
+        done.resolve();
+      });
     } catch (error) {
       for (const { done } of batch) done.reject(error);
     }

@@ -138,7 +138,11 @@ export class PartitionCopy {
   }
 
   get fetchBytes(): number {
-    if (this.fetchOffset !== this.partition.log.logEndOffset) return PROBE_BYTES;
+    const { logEndOffset } = this.partition.log;
+    if (this.fetchOffset !== logEndOffset) {
+      // A response has only one batch above its limit, so the limit is low only if more batches may follow.
+      return this.progress.endOffset === logEndOffset ? PARTITION_BYTES_MAX : PROBE_BYTES;
+    }
     // A paused copy still follows the source's offsets, since a new start offset frees disk space.
     return this.localProblem === null ? PARTITION_BYTES_MAX : 1;
   }
@@ -332,7 +336,7 @@ export class PartitionCopy {
       const chunk = nextChunk(partition, records.subarray(at), highWatermark);
       const { length } = chunk.bytes;
       if (length === 0) break;
-      if (this.flagsLag(chunk, highWatermark)) return;
+      if (this.storesStartTime() || this.flagsLag(chunk, highWatermark)) return;
       appendChunk(partition, chunk, services);
       const { logEndOffset } = partition.log;
       rate.record(length, logEndOffset - this.comparedEnd);
@@ -352,6 +356,14 @@ export class PartitionCopy {
       this.windowStartOffset = this.comparedEnd;
     }
     this.windowBytes += bytes;
+  }
+
+  /** Without a stored time, the next leader of a compacted topic would have to assume any lag. */
+  private storesStartTime(): boolean {
+    const { partition, partition: { log, mirror }, progress: { caughtUpAtMs: atMs } } = this;
+    if (!log.config.compact || mirror!.caughtUpAtMs !== null || !this.hasNoOverlap) return false;
+    this.waitFor(this.context.changes.submit(partition, { kind: "caught-up", atMs }));
+    return true;
   }
 
   /** Flags the topic if the source may have removed tombstones or markers that the log lacks. */

@@ -1,7 +1,6 @@
 /** Assigns partitions to the fetchers of their source leaders. After any error, it reads the metadata again. */
 import { addressKey } from "../../../client/address.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { divergence } from "../../../cluster/mirror/source_batches.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import { forEachInSteps } from "../../../lib/async/pacer.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
@@ -18,8 +17,8 @@ const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1000;
 /** An election causes a few errors, which are not worth reporting. */
 const QUIET_ERRORS_MAX = 5;
-/** How long a topic must be missing, because a broker may be catching up on the metadata. */
-const DELETION_CONFIRMATION_MS = 5000;
+/** After this many errors, a promoted topic that the source has deleted is no longer watched. */
+const WATCH_ERRORS_MAX = 30;
 const TOPICS_PER_REQUEST = 1000;
 
 export class SourceRouter implements FetcherOwner {
@@ -27,7 +26,6 @@ export class SourceRouter implements FetcherOwner {
   /** By address. */
   private readonly fetchers = new Map<string, SourceFetcher>();
   private readonly unrouted = new Set<PartitionCopy>();
-  private readonly goneSinceMs = new WeakMap<PartitionCopy, number>();
   private readonly warning: RateLimitedWarning;
   /** Set until the lookup that it starts has ended. */
   private timer: Timer | null = null;
@@ -101,7 +99,6 @@ export class SourceRouter implements FetcherOwner {
     } catch (error) {
       const problem = `cannot reach the source: ${messageOf(error)}`;
       for (const copy of remaining) {
-        this.goneSinceMs.delete(copy);
         this.reroute(copy, problem);
       }
     }
@@ -131,8 +128,7 @@ export class SourceRouter implements FetcherOwner {
   }
 
   private route(copy: PartitionCopy, topic: SourceTopic | undefined): void {
-    if (topic?.isGone) return this.onGone(copy, topic);
-    this.goneSinceMs.delete(copy);
+    if (topic?.isGone) return this.onGone(copy);
     const leader = topic?.leaders.get(copy.partition.index);
     if (leader?.node === undefined) {
       return this.reroute(copy, sourceProblem(topic?.errorCode || ErrorCode.LEADER_NOT_AVAILABLE));
@@ -146,15 +142,9 @@ export class SourceRouter implements FetcherOwner {
     this.fetchers.get(key)!.add(copy);
   }
 
-  private onGone(copy: PartitionCopy, { errorCode }: SourceTopic): void {
-    const nowMs = this.context.clock.monotonic();
-    const sinceMs = this.goneSinceMs.get(copy) ?? nowMs;
-    this.goneSinceMs.set(copy, sinceMs);
-    const detail = errorCode === 0
-      ? "was deleted and re-created with another topic ID"
-      : "was deleted";
-    if (nowMs - sinceMs < DELETION_CONFIRMATION_MS) {
-      this.reroute(copy, `the source topic ${detail}`);
-    } else if (copy.topic.state === "mirroring") copy.onError(divergence(`its topic ${detail}`));
+  /** The active controller confirms the deletion, and fails the topic. */
+  private onGone(copy: PartitionCopy): void {
+    if (copy.topic.state === "promoted" && copy.sourceErrors > WATCH_ERRORS_MAX) return;
+    this.reroute(copy, "the source topic is missing, or has another topic ID");
   }
 }

@@ -1,0 +1,124 @@
+/** Sources whose log changes while the mirror is not fetching. */
+import { deleteTopics } from "../../../../client/admin/topics.ts";
+import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
+import { addTopic } from "../../../support/topics.ts";
+import { batchOf } from "../../../support/wire_records.ts";
+import { contentOf, copyTest, replicaOn, TOPIC } from "./fixture.ts";
+
+const batches = (values: string): Uint8Array[] => [...values].map((value) => batchOf([value]));
+
+for (const outage of ["whileDown", "whileDisconnected"] as const) {
+  for (const [offset, refill] of [[1, ""], [2, ""], [2, "x"], [1, "xyz"]] as const) {
+    copyTest(
+      `a source truncated to ${offset} and refilled with "${refill}" fails the topic (${outage})`,
+      {},
+      async (pair) => {
+        await pair.mirrorBatches(...batches("abc"));
+        const before = contentOf(pair.log);
+        await pair[outage](async () => {
+          await pair.truncateSource(offset);
+          await pair.write(...batches(refill));
+          pair.trimSource(1);
+        });
+        assertMatch(await pair.failure(), /partition 0: the source has diverged/);
+        assertEquals(contentOf(pair.log), before);
+      },
+    );
+  }
+}
+
+copyTest("a re-created source topic fails, even if it has the same batches", {}, async (pair) => {
+  await pair.mirrorBatches(...batches("ab"));
+  await pair.whileDown(async () => {
+    await deleteTopics(pair.client(pair.source), [TOPIC]);
+    await addTopic(pair.client(pair.source), TOPIC);
+    await pair.write(...batches("abcd"));
+    pair.trimSource(3);
+  });
+  assertMatch(await pair.failure(), /topic ID/);
+  assertEquals([pair.log.logStartOffset, pair.log.logEndOffset], [0, 2]);
+});
+
+copyTest("the copy continues if the source has rolled at the mirror's end", {}, async (pair) => {
+  await pair.mirrorBatches(batchOf(["x".repeat(100_000)]));
+  await pair.whileDown(() => pair.sourceLog.roll());
+  await pair.mirrorBatches(...batches("ab"));
+  pair.assertIdentical();
+});
+
+copyTest("a lower high watermark at the source only delays the copy", {}, async (pair) => {
+  await pair.mirrorBatches(...batches("abc"));
+  await pair.whileDown(() => pair.sourceLog["offsets"].adoptHighWatermark(1));
+  await pair.sim.sleep(5000);
+  assertEquals([pair.report!.sourceEndOffset, pair.report!.isCompared], [1, false]);
+  await pair.mirrorBatches(...batches("d"));
+  pair.assertIdentical();
+});
+
+copyTest("empty responses are reported as a stall, and never taken for a gap", {}, async (pair) => {
+  await pair.mirrorBatches(...batches("a"));
+  const { read } = pair.sourceLog;
+  pair.sourceLog.read = () => null;
+  await pair.write(...batches("bc"));
+  await pair.until(() => pair.report!.problem?.includes("has not advanced"));
+  pair.sourceLog.read = read;
+  replicaOn(pair.source)!.notify();
+  await pair.caughtUp();
+  pair.assertIdentical();
+});
+
+const COMPACTED = { "cleanup.policy": "compact" };
+
+copyTest(
+  "the topic is unverified if compaction has removed its last batch",
+  { topic: COMPACTED },
+  async (pair) => {
+    await pair.mirrorBatches(...batches("ab"));
+    await pair.whileDisconnected(async () => {
+      await pair.truncateSource(1);
+      await pair.write(1, ...batches("c"));
+    });
+    await pair.caughtUp();
+    assertMatch(pair.topic.unverified!, /compaction removed offset 1/);
+  },
+);
+
+copyTest("only an outage beyond delete.retention.ms makes a compacted topic unverified", {
+  topic: { ...COMPACTED, "delete.retention.ms": "8000" },
+}, async (pair) => {
+  await pair.mirrorBatches(...batches("a"));
+  for (const uptimeMs of [0, 11_000]) {
+    await pair.sim.sleep(uptimeMs);
+    await pair.whileDown(() => pair.write(1, ...batches("b")));
+    await pair.caughtUp();
+    pair.assertIdentical();
+  }
+  await pair.whileDown(() => Promise.all([pair.write(1, ...batches("c")), pair.sim.sleep(8500)]));
+  await pair.caughtUp();
+  assertMatch(pair.topic.unverified!, /delete\.retention\.ms/);
+  await pair.change({ kind: "verified", reason: pair.topic.unverified });
+  await pair.mirrorBatches(...batches("d"));
+  pair.assertIdentical();
+});
+
+copyTest(
+  "a producer ID beyond 53 bits fails the topic after the earlier batches",
+  {},
+  async (pair) => {
+    const from = (producerId: number) =>
+      batchOf(["a"], { producerId, producerEpoch: 0, baseSequence: 0 });
+    await pair.write(from(Number.MAX_SAFE_INTEGER), from(Infinity));
+    await pair.startMirror();
+    assertMatch(await pair.failure(), /offset 1 has a producer ID/);
+    assertEquals(pair.log.logEndOffset, 1);
+  },
+);
+
+copyTest("an old message format fails the topic, and nothing is converted", {}, async (pair) => {
+  const magicAt = 16;
+  await pair.mirrorBatches(...batches("a"));
+  pair.sourceLog.verify = () => {};
+  await pair.write(...batches("b"), batchOf(["c"]).with(magicAt, 1));
+  assertMatch(await pair.failure(), /offset 2 has the old message format v1/);
+  assertEquals(pair.log.logEndOffset, 2);
+});
