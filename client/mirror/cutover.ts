@@ -1,6 +1,6 @@
 /** What `verify`, `promote` and `rollback` share: selecting topics, changing their state and waiting for the brokers. */
 import type { MirrorAction, MirrorTopic } from "../../config/mirror/model.ts";
-import { sleep } from "../../lib/async/clock.ts";
+import { sleepKeepingAlive } from "../../lib/async/clock.ts";
 import { isRetriable } from "../../protocol/errors.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
 import type { Finding } from "./check/findings.ts";
@@ -77,7 +77,7 @@ export async function poll(
       return [{ resource: CLUSTER, message: error.message }];
     });
     if (findings.length === 0 || isOver()) return findings;
-    await sleep(clock, delayMs);
+    await sleepKeepingAlive(clock, delayMs);
   }
 }
 

@@ -24,7 +24,6 @@ import { missingFinalCopy, promotionWarnings, sourceObstacles } from "./promotio
 import { unmirroredTopics } from "./unmirrored.ts";
 import { clearUnverified, compareTopics, describeFailure } from "./verify.ts";
 
-/** The source's ends must not move for this long. */
 const IDLE_MS = 3_000;
 
 /** A seal that a concurrent run has not completed after this time is taken as abandoned. */
@@ -39,6 +38,8 @@ export interface PromotionOptions {
   readonly timeoutMs: number;
   readonly isForced?: boolean;
   readonly isDryRun?: boolean;
+  /** How long the ends of the source must not move (default: 3,000). */
+  readonly idleMs?: number;
   /** Called with the current obstacles while the promotion waits. */
   readonly onWait?: (obstacles: readonly Finding[]) => void;
 }
@@ -164,7 +165,7 @@ export class PlannedPromotion {
       if (obstacles.length === 0 && running !== null) obstacles = this.movedSince(earlier);
       if (obstacles.length > 0 && !this.isRefused) this.options.onWait?.(obstacles);
       if (obstacles.length > 0 || this.pending.size === 0 || isComplete) return obstacles;
-      isIdleLongEnough = running ?? timeout(client, IDLE_MS);
+      isIdleLongEnough = running ?? timeout(client, this.options.idleMs ?? IDLE_MS);
       return [{ resource: CLUSTER, message: "the source has not been idle for long enough" }];
     };
     // An idle period that has started may complete, so that a short timeout can succeed.

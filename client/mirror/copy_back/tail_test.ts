@@ -1,0 +1,83 @@
+import { assertEquals } from "@std/assert";
+import { fc } from "../../../lib/testing/fast_check.ts";
+import {
+  compact,
+  type Entry,
+  histories,
+  isCommitted,
+  LOG_END,
+  modelLog,
+} from "../testing/model_log.ts";
+import { historyProblem } from "./history.ts";
+import { type PartitionSide, walkTail } from "./tail.ts";
+
+const offsets = fc.nat(LOG_END);
+
+function sideOf(entries: readonly Entry[], start = 0): PartitionSide {
+  return {
+    start,
+    stable: LOG_END,
+    end: LOG_END,
+    log: modelLog(entries, 3),
+    topicId: "",
+    configs: {},
+  };
+}
+
+Deno.test("a consumer at any translated offset receives the same records in the source as here", async () => {
+  const all = Array.from({ length: LOG_END + 3 }, (_, offset) => offset);
+  await fc.assert(
+    fc.asyncProperty(
+      histories,
+      offsets,
+      offsets,
+      offsets,
+      async (history, promotionOffset, start, cleanedTo) => {
+        const entries = compact(history, cleanedTo, 0);
+        const copied: number[] = [];
+        const tail = { promotionOffset, local: sideOf(entries, start) };
+        const { translated } = await walkTail(tail, all, ({ records, sourceOffset }) => {
+          records.forEach(({ offset }, i) => copied[sourceOffset - promotionOffset + i] = offset);
+          return Promise.resolve();
+        });
+        for (const at of all.slice(0, promotionOffset)) assertEquals(translated.get(at), at);
+        for (const at of all.slice(promotionOffset)) {
+          const unread = entries.filter((each) =>
+            isCommitted(each) && each.offset >= Math.max(at, start)
+          );
+          const consumed = translated.get(at)! - promotionOffset;
+          assertEquals(copied.slice(consumed), unread.map(({ offset }) => offset));
+          assertEquals(consumed + unread.length, copied.length);
+        }
+      },
+    ),
+  );
+});
+
+Deno.test("compaction prevents a rollback exactly if a deleted key would reappear in the source", async () => {
+  const liveKeys = (entries: Entry[]): number => {
+    const latest = new Map(entries.filter(isCommitted).map(({ key, value }) => [key, value]));
+    return [...latest.values()].filter((value) => value !== null).length;
+  };
+  await fc.assert(
+    fc.asyncProperty(
+      histories,
+      fc.nat(20),
+      offsets,
+      async (history, promotionOffset, cleanedTo) => {
+        const local = compact(history, cleanedTo, cleanedTo);
+        const source = history.filter(({ offset }) => offset < promotionOffset);
+        const tail = {
+          topic: "t",
+          partition: 0,
+          promotionOffset,
+          local: sideOf(local),
+          source: sideOf(source),
+        };
+        const problem = await historyProblem(tail, await walkTail(tail, [], async () => {}), false);
+        const after = [...source, ...local.filter(({ offset }) => offset >= promotionOffset)];
+        assertEquals(problem === null, liveKeys(after) === liveKeys(history));
+      },
+    ),
+  );
+});
