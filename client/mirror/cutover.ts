@@ -1,6 +1,6 @@
 /** What `verify`, `promote` and `rollback` share: selecting topics, changing their state and waiting for the brokers. */
 import type { MirrorAction, MirrorTopic } from "../../config/mirror/model.ts";
-import { sleepKeepingAlive } from "../../lib/async/clock.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { isRetriable } from "../../protocol/errors.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
 import type { Finding } from "./check/findings.ts";
@@ -65,6 +65,11 @@ export function sourceTopicProblem(
   return `the topic was recreated in the source (ID ${atSource.topicId}, was ${sourceTopicId})`;
 }
 
+export function findingsIfRetriable(error: unknown): Finding[] {
+  if (!isRetriableError(error)) throw error;
+  return [{ resource: CLUSTER, message: error.message }];
+}
+
 /** Repeats `check` until it finds nothing or `isOver`, and returns its last findings. A retriable error is a finding. */
 export async function poll(
   { clock }: ClusterClient,
@@ -72,12 +77,9 @@ export async function poll(
   check: () => Promise<Finding[]>,
 ): Promise<Finding[]> {
   for (let delayMs = POLL_MS_MIN;; delayMs = Math.min(2 * delayMs, POLL_MS_MAX)) {
-    const findings = await check().catch((error): Finding[] => {
-      if (!isRetriableError(error)) throw error;
-      return [{ resource: CLUSTER, message: error.message }];
-    });
+    const findings = await check().catch(findingsIfRetriable);
     if (findings.length === 0 || isOver()) return findings;
-    await sleepKeepingAlive(clock, delayMs);
+    await sleep(clock, delayMs);
   }
 }
 

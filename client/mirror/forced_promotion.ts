@@ -14,7 +14,7 @@ import {
   transition,
   unstableTopics,
 } from "./cutover.ts";
-import { readBounds, readLayout } from "./logs/layout.ts";
+import { isClusterError, readBounds, readLayout } from "./logs/layout.ts";
 import { LogReader } from "./logs/log_reader.ts";
 import { scanBatches } from "./logs/scan.ts";
 import { isUnpromoted, type PromotionOptions } from "./planned_promotion.ts";
@@ -83,19 +83,27 @@ export class ForcedPromotion {
     const leaders = await readLeaders(client, sealed);
     const waiting = unstableTopics(sealed, leaders);
     const reasons = new Map(waiting.map(({ resource, message }) => [resource, message]));
+    let highestSchemaId = 0;
+    try {
+      if (leaders.settled.has(SCHEMAS_TOPIC)) highestSchemaId = await readHighestSchemaId(client);
+    } catch (error) {
+      if (!isClusterError(error)) throw error;
+      reasons.set(SCHEMAS_TOPIC, `cannot read its schema IDs: ${error.message}`);
+    }
     const ready = filterTopics(sealed, (_, name) => !reasons.has(name));
     for (const name of ready.keys()) {
       const counts = leaders.settled.get(name)!.map((each) => each.abortedTransactions);
       this.abortedTransactions.set(name, counts.reduce((sum, count) => sum + count, 0));
     }
-    const highestSchemaId = ready.has(SCHEMAS_TOPIC) ? await readHighestSchemaId(client) : 0;
     const promoted = await transition(client, ready, (name) => ({
       kind: "promote",
       endOffsets: leaders.settled.get(name)!.map(({ logEndOffset }) => logEndOffset),
       ...name === SCHEMAS_TOPIC && { highestSchemaId },
     }));
     this.rejected.push(...unknown, ...seal.findings, ...promoted.findings);
-    if (waiting.length > 0) this.options.onWait?.(waiting);
+    if (reasons.size > 0) {
+      this.options.onWait?.(findingsOf(sealed, (_, name) => reasons.get(name) ?? null));
+    }
     return findingsOf(
       filterTopics(new Map([...pending, ...promoted.topics]), isUnpromoted),
       (_, name) => `${reasons.get(name) ?? "its state changed concurrently"}; rerun the command`,

@@ -8,6 +8,7 @@ import {
   CLUSTER,
   filterTopics,
   type Finding,
+  findingsIfRetriable,
   findingsOf,
   laggingBrokers,
   type Leaders,
@@ -25,6 +26,7 @@ import { unmirroredTopics } from "./unmirrored.ts";
 import { clearUnverified, compareTopics, describeFailure } from "./verify.ts";
 
 const IDLE_MS = 3_000;
+const CONNECT_TIMEOUT_MS = 5_000;
 
 /** A seal that a concurrent run has not completed after this time is taken as abandoned. */
 const FOREIGN_SEAL_MS_MAX = 30_000;
@@ -54,6 +56,18 @@ function stateProblem({ state, reason, isForced }: MirrorTopic): string | null {
   return `the topic has failed (${reason}); delete it here, or promote it with --force`;
 }
 
+/** Missing credentials look like an outage, and must not cost the whole timeout while the clients are stopped. */
+async function unreachable(source: ClusterClient): Promise<Finding[]> {
+  try {
+    await source.withRetries(() => source.nodes(), CONNECT_TIMEOUT_MS);
+    return [];
+  } catch (error) {
+    if (!isClusterError(error)) throw error;
+    const remedy = "check --source-config, or use --force if the source is lost";
+    return [{ resource: "source", message: `${error.message}; ${remedy}` }];
+  }
+}
+
 function endsOf({ settled }: Leaders): Map<string, number[]> {
   return new Map([...settled].map(([name, all]) => [name, all.map((each) => each.logEndOffset)]));
 }
@@ -79,10 +93,13 @@ export class PlannedPromotion {
 
   /** Returns the blockers. */
   async run(selected: Topics): Promise<Finding[]> {
-    if (this.options.isDryRun) return await this.client.withRetries(() => this.findObstacles());
+    const { topics, isDryRun } = this.options;
+    if (topics !== null && !selected.values().some(isUnpromoted)) return [];
     // The final copy of an interrupted run is outdated if consumers have used the source since.
-    const rejected = await this.unseal(selected);
-    if (rejected.length > 0) return rejected;
+    const rejected = isDryRun ? [] : await this.unseal(selected);
+    const refusals = rejected.concat(await unreachable(this.source));
+    if (refusals.length > 0) return refusals;
+    if (isDryRun) return await this.client.withRetries(() => this.findObstacles());
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const obstacles = await this.waitUntilIdle();
       if (obstacles.length > 0 || this.pending.size === 0) return obstacles;
@@ -157,7 +174,7 @@ export class PlannedPromotion {
       const [earlier, running] = [this.ends, isIdleLongEnough];
       const isComplete = running?.();
       isIdleLongEnough = null;
-      let obstacles = await this.findObstacles();
+      let obstacles = await this.findObstacles().catch(findingsIfRetriable);
       const sealed = filterTopics(this.pending, isSealed);
       isAbandoned = sealed.size === 0 ? null : isAbandoned ?? timeout(client, FOREIGN_SEAL_MS_MAX);
       if (isAbandoned?.()) obstacles = obstacles.concat(await this.unseal(sealed));

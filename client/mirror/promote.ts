@@ -71,7 +71,8 @@ export async function promoteTopics(
   options: PromotionOptions,
 ): Promise<Promotion> {
   const { topics: selected, unknown } = await selectTopics(client, options.topics);
-  const refusals = [...unknown, ...findingsOf(selected, rolledBackProblem)];
+  const rolledBack = findingsOf(selected, rolledBackProblem);
+  const refusals = options.topics === null ? [] : [...unknown, ...rolledBack];
   if (options.isForced && options.topics === null && selected.size === 0) {
     refusals.push({ resource: CLUSTER, message: "this cluster has no mirror topics" });
   }
@@ -93,5 +94,6 @@ export async function promoteTopics(
     });
   }
   const warnings = forcedWarnings ?? planned!.warnings ?? await promotionWarnings(client, topics);
-  return { topics: summarize(topics, forced), blockers, warnings };
+  topics = filterTopics(topics, (topic) => rolledBackProblem(topic) === null);
+  return { topics: summarize(topics, forced), blockers, warnings: [...rolledBack, ...warnings] };
 }

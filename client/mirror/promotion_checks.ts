@@ -82,7 +82,9 @@ export async function missingFinalCopy(
   const findings = findingsOf(
     topics,
     ({ hasFinalMetadata }) =>
-      hasFinalMetadata ? null : "its configs and ACLs were not copied; see the controller's log",
+      hasFinalMetadata
+        ? null
+        : "its configs and ACLs are not copied yet; see `takhin mirror status`",
   );
   const revision = latestRevision(topics);
   const groups = brokers.flatMap(({ report }) => report?.groups ?? []);
@@ -92,7 +94,10 @@ export async function missingFinalCopy(
   if (isCopied) return findings;
   const cause = groups.find(({ problem }) => problem !== null)?.problem ??
     "a group coordinator has not finished";
-  return [...findings, { resource: CLUSTER, message: `group offsets were not copied: ${cause}` }];
+  return [...findings, {
+    resource: CLUSTER,
+    message: `group offsets are not copied yet: ${cause}`,
+  }];
 }
 
 function affects({ resourceType, resourceName, patternType }: AclBinding, topics: Topics): boolean {

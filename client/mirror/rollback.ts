@@ -1,4 +1,5 @@
 /** `mirror rollback`: returns promoted topics to the source (ADR 59). It can be rerun after an interruption at any point. */
+import { isSystemTopic } from "../../config/internal_topics.ts";
 import type { MirrorState } from "../../config/mirror/model.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { ProduceRequests } from "../producer/produce_requests.ts";
@@ -150,9 +151,27 @@ export async function rollBackTopics(
     refusals.push({ resource: CLUSTER, message: "no mirror topic has been promoted" });
   }
   if (refusals.length > 0) return summarize(selected, { blockers: refusals });
-  if (!options.execute || selected.values().some(({ state }) => state === "promoted")) {
+  const omitted = options.topics === null ? await localTopics(client, named) : [];
+  const result = await rollBack(client, source, selected, options.execute);
+  return { ...result, warnings: [...omitted, ...result.warnings] };
+}
+
+async function localTopics(client: ClusterClient, mirrored: Topics): Promise<Finding[]> {
+  const { topics } = await client.withRetries(() => client.metadata(null));
+  const message = "it is not a mirror topic, so it stays here; `takhin export` can copy it";
+  return topics.filter(({ name }) => !mirrored.has(name!) && !isSystemTopic(name!))
+    .map(({ name }) => ({ resource: name!, message }));
+}
+
+async function rollBack(
+  client: ClusterClient,
+  source: ClusterClient,
+  selected: Topics,
+  execute: boolean,
+): Promise<Rollback> {
+  if (!execute || selected.values().some(({ state }) => state === "promoted")) {
     const preview = await planRollback(client, source, selected);
-    if (!options.execute || preview.blockers.length > 0) return summarize(selected, preview);
+    if (!execute || preview.blockers.length > 0) return summarize(selected, preview);
   }
   const { topics, blockers } = await freeze(client, selected);
   if (blockers.length > 0) return summarize(topics, { blockers });

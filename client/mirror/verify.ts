@@ -87,7 +87,8 @@ async function compareOnce(
   const [ours, theirs] = [new LogReader(client, local), new LogReader(source, remote)];
   const comparisons = [...topics].flatMap(([name, topic]): Comparison[] => {
     const problem = topicProblem(topic, local.get(name), remote.get(name));
-    results.set(name, resultOf(name, problem));
+    const failure = topic.state === "failed" ? `the topic has failed: ${topic.reason}` : null;
+    results.set(name, resultOf(name, problem ?? failure));
     if (problem !== null) return [];
     return rangesOf(topic, local.get(name)!, remote.get(name)!).map((range) => ({
       ...range,

@@ -9,6 +9,7 @@ import { printError } from "../../format/output.ts";
 import { openMirrorSource, SOURCE_CONFIG_OPTIONS } from "./source_options.ts";
 
 const FINDINGS_SHOWN_MAX = 50;
+const KEEP_ALIVE_INTERVAL_MS = 60_000;
 
 export const TOPICS_USAGE = "(--topics NAME,... | --all-topics) [OPTION]...";
 
@@ -31,11 +32,24 @@ export function selectedTopics(args: Arguments): string[] | null {
   return names.length > 0 ? names : null;
 }
 
+/** The clock's timers do not keep the process alive, so it would exit while all its connections are down. */
+export async function withMirrorCluster<T>(
+  args: Arguments,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  const keepAlive = setInterval(() => {}, KEEP_ALIVE_INTERVAL_MS);
+  try {
+    return await withCluster(args, run);
+  } finally {
+    clearInterval(keepAlive);
+  }
+}
+
 export function withBothClusters<T>(
   args: Arguments,
   run: (client: ClusterClient, source: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  return withCluster(args, async (client) => {
+  return withMirrorCluster(args, async (client) => {
     const settings = await readMirrorSettings(client);
     if (settings === null) {
       throw new InputError(

@@ -3,7 +3,6 @@ import type { Finding } from "../../../client/mirror/cutover.ts";
 import { promoteTopics, type Promotion } from "../../../client/mirror/promote.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { type Command, ExitCode, PROGRAM } from "../../command.ts";
-import { withCluster } from "../../connection/connect.ts";
 import { NOTHING_CHANGED } from "../../dry_run.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { printJson, UNKNOWN } from "../../format/result.ts";
@@ -14,6 +13,7 @@ import {
   selectedTopics,
   TOPICS_USAGE,
   withBothClusters,
+  withMirrorCluster,
 } from "./cutover_options.ts";
 
 const TIMEOUT_SECONDS = 600;
@@ -78,7 +78,7 @@ export const mirrorPromote: Command = {
       onWait: progressPrinter(),
     };
     const result = isForced
-      ? await withCluster(args, (client) => promoteTopics(client, null, options))
+      ? await withMirrorCluster(args, (client) => promoteTopics(client, null, options))
       : await withBothClusters(args, (client, source) => promoteTopics(client, source, options));
     printFindings("Warning", result.warnings);
     printFindings(PROGRAM, result.blockers);

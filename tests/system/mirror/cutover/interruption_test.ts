@@ -1,4 +1,4 @@
-/** Kills `promote` and `rollback` at each request that changes something, or with `CUTOVER_EVERY_REQUEST=1` at all. */
+/** Kills `promote` and `rollback` at each request that changes something, or at every request if `CUTOVER_RUNS=all`. */
 import { assert, assertEquals } from "@std/assert";
 import { forEachConcurrently } from "../../../../client/mirror/logs/log_reader.ts";
 import {
@@ -15,7 +15,7 @@ import {
 import { MirrorPair } from "../../../support/mirror/mirror_pair.ts";
 import { addTopics } from "../../../support/topics.ts";
 
-const IS_EXHAUSTIVE = Deno.env.get("CUTOVER_EVERY_REQUEST") === "1";
+const IS_EXHAUSTIVE = Deno.env.get("CUTOVER_RUNS") === "all";
 const POINTS = IS_EXHAUSTIVE ? 150 : 5;
 const WRITES = ["IncrementalAlterConfigs", "Produce", "OffsetCommit"];
 
