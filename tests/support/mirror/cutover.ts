@@ -1,5 +1,5 @@
 /** Runs the cutover commands with clients whose requests a test can intercept. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import type { Finding } from "../../../client/mirror/cutover.ts";

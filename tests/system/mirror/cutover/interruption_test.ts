@@ -1,5 +1,5 @@
 /** Kills `promote` and `rollback` at each request that changes something, or at every request if `CUTOVER_RUNS=all`. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { forEachConcurrently } from "../../../../client/mirror/logs/log_reader.ts";
 import {
   commit,

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "../../../../lib/testing/assert.ts";
 import { createAcls } from "../../../../client/admin/acls.ts";
 import { createPartitions, deleteTopics } from "../../../../client/admin/topics.ts";
 import { changeMirrorTopics, readMirrorTopics } from "../../../../client/mirror/state.ts";

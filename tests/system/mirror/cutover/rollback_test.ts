@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "../../../../lib/testing/assert.ts";
 import { createAcls } from "../../../../client/admin/acls.ts";
 import { topicResource, writeConfigs } from "../../../../client/admin/configs.ts";
 import { committedOffsets } from "../../../../client/admin/group_offsets.ts";
