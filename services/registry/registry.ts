@@ -225,11 +225,8 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
       throw schemaTooLarge();
     }
     // A mirror topic rejects writes until its promotion. Serializers would retry a 5xx status.
-    if (error.errorName === "POLICY_VIOLATION") {
-      throw notPermitted(
-        `The registry is read-only: ${error.message} If _schemas is a mirror topic, change the source's ` +
-          'registry, or run "takhin mirror promote --topics _schemas".',
-      );
+    if (error.errorName === "POLICY_VIOLATION" && error.message.includes("mirror topic")) {
+      throw notPermitted(`The registry is read-only. ${error.message}`);
     }
     if (error.errorName === "REQUEST_TIMED_OUT") throw timedOut(error.message);
     throw storeFailed(`_schemas: ${error.message}`);

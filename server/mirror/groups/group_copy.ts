@@ -13,8 +13,8 @@ const INTERVAL_MS = 5_000;
 const DELAY_MS_MIN = 100;
 /** A promotion is waiting for the final copy. */
 const FINAL_DELAY_MS_MAX = 1_000;
-/** A round or two fail whenever a leader or a coordinator moves. */
-const FAILURES_BEFORE_REPORT = 3;
+/** Rounds fail briefly while the offsets topic is created, and whenever a leader or a coordinator moves. */
+const FAILURES_BEFORE_REPORT = 7;
 const SOURCE_RETRY_MS = 1_000;
 
 export class GroupCopy implements MirrorLoop {
@@ -88,7 +88,7 @@ export class GroupCopy implements MirrorLoop {
     this.schedule(this.isDue ? DELAY_MS_MIN : this.failures > 0 ? retryMs : INTERVAL_MS);
   }
 
-  private record({ problem, skipped, partitions, image }: CopyRound): void {
+  private record({ problem, skipped, partitions, image, isFinal }: CopyRound): void {
     if (problem === null) {
       for (const partition of partitions) this.copiedAt.set(partition, image.offset);
       this.skipped = skipped;
@@ -97,8 +97,8 @@ export class GroupCopy implements MirrorLoop {
       return;
     }
     this.skipped = new Map([...this.skipped, ...skipped]);
-    if (++this.failures < FAILURES_BEFORE_REPORT) return;
-    this.problem = problem;
-    this.warning.log({ problem });
+    const isPersistent = ++this.failures >= FAILURES_BEFORE_REPORT;
+    if (isPersistent || isFinal) this.problem = problem;
+    if (isPersistent) this.warning.log({ problem });
   }
 }
