@@ -20,6 +20,7 @@ import {
 import type { ClusterClient } from "../cluster.ts";
 import { listGroupBatches, readActiveGroups, requireGroup } from "./active_members.ts";
 import type { Tail, TailSummary } from "./copy_back/tail.ts";
+import { translateCommit } from "./copy_back/translate_commit.ts";
 import type { Finding } from "./cutover.ts";
 import { isClusterError } from "./logs/layout.ts";
 import { forEachConcurrently } from "./logs/log_reader.ts";
@@ -153,7 +154,7 @@ export async function planCommits(
 ): Promise<TranslatedOffset[]> {
   const nameOf = ({ topic, partition }: GroupOffset) => partitionName(topic, partition);
   const translated = offsets.filter((each) => tails.has(nameOf(each))).map((each) => (
-    { ...each, sourceOffset: tails.get(nameOf(each))!.translated.get(each.offset)! }
+    { ...each, ...translateCommit(each, tails.get(nameOf(each))!.translated) }
   ));
   const active = await source.withRetries(() => readActiveGroups(source));
   const commits = new Set<TranslatedOffset>();

@@ -9,6 +9,7 @@ import { historyProblem, isDeletionHarmless } from "./copy_back/history.ts";
 import { LIMIT_KEYS, requireAcceptable } from "./copy_back/source_limits.ts";
 import { SourceTail } from "./copy_back/source_tail.ts";
 import { CopyBackError, type PartitionSide, type Tail, walkTail } from "./copy_back/tail.ts";
+import { offsetsOf } from "./copy_back/translate_commit.ts";
 import {
   type Finding,
   findingsOf,
@@ -117,7 +118,7 @@ class Planner implements Findings {
   async survey(tail: Tail, committed: readonly GroupOffset[]): Promise<void> {
     this.checkDeletion(tail, committed);
     const copied = new SourceTail(tail);
-    const summary = await walkTail(tail, committed.map(({ offset }) => offset), async (chunk) => {
+    const summary = await walkTail(tail, committed.flatMap(offsetsOf), async (chunk) => {
       requireAcceptable(
         tail.source.configs,
         await copied.missingOf(chunk),

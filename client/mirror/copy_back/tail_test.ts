@@ -10,6 +10,7 @@ import {
 } from "../testing/model_log.ts";
 import { historyProblem } from "./history.ts";
 import { type PartitionSide, walkTail } from "./tail.ts";
+import { offsetsOf, translateCommit } from "./translate_commit.ts";
 
 const offsets = fc.nat(LOG_END);
 
@@ -52,6 +53,24 @@ Deno.test("a consumer at any translated offset receives the same records in the 
       },
     ),
   );
+});
+
+Deno.test("translateCommit() also shifts the positions in the metadata of a streams commit", async () => {
+  const entries = [0, 2, 4, 6].map((offset): Entry => ({
+    offset,
+    key: "k",
+    value: "v",
+    outcome: "committed",
+  }));
+  const metadataOf = (...ahead: number[]) =>
+    JSON.stringify({ streamTime: 1, order: { time: 1, ahead } });
+  const commit = { offset: 2, metadata: metadataOf(0, 3) };
+  const tail = { promotionOffset: 0, local: sideOf(entries) };
+  const { translated } = await walkTail(tail, offsetsOf(commit), async () => {});
+  assertEquals(translateCommit(commit, translated), {
+    sourceOffset: 1,
+    metadata: metadataOf(0, 2),
+  });
 });
 
 Deno.test("compaction prevents a rollback exactly if a deleted key would reappear in the source", async () => {
