@@ -40,6 +40,8 @@ export interface ConnectionOptions {
   readonly clock?: Clock;
   /** Defaults to `Deno.connect`. */
   readonly connect?: Connect;
+  /** Returns the array that a response is read into. Its decoded byte fields are views of that array. */
+  readonly allocate?: (size: number) => Uint8Array;
 }
 
 /**
@@ -251,7 +253,7 @@ export class ClientConnection {
             `${address} ${foreign ?? `sent an invalid response size: ${size} bytes`}`,
           );
         }
-        const frame = new Uint8Array(size);
+        const frame = this.options.allocate?.(size) ?? new Uint8Array(size);
         if (!await this.fill(frame)) break;
         responseCount++;
         this.deliver(frame);
@@ -275,7 +277,7 @@ export class ClientConnection {
   }
 
   private deliver(frame: Uint8Array): void {
-    const correlationId = new DataView(frame.buffer).getInt32(0);
+    const correlationId = new DataView(frame.buffer, frame.byteOffset).getInt32(0);
     const pending = this.pending.get(correlationId);
     if (pending === undefined) {
       throw new ConnectionError(`received a response with unknown correlation ID ${correlationId}`);

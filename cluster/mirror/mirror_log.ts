@@ -89,6 +89,8 @@ export function appendChunk(
     }
   } else log.appendAssigned(bytes);
   space?.recordAppend(log.unwrittenBytes - unwrittenBytes);
+  // Copied history would fill the tail cache, and evict the records of local producers.
+  logs.whenFlushed(() => log.segments.active.releaseTail());
   partition.traffic.recordAppend(recordCount, bytes.length);
 }
 

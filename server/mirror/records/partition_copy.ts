@@ -272,7 +272,7 @@ export class PartitionCopy {
       throw divergence(`the batches at offset ${local!.baseOffset} differ`);
     }
     this.flagUnverified(
-      `compaction removed offset ${logEndOffset - 1} before it could be compared`,
+      `offset ${logEndOffset - 1} could not be compared, because one log has a gap there`,
       accept,
     );
   }

@@ -79,7 +79,7 @@ copyTest(
       await pair.write(1, ...batches("c"));
     });
     await pair.caughtUp();
-    assertMatch(pair.topic.unverified!, /compaction removed offset 1/);
+    assertMatch(pair.topic.unverified!, /offset 1 could not be compared/);
   },
 );
 

@@ -131,6 +131,9 @@ for (let seed = 1; seed <= Number(Deno.env.get("MIRROR_GAPS_RUNS") ?? 1); seed++
         await node.start();
       }
       await pair.caughtUp();
+      // A power failure can leave a log that ends in a gap, and therefore has no batch to compare.
+      const { unverified: reason } = pair.topic;
+      if (reason !== null) await pair.change({ kind: "verified", reason });
       pair.assertIdentical();
     },
   );
