@@ -1,5 +1,5 @@
 /** Two in-process nodes on loopback ports: a source, and a cluster that can mirror it. */
-import { assertEquals } from "@std/assert";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type Run, run } from "../../../cli/testing/run.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import type { StartOptions } from "../../../server/start_broker.ts";

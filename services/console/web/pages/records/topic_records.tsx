@@ -88,6 +88,26 @@ interface TopicRecordsProps {
   readonly details?: TopicDetails;
 }
 
+interface ProduceButtonProps {
+  readonly disabledReason: string | undefined;
+  readonly onClick: () => void;
+}
+
+function ProduceButton({ disabledReason, onClick }: ProduceButtonProps) {
+  const text = useRecordsText();
+  return (
+    <Button
+      kind="primary"
+      icon="write"
+      disabled={disabledReason !== undefined}
+      title={disabledReason}
+      onClick={onClick}
+    >
+      {text.produce}
+    </Button>
+  );
+}
+
 export function TopicRecords({ topic, details }: TopicRecordsProps) {
   const text = useRecordsText();
   const canWrite = useHasRole("write");
@@ -99,15 +119,10 @@ export function TopicRecords({ topic, details }: TopicRecordsProps) {
   const selection = useSelection(items);
   const { selected } = selection;
   const produceButton = canWrite && (
-    <Button
-      kind="primary"
-      icon="write"
-      disabled={readOnlyReason !== undefined}
-      title={readOnlyReason}
+    <ProduceButton
+      disabledReason={readOnlyReason}
       onClick={() => setDraft({})}
-    >
-      {text.produce}
-    </Button>
+    />
   );
   const onProduced = () => {
     setDraft(null);

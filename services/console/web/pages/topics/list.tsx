@@ -261,7 +261,6 @@ export function TopicList() {
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const { list, q, sort, internal, health } = useTopics();
-  const isFiltered = q !== "" || health !== undefined;
   const columns = useColumns(list.items);
   const close = () => setOpenDialog(null);
   const changed = () => {
@@ -309,7 +308,7 @@ export function TopicList() {
         onOpen={({ name }) => navigate(linkTo(["topics", name]))}
         selected={canChange ? selected : undefined}
         onSelect={canChange ? setSelected : undefined}
-        empty={isFiltered
+        empty={q !== "" || health !== undefined
           ? <EmptyState icon="topics" title={text.noMatch} />
           : (
             <EmptyState icon="topics" title={text.empty} actions={create}>
