@@ -180,6 +180,11 @@ export class Network {
     this.blockedLinks.add(`${from} ${to} ${port ?? "*"}`);
   }
 
+  /** Undoes a `block` without a port. */
+  unblock(from: number, to: number): void {
+    this.blockedLinks.delete(`${from} ${to} *`);
+  }
+
   heal(): void {
     this.blockedLinks.clear();
     this.isolated.clear();
