@@ -26,6 +26,8 @@ const LINGER_MS_PER_PARTITION = 0.02;
 /** How often the end of a partition that is not being fetched is read. */
 const WATCH_INTERVAL_MS = 2000;
 const IDLE_ENTRIES_PER_STEP = 32;
+/** The client's own requests, which can outlast a round, have smaller responses. */
+const REUSED_BYTES_MIN = 256 * 1024;
 
 /** The last version that identifies topics by name. */
 const TOPIC_NAMES_VERSION_MAX = 12;
@@ -60,6 +62,9 @@ export class SourceFetcher {
   private readonly session = new SourceSession();
   private woken = Promise.withResolvers<void>();
   private watchAtMs = 0;
+  private buffer = new Uint8Array(0);
+  /** Whether no response uses `buffer`. */
+  private isBufferFree = true;
 
   constructor(
     private readonly context: CopyContext,
@@ -69,6 +74,7 @@ export class SourceFetcher {
     const { connect = Deno.connect } = context.environment;
     let connections = 0;
     this.client = context.openSource({
+      allocate: (size) => this.allocate(size),
       connect: (options) =>
         options.hostname === node.host && options.port === node.port && ++connections > 1
           ? Promise.reject(new ConnectionError("the connection was lost"))
@@ -95,11 +101,23 @@ export class SourceFetcher {
     this.woken.resolve();
   }
 
+  /** A new buffer for each response would cost more CPU than the copy itself, in page faults and collections. */
+  private allocate(size: number): Uint8Array {
+    const bytesMax = 2 * this.owner.responseBytesMax;
+    if (!this.isBufferFree || size < REUSED_BYTES_MIN || size > bytesMax) {
+      return new Uint8Array(size);
+    }
+    if (size > this.buffer.length) this.buffer = new Uint8Array(Math.min(2 * size, bytesMax));
+    this.isBufferFree = false;
+    return this.buffer.subarray(0, size);
+  }
+
   private async run(): Promise<void> {
     try {
       while (!this.isClosed && this.copies.size > 0) {
         this.woken = Promise.withResolvers();
         const delayMs = await this.round();
+        this.isBufferFree = true;
         if (delayMs > 0) await awaitWithTimeout(this.context.clock, delayMs, this.woken.promise);
       }
     } catch (error) {
