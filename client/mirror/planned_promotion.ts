@@ -40,7 +40,7 @@ export interface PromotionOptions {
   readonly timeoutMs: number;
   readonly isForced?: boolean;
   readonly isDryRun?: boolean;
-  /** How long the ends of the source must not move (default: 3,000). */
+  /** How long the ends of the source must not move; 0 skips the idle period (default: 3,000). */
   readonly idleMs?: number;
   /** Called with the current obstacles while the promotion waits. */
   readonly onWait?: (obstacles: readonly Finding[]) => void;
@@ -79,6 +79,8 @@ export class PlannedPromotion {
   private pending: Topics = new Map();
   /** The end offsets at which the mirror last equaled the source. */
   private ends = new Map<string, number[]>();
+  /** By topic, a monotonic time after which each of its leaders has sent a successful fetch. */
+  private readonly fetchedAtMs = new Map<string, number>();
   /** Set once waiting cannot help. */
   private isRefused = false;
   private readonly isTimedOut: () => boolean;
@@ -133,7 +135,12 @@ export class PlannedPromotion {
     if (refusals.length > 0) return this.refuse(refusals);
     const missing = options.topics === null ? await unmirroredTopics(client, source, topics) : [];
     if (pending.size === 0) return missing;
+    const readAtMs = client.clock.monotonic();
     const leaders = await readLeaders(client, pending);
+    for (const [name, reports] of leaders.settled) {
+      const ageMs = reports.reduce((most, each) => Math.max(most, each.sourceAgeMs ?? Infinity), 0);
+      this.fetchedAtMs.set(name, readAtMs - ageMs);
+    }
     const obstacles = [
       ...missing,
       ...laggingBrokers(leaders.brokers, pending),
@@ -166,27 +173,41 @@ export class PlannedPromotion {
     );
   }
 
+  /** A leader whose connection hangs would not notice that the source lost its tail and grew to the same end. */
+  private notFetchedSince(sinceMs: number): Finding[] {
+    const message = "its leader has no recent response from the source; see `takhin mirror status`";
+    return findingsOf(
+      this.pending,
+      (_, name) => this.fetchedAtMs.get(name)! >= sinceMs ? null : message,
+    );
+  }
+
   private waitUntilIdle(): Promise<Finding[]> {
-    const { client } = this;
-    let isIdleLongEnough: (() => boolean) | null = null;
+    const { client, client: { clock }, options: { idleMs = IDLE_MS, onWait } } = this;
+    let idleSinceMs: number | null = null;
     let isAbandoned: (() => boolean) | null = null;
+    /** An idle period that has started may complete, so that a short timeout can succeed. */
+    let mayTimeOut = true;
     const check = async (): Promise<Finding[]> => {
-      const [earlier, running] = [this.ends, isIdleLongEnough];
-      const isComplete = running?.();
-      isIdleLongEnough = null;
+      const [earlier, startMs] = [this.ends, clock.monotonic()];
+      mayTimeOut = true;
       let obstacles = await this.findObstacles().catch(findingsIfRetriable);
       const sealed = filterTopics(this.pending, isSealed);
       isAbandoned = sealed.size === 0 ? null : isAbandoned ?? timeout(client, FOREIGN_SEAL_MS_MAX);
       if (isAbandoned?.()) obstacles = obstacles.concat(await this.unseal(sealed));
       obstacles = obstacles.concat(findingsOf(sealed, () => "another promotion is in progress"));
-      if (obstacles.length === 0 && running !== null) obstacles = this.movedSince(earlier);
-      if (obstacles.length > 0 && !this.isRefused) this.options.onWait?.(obstacles);
-      if (obstacles.length > 0 || this.pending.size === 0 || isComplete) return obstacles;
-      isIdleLongEnough = running ?? timeout(client, this.options.idleMs ?? IDLE_MS);
-      return [{ resource: CLUSTER, message: "the source has not been idle for long enough" }];
+      if (obstacles.length === 0 && idleSinceMs !== null) obstacles = this.movedSince(earlier);
+      if (obstacles.length > 0) idleSinceMs = null;
+      else if (this.pending.size > 0 && idleMs > 0) {
+        idleSinceMs ??= clock.monotonic();
+        mayTimeOut = startMs - idleSinceMs >= idleMs;
+        if (!mayTimeOut) return [{ resource: "source", message: "it has only just become idle" }];
+        obstacles = this.notFetchedSince(idleSinceMs);
+      }
+      if (obstacles.length > 0 && !this.isRefused) onWait?.(obstacles);
+      return obstacles;
     };
-    // An idle period that has started may complete, so that a short timeout can succeed.
-    return poll(client, () => this.isRefused || (!isIdleLongEnough && this.isTimedOut()), check);
+    return poll(client, () => this.isRefused || (mayTimeOut && this.isTimedOut()), check);
   }
 
   /** Returns the blockers, or null after a concurrent change. */

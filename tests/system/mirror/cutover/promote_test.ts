@@ -106,6 +106,16 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
     }
   },
 
+  async "a leader without a recent response from the source blocks it"(pair, topic) {
+    using sides = intercept(pair, async (apiName, send) => {
+      const response = await send();
+      if (apiName !== "DescribeConfigs") return response;
+      return JSON.parse(JSON.stringify(response).replace(/sourceAgeMs\\":/g, "$&99999"));
+    });
+    const { blockers } = await promote(sides, [topic], { idleMs: 1, timeoutMs: 0 });
+    assertFinding(blockers, "no recent response from the source");
+  },
+
   async "concurrent runs all succeed, and warn about a DENY that fenced the source"(pair, topic) {
     await createAcls(pair.source.client, [{
       resourceType: ResourceType.TOPIC,
