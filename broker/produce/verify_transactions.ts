@@ -113,7 +113,9 @@ function startVerification(
     return { guard: partition.beginVerification(new BatchView(records), bumpsEpoch(support)) };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    return { rejection: codeOf(error), message: null };
+    // Only the message says why a mirror topic rejects the producer.
+    const message = error.errorName === "POLICY_VIOLATION" ? error.detail : null;
+    return { rejection: codeOf(error), message };
   }
 }
 
