@@ -1,18 +1,10 @@
 /** Loads and runs the mirror while the cluster has one. Other nodes load only this file. */
-import type { Services } from "../broker/dispatch/services.ts";
-import type { ClusterClient } from "../client/cluster.ts";
 import type { ImageChanges } from "../cluster/image/apply.ts";
 import { mirrorSettingsOf } from "../cluster/image/mirror_topics.ts";
 import type { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import type { MirrorReport } from "../protocol/mirror_report.ts";
-import type { Environment } from "./environment.ts";
+import type { MirrorNode } from "./mirror/context.ts";
 import type { NodeMirror } from "./mirror/node_mirror.ts";
-
-export interface MirrorNode {
-  readonly services: Services;
-  readonly environment: Environment;
-  readonly serviceHost: { internalClient(clientId: string): ClusterClient };
-}
 
 let LoadedMirror: typeof NodeMirror | null = null;
 

@@ -9,6 +9,12 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { MirrorReport } from "../../protocol/mirror_report.ts";
 import type { Environment } from "../environment.ts";
 
+export interface MirrorNode {
+  readonly services: Services;
+  readonly environment: Environment;
+  readonly serviceHost: { internalClient(clientId: string): ClusterClient };
+}
+
 export interface MirrorContext {
   readonly services: Services;
   readonly environment: Environment;

@@ -1,4 +1,4 @@
-/** Gaps and log start offsets. */
+/** Gaps and log start offsets. MIRROR_GAPS_RUNS sets the number of random histories. */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { BatchView, emptyBatch } from "../../../../protocol/records/batch.ts";
 import { batchOf } from "../../../support/wire_records.ts";
