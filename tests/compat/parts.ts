@@ -2,6 +2,7 @@
 import { disaster } from "./disaster/drill.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
+import { mirror } from "./mirror/mod.ts";
 import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
 import { compaction } from "./parts/compaction.ts";
@@ -193,6 +194,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 15, full: 240 },
     protects: ["client/versions/"],
+  },
+  mirror: {
+    run: mirror,
+    lane: "parallel",
+    seconds: { small: 20, full: 360 },
+    protects: ["client/mirror/", "server/mirror/", "docs/start/migrate-from-kafka.md"],
   },
   executable: {
     run: executable,
