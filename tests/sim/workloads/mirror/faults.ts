@@ -27,6 +27,13 @@ const NODE_FAULTS: readonly NodeFault[] = [
     await victim.start();
     await awaitResolved(pair.sim, () => site.healthProblem());
   },
+  async function killAtDiskWrite(pair, _site, victim) {
+    await victim.killAtDiskWrite(pair.sim.between(0, 10), hold(pair));
+    await victim.start();
+  },
+  function slowDisk(pair, _site, victim) {
+    return victim.slowDisk(hold(pair));
+  },
   async function killAll(pair, site) {
     for (const machine of site.machines) pair.crash(machine);
     await hold(pair);

@@ -3,6 +3,7 @@ import { loadMirrorRules } from "../../../../broker/configs/mirror_configs.ts";
 import { rollBackTopics } from "../../../../client/mirror/rollback.ts";
 import { writeMirrorSettings } from "../../../../client/mirror/state.ts";
 import { loadMirror } from "../../../../server/mirror_host.ts";
+import { allOf } from "../../core/overrides.ts";
 import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
 import {
   awaitCopiedOrReported,
@@ -31,6 +32,9 @@ import { COMPACTED, PLAIN, TOPICS, TRANSACTIONAL } from "./source_topics.ts";
 import type { Writer } from "./writer.ts";
 
 const HISTORY_MS_MAX = 400_000;
+
+/** This is close to the load, so the mirror catches up in many small fetches. */
+const THROTTLE_BYTES_PER_SECOND = 1500;
 
 /** See docs/internals/mirror-simulation.md. */
 export type MirrorScenario =
@@ -81,7 +85,7 @@ async function startMirror(pair: Pair): Promise<void> {
     include: null,
     exclude: null,
     copiesAcls: true,
-    throttleBytesPerSecond: null,
+    throttleBytesPerSecond: pair.sim.chance(25) ? THROTTLE_BYTES_PER_SECOND : null,
   };
   await awaitResolved(pair.sim, () =>
     new CommandRun(pair, "start", async (client) => {
@@ -230,9 +234,11 @@ export async function simulateMirror(
   const sim = new Simulation(seed, counts);
   const pair = new Pair(sim);
   const replay = `MIRROR_SEED=${seed} MIRROR_RUNS=1 (${scenario})`;
+  const undo = allOf(pair.source.compactsOnlyIfHealthy(), pair.mirror.compactsOnlyIfHealthy())();
   try {
     return await runHistory(sim, replay, runScenario(pair, scenario), HISTORY_MS_MAX);
   } finally {
+    undo();
     for (const machine of [...pair.source.machines, ...pair.mirror.machines]) {
       machine.crash("killed");
     }

@@ -32,6 +32,7 @@ export class Pair implements LedgerListener {
 
   constructor(readonly sim: Simulation) {
     this.network = new Network(sim);
+    this.network.latencyMsMax = sim.pick([1, 3, 3, 10]);
     this.source = new Site("source", this.network, SOURCE_IDS, {
       "cluster.id": SOURCE_CLUSTER_ID,
       "log.initial.task.delay.ms": "3600000",

@@ -22,6 +22,9 @@ const TRANSACTION_KEY_TYPE = 1;
 const TRANSACTION_TIMEOUT_MS = 5000;
 const PRODUCE_TIMEOUT_MS = 500;
 
+/** A coordinator that has lost its log may never complete the previous transaction. */
+const INIT_ATTEMPTS_MAX = 30;
+
 const encoder = new TextEncoder();
 
 export interface Acknowledgment extends TopicPartition {
@@ -63,6 +66,7 @@ export class Writer {
   async write(partitions = this.site.partitionsOf(this.options.topics)): Promise<boolean> {
     if (partitions.length === 0) return false;
     await this.init();
+    if (this.identity === null) return false;
     const isWritten = this.transactionalId === null
       ? await this.produce(this.site.sim.pick(partitions))
       : await this.transact(partitions);
@@ -73,7 +77,7 @@ export class Writer {
   /** Acquires a producer ID, unless it has a usable one. That aborts an open transaction. */
   async init(): Promise<void> {
     const { client, transactionalId } = this;
-    while (this.identity === null) {
+    for (let attempt = 0; this.identity === null && attempt < INIT_ATTEMPTS_MAX; attempt++) {
       const [response] = await client.send(await this.coordinator(), InitProducerId, 4, [
         { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
       ]);
