@@ -9,6 +9,7 @@ import { consolePart } from "./http/console.ts";
 import { isolation } from "./http/isolation.ts";
 import { schemas } from "./http/schemas.ts";
 import { microResults } from "./micro.ts";
+import { mirror } from "./mirror/mirror.ts";
 import { overloadResults } from "./overload/overload.ts";
 import { cluster } from "./parts/cluster.ts";
 import { codecs } from "./parts/codecs.ts";
@@ -131,6 +132,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
   streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
+  mirror: part("mirroring compared with MirrorMaker 2; 5,000 partitions", mirror, "extra"),
   client: standalone(
     "takhin/client compared with other JavaScript clients",
     clientResults,

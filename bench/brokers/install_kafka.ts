@@ -3,7 +3,11 @@
  * compat`, or by downloading the same versions with Maven.
  */
 import { joinPath } from "../../lib/fs/files.ts";
-import { installJars, KAFKA_JARS } from "../../tests/support/processes/kafka.ts";
+import {
+  installJars,
+  KAFKA_JARS,
+  PREVIOUS_KAFKA_VERSION,
+} from "../../tests/support/processes/kafka.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { Kafka } from "./kafka.ts";
 
@@ -37,8 +41,23 @@ export async function requireDebezium(): Promise<string> {
   return PLUGIN_PATH;
 }
 
-async function installIfMissing(name: string, pomFile: string, directory: string): Promise<void> {
+/** Installs MirrorMaker 2 if necessary, with a worker of the release that runs Kafka Connect in the tests. */
+export async function requireMirrorMaker(): Promise<{ kafka: Kafka; pluginPath: string }> {
+  const directory = joinPath(PROJECT, `.cache/bench/mirror-maker-${PREVIOUS_KAFKA_VERSION}`);
+  const [jars, pluginPath] = ["libs", "plugins"].map((name) => joinPath(directory, name));
+  const version = `-Dkafka.version=${PREVIOUS_KAFKA_VERSION}`;
+  await installIfMissing("MirrorMaker 2", "mirror_maker.xml", `${pluginPath}/mirror`, version);
+  await installIfMissing("Kafka Connect", "kafka_release.xml", jars, version);
+  return { kafka: new Kafka(jars), pluginPath };
+}
+
+async function installIfMissing(
+  name: string,
+  pomFile: string,
+  directory: string,
+  ...options: string[]
+): Promise<void> {
   if (await containsJars(directory)) return;
   console.log(`installing ${name} …`);
-  await installJars(pomFile, directory);
+  await installJars(pomFile, directory, ...options);
 }

@@ -4,6 +4,7 @@ import { waitFor } from "../../lib/testing/wait.ts";
 import { ConnectApi } from "../../tests/support/connect/connect_api.ts";
 import { freePort } from "../../tests/support/processes/ports.ts";
 import { RunningProgram } from "../../tests/support/processes/running_program.ts";
+import type { Broker } from "../brokers/broker.ts";
 import { requireDebezium } from "../brokers/install_kafka.ts";
 import { cpuSeconds, hasArgument, ownCpuSeconds, processTree } from "../brokers/process_usage.ts";
 import type { HttpNode } from "../http/http_node.ts";
@@ -34,8 +35,17 @@ export function takhinRuntime({ url, broker: { name, pid } }: HttpNode): Runtime
 
 /** Starts a worker that uses the node as its broker. */
 export async function startDebezium(
-  { kafka, directory }: PartContext,
+  context: PartContext,
   { broker }: HttpNode,
+): Promise<Runtime & AsyncDisposable> {
+  return await startWorker(context, broker, DEBEZIUM, await requireDebezium());
+}
+
+export async function startWorker(
+  { kafka, directory }: PartContext,
+  broker: Broker,
+  name: string,
+  pluginPath: string,
 ): Promise<Runtime & AsyncDisposable> {
   const url = `http://127.0.0.1:${freePort()}`;
   const internalTopics = ["config", "offset", "status"].flatMap((kind) => [
@@ -48,7 +58,7 @@ export async function startDebezium(
     "group.id": "connect",
     "key.converter": "org.apache.kafka.connect.json.JsonConverter",
     "value.converter": "org.apache.kafka.connect.json.JsonConverter",
-    "plugin.path": await requireDebezium(),
+    "plugin.path": pluginPath,
     "plugin.discovery": "service_load",
     ...Object.fromEntries(internalTopics),
   });
@@ -58,7 +68,7 @@ export async function startDebezium(
   addEventListener("unload", kill);
   process.exited.then(() => removeEventListener("unload", kill));
   const runtime = {
-    name: DEBEZIUM,
+    name,
     api: new ConnectApi(url),
     cpuSeconds: () => cpuSeconds(process.pid),
     workerPids: () => [process.pid],
