@@ -8,6 +8,7 @@ import { decompressBatch } from "../../../protocol/records/read.ts";
 export type Kind =
   | "static secret"
   | "dynamic secret"
+  | "mirror secret"
   | "credential"
   | "connector secret"
   | "provided secret"

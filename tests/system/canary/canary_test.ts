@@ -18,7 +18,8 @@ import * as workload from "./workload.ts";
  */
 const ALLOWED: Readonly<Record<Kind, readonly RegExp[]>> = {
   "static secret": [/^input/],
-  "dynamic secret": [/^input/, /^disk: data\/__cluster_metadata/],
+  "dynamic secret": [/^input/, /^command: dump-log/, /^disk: data\/__cluster_metadata/],
+  "mirror secret": [/^input/, /^disk: data\/__cluster_metadata/],
   "credential": [/^input/, /^command: api-key create/],
   "connector secret": [
     /^input/,
@@ -89,6 +90,7 @@ async function useFeatures(site: Site): Promise<string[]> {
       workload.runTopology(site, topic),
     ]),
   ]);
+  await workload.setMirrorCredentials(site);
   return connectors;
 }
 

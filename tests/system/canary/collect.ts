@@ -66,6 +66,11 @@ export async function runCommands(site: Site): Promise<void> {
   await site.command("config", "show", "--json", config);
   await site.clientCommand("api-key", "list");
   await site.clientCommand("user", "list");
+  await site.command(
+    "dump-log",
+    directory.join(`data/__cluster_metadata-0/${"0".repeat(20)}.log`),
+    "--records",
+  );
   const snapshot = directory.join("snapshot");
   await site.clientCommand("snapshot", "create", "--all-topics", "--to", snapshot, config);
   collectFiles(site, "snapshot", "snapshot");

@@ -1,4 +1,7 @@
 /** Creates credentials, dynamic configs and records, and copies the records with queues and streams. */
+import { encodeCredentials } from "../../../client/mirror/source_credentials.ts";
+import { writeMirrorSettings } from "../../../client/mirror/state.ts";
+import { MIRROR_SETTINGS } from "../../../cluster/testing/mirror_controller.ts";
 import { ROLES } from "../../../config/api_keys.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { CreateDelegationToken } from "../../../protocol/messages/38_create_delegation_token.ts";
@@ -76,6 +79,18 @@ export async function setDynamicSecrets(site: Site): Promise<void> {
     });
     assertEquals(result.errorCode === 0, isValid, `${name}: ${result.errorMessage}`);
     site.record("kafka", "IncrementalAlterConfigs", JSON.stringify(result));
+  }
+}
+
+/** The credentials span several config values. They are malformed at first, so that their parser fails. */
+export async function setMirrorCredentials(site: Site): Promise<void> {
+  const plant = (label: string) => site.canaries.plant("mirror secret", label);
+  const settings = { ...MIRROR_SETTINGS, source: site.external };
+  const password = plant("first value").padEnd(10_000) + plant("second value");
+  const valid = encodeCredentials({ sasl: { mechanism: "PLAIN", user: "mirror", password } });
+  for (const credentials of [plant("malformed"), valid]) {
+    site.record("input", "mirror credentials", credentials);
+    await writeMirrorSettings(site.client, settings, credentials);
   }
 }
 
