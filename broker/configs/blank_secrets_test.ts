@@ -46,6 +46,7 @@ const CHECKS: Readonly<Record<string, Check | null>> = {
   "ssl.truststore.certificates": (configs) =>
     assertRejects(() => readClientTls(sourceOf(configs)), ConfigError, "empty"),
   "delegation.token.secret.key": (configs) => assertEquals(tokenSecret(configOf(configs)), null),
+  "takhin.mirror.credentials": (configs) => assertThrows(() => configOf(configs), ConfigError),
   "takhin.encryption.keys": (configs) => assert(!hasEncryptionKeys(configOf(configs))),
   "initial.users"(configs, blank) {
     assertEquals(parseInitialUsers(configOf(configs).string("initial.users")).size, 0);
