@@ -13,6 +13,7 @@ import { HTTP_PROXY_CONFIGS } from "../../config/broker/http_proxies.ts";
 import { LOG_CONFIGS } from "../../config/broker/log.ts";
 import { LOG_DIR_CONFIGS } from "../../config/broker/log_dirs.ts";
 import { METADATA_CONFIGS } from "../../config/broker/metadata.ts";
+import { MIRROR_CONFIGS } from "../../config/broker/mirror.ts";
 import { NETWORK_CONFIGS } from "../../config/broker/network.ts";
 import { NODE_CONFIGS } from "../../config/broker/node.ts";
 import { QUORUM_CONFIGS } from "../../config/broker/quorum.ts";
@@ -55,6 +56,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
     pattern: /^log\.local\./,
   },
   { title: "Replication", declarations: [REPLICATION_CONFIGS, REPLICATION_THROTTLE_CONFIGS] },
+  { title: "Mirroring", declarations: [MIRROR_CONFIGS] },
   { title: "Metadata quorum", declarations: [QUORUM_CONFIGS, METADATA_CONFIGS] },
   { title: "Consumer groups", declarations: [GROUP_CLASSIC_CONFIGS, GROUP_CONSUMER_CONFIGS] },
   { title: "Share groups", declarations: [GROUP_SHARE_CONFIGS] },
