@@ -39,15 +39,7 @@ export class NodeControl {
   private readonly periodicWork: PeriodicWork;
 
   constructor(options: NodeControlOptions) {
-    const {
-      config,
-      directories,
-      environment,
-      metadata,
-      peers,
-      handleLocally,
-      onUnreported,
-    } = options;
+    const { config, directories, environment, metadata, peers, handleLocally } = options;
     const { nodeId, clusterId, logDirectories } = directories;
     const { clock, random, areas } = environment;
     const logger = areas.of("controller");
@@ -65,7 +57,7 @@ export class NodeControl {
       clusterId,
       clock,
       logger,
-      onUnreported,
+      onUnreported: options.onUnreported,
       onFatal: options.onFatal,
       controller: this.channel,
       activeController: () => raft.leaderAndEpoch.leaderId,
