@@ -5,6 +5,7 @@
  */
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import { isPreMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import { type OffsetAndMetadata, partitionName } from "../admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
@@ -276,6 +277,8 @@ export class TransactionalProducer {
     try {
       let { identity } = this;
       if (this.isOpen) identity = await requests.endTransaction(identity, false);
+      // EndTxn can bump the epoch, but only InitProducerId replaces the producer ID.
+      if (isPreMirrorProducerError(this.failure?.cause)) identity.isInvalid = true;
       // A new epoch resets the sequence numbers, and fences a batch that is still on its way.
       if (identity.isInvalid) identity = await this.bumpEpoch(identity);
       this.reset(identity);
