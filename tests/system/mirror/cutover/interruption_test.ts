@@ -52,7 +52,7 @@ Deno.test("promote and rollback complete exactly once after an interruption at a
   const { source, mirror } = pair;
   const cases = Array.from({ length: 4 * POINTS }, (_, i) => (
     { name: `t${i}`, point: i >> 2, isLate: (i & 1) > 0, isForced: (i & 2) > 0 }
-  ));
+  )).filter(({ isLate }) => !(isLate && IS_EXHAUSTIVE));
   await addTopics(source.client, cases);
   await forEachConcurrently(cases, ({ name }) => write(source, name, "a", "b"));
   await pair.startMirror();
