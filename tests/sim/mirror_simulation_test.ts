@@ -25,6 +25,7 @@ const EXPECTED_EVENTS = [
       "source changed after the seal",
       "topic failed",
       "topic unverified",
+      "topic verified",
       "transaction aborted by force",
     ]
     : [],

@@ -29,6 +29,7 @@ import {
 import { awaitResolved, type Site } from "./site.ts";
 import { SOURCE_LOSSES, type SourceLoss } from "./source_losses.ts";
 import { COMPACTED, PLAIN, TOPICS, TRANSACTIONAL } from "./source_topics.ts";
+import { verifyUnderLoad } from "./verification.ts";
 import type { Writer } from "./writer.ts";
 
 const HISTORY_MS_MAX = 400_000;
@@ -106,6 +107,7 @@ async function copyUnderFaults(pair: Pair): Promise<void> {
   await Promise.all([
     repeat(3, () => injectNodeFault(pair, source)),
     repeat(3, () => injectNodeFault(pair, mirror)),
+    repeat(2, () => verifyUnderLoad(pair)),
     repeat(4, () => sim.chance(25) ? sourceTopics.addPartition() : sourceTopics.deleteRecords()),
   ]);
   await awaitResolved(sim, () => {
@@ -140,7 +142,7 @@ async function outlastRetention(pair: Pair): Promise<void> {
     }
   });
   await sim.sleep(sim.between(0, sim.pick([100, 600])));
-  await injectNodeFault(pair, mirror);
+  await Promise.all([injectNodeFault(pair, mirror), verifyUnderLoad(pair)]);
 }
 
 /** Ends the source's load as the scenario requires. Returns the topics that were promoted without force. */

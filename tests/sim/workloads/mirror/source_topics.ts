@@ -21,9 +21,12 @@ const UNCLEAN_ELECTION = 1;
 
 export class SourceTopics {
   private readonly admin: AdminClient;
+  /** Whether `delete.retention.ms` is shorter than a history. */
+  readonly removesTombstones: boolean;
 
   constructor(private readonly site: Site) {
     this.admin = new AdminClient(site.createClient());
+    this.removesTombstones = site.sim.chance(60);
   }
 
   async create(name: string): Promise<void> {
@@ -34,7 +37,7 @@ export class SourceTopics {
       ...name === COMPACTED && {
         "cleanup.policy": "compact",
         "min.cleanable.dirty.ratio": "0.01",
-        "delete.retention.ms": sim.pick(["1000", "4000", "86400000"]),
+        "delete.retention.ms": this.removesTombstones ? sim.pick(["1000", "4000"]) : "86400000",
       },
     }).map(([name, value]) => ({ name, value }));
     const numPartitions = name === TRANSACTIONAL ? 2 : 1;
