@@ -27,8 +27,10 @@ const NODE_FAULTS: readonly NodeFault[] = [
     await victim.start();
     await awaitResolved(pair.sim, () => site.healthProblem());
   },
-  async function killAtDiskWrite(pair, _site, victim) {
-    await victim.killAtDiskWrite(pair.sim.between(0, 10), hold(pair));
+  async function killAtDiskWrite(pair, site, victim) {
+    // The ledger cannot read a node during a write, and must see the source's commits before the mirror's.
+    if (site === pair.source) pair.crash(victim);
+    else await victim.killAtDiskWrite(pair.sim.between(0, 10), hold(pair));
     await victim.start();
   },
   function slowDisk(pair, _site, victim) {
