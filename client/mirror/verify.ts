@@ -34,6 +34,8 @@ interface Comparison extends ComparedRange {
   readonly partition: number;
   /** The mirror's last stable offset within the range, or null if neither topic is compacted. */
   readonly compactedTo: number | null;
+  /** Whether the source ends with the range and has no open transaction, so the range has every marker. */
+  readonly hasAllMarkers: boolean;
   /** The result if the common range is equal. */
   readonly afterRange: Difference | null;
 }
@@ -53,7 +55,8 @@ function rangesOf(topic: MirrorTopic, local: DescribedLogs, remote: DescribedLog
     const afterRange = to === end || topic.isForced
       ? null
       : { offset: to, reason: `the source ends here, but the mirror continues to offset ${end}` };
-    return { partition, from, to, compactedTo, afterRange };
+    const hasAllMarkers = theirs.end === to && theirs.stable === to;
+    return { partition, from, to, compactedTo, hasAllMarkers, afterRange };
   });
 }
 
@@ -69,9 +72,17 @@ function topicProblem(topic: MirrorTopic, local?: DescribedLogs, remote?: Descri
 }
 
 /** Open transactions have no committed values yet, and one whose marker was missed must not pass. */
-async function compareCompacted(each: Comparison): Promise<Difference | null> {
-  return await compareKeys({ ...each, to: each.compactedTo! }) ??
-    await compareBatches({ ...each, from: each.compactedTo! });
+async function compareCompacted(
+  each: Comparison,
+): Promise<Pick<VerifiedTopic, "offset" | "reason"> | null> {
+  const committed = await compareKeys({ ...each, to: each.compactedTo! });
+  if (committed !== null) return committed;
+  const open = await compareBatches({ ...each, from: each.compactedTo! });
+  if (open === null || each.hasAllMarkers) return open;
+  // The source may have compacted these records after a marker that the mirror has yet to copy.
+  const reason = `cannot compare the open transaction at offset ${each.compactedTo} with the ` +
+    "source's compacted log; retry once the mirror has caught up and the source is idle";
+  return { offset: null, reason };
 }
 
 /** Stores a result for each topic, and returns the topics whose log start offset passed the reader. */
