@@ -1,9 +1,16 @@
 /** A source and its mirror under faults. `MIRROR_SEED` and `MIRROR_RUNS` select other histories. */
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { verifyTopics } from "../../client/mirror/verify.ts";
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { MIRROR_BUGS } from "./bugs/mirror_bugs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
-import type { EventCounts } from "./core/simulation.ts";
-import { simulateMirror } from "./workloads/mirror/history.ts";
+import { type EventCounts, Simulation } from "./core/simulation.ts";
+import { awaitCopiedOrReported } from "./workloads/mirror/checks.ts";
+import { CommandRun } from "./workloads/mirror/commands.ts";
+import { readEntries } from "./workloads/mirror/entries.ts";
+import { whileSeparated } from "./workloads/mirror/faults.ts";
+import { runOnPair, simulateMirror, startMirror } from "./workloads/mirror/history.ts";
+import { awaitResolved } from "./workloads/mirror/site.ts";
+import { COMPACTED } from "./workloads/mirror/source_topics.ts";
 
 const FIRST_SEED = Number(Deno.env.get("MIRROR_SEED") ?? 1);
 const RUNS = Number(Deno.env.get("MIRROR_RUNS") ?? 3);
@@ -35,6 +42,37 @@ Deno.test("mirror simulation: the mirror has the source's records or reports a f
   const counts: EventCounts = new Map();
   for (let i = 0; i < RUNS; i++) await simulateMirror(FIRST_SEED + i, counts);
   for (const event of EXPECTED_EVENTS) assert(counts.get(event), `no history had: ${event}`);
+});
+
+Deno.test("mirror verify: an open transaction that the source has since compacted is not a difference", async () => {
+  await runOnPair(new Simulation(1, new Map()), "scripted", async (pair) => {
+    const { sim, source } = pair;
+    const target = { topic: COMPACTED, partition: 0 };
+    const options = { name: "writer", topics: [COMPACTED], transactionVersion: 2 } as const;
+    const [first, second] = [
+      pair.createWriter(source, options),
+      pair.createWriter(source, options),
+    ];
+    await pair.start();
+    await pair.sourceTopics.create(COMPACTED);
+    await first.init();
+    await source.untilReplicated([COMPACTED]);
+    assert(await first.produce(target));
+    await startMirror(pair);
+    await awaitCopiedOrReported(pair);
+    await whileSeparated(pair, async () => {
+      await awaitResolved(sim, async () => {
+        await second.write();
+        const { length } = readEntries(source.leaderOf(target)!.partition.log)
+          .filter(({ offset }) => offset === 0);
+        return length === 0 ? null : "the aborted record was not compacted";
+      });
+      const run = new CommandRun(pair, "verify", async (client, from) => (
+        { blockers: (await verifyTopics(client, from, options)).topics }
+      ));
+      assertMatch(`${await run.outcome}`, /"isVerified":false.*"offset":null.*open transaction/);
+    });
+  });
 });
 
 if (IS_FULL_SIZE) {

@@ -79,7 +79,7 @@ function startLoad(pair: Pair, site: Site): () => Promise<unknown> {
   };
 }
 
-async function startMirror(pair: Pair): Promise<void> {
+export async function startMirror(pair: Pair): Promise<void> {
   const settings = {
     source: pair.source.bootstrapServers,
     sourceClusterId: SOURCE_CLUSTER_ID,
@@ -226,19 +226,27 @@ async function runScenario(pair: Pair, scenario: MirrorScenario): Promise<void> 
 }
 
 /** Returns the event log. Throws `InvariantViolationError`. */
-export async function simulateMirror(
+export function simulateMirror(
   seed: number,
   counts: EventCounts = new Map(),
   scenario: MirrorScenario = SCENARIOS[(seed - 1) % SCENARIOS.length],
 ): Promise<string> {
+  const replay = `MIRROR_SEED=${seed} MIRROR_RUNS=1 (${scenario})`;
+  return runOnPair(new Simulation(seed, counts), replay, (pair) => runScenario(pair, scenario));
+}
+
+/** Like `runHistory`. The script must start the pair. */
+export async function runOnPair(
+  sim: Simulation,
+  replay: string,
+  script: (pair: Pair) => Promise<void>,
+): Promise<string> {
   // An import takes real time, which would make the history depend on more than its seed.
   await Promise.all([loadMirror(), loadMirrorRules()]);
-  const sim = new Simulation(seed, counts);
   const pair = new Pair(sim);
-  const replay = `MIRROR_SEED=${seed} MIRROR_RUNS=1 (${scenario})`;
   const undo = allOf(pair.source.compactsOnlyIfHealthy(), pair.mirror.compactsOnlyIfHealthy())();
   try {
-    return await runHistory(sim, replay, runScenario(pair, scenario), HISTORY_MS_MAX);
+    return await runHistory(sim, replay, script(pair), HISTORY_MS_MAX);
   } finally {
     undo();
     for (const machine of [...pair.source.machines, ...pair.mirror.machines]) {

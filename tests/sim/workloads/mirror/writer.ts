@@ -140,7 +140,8 @@ export class Writer {
     };
   }
 
-  private async produce(target: TopicPartition): Promise<boolean> {
+  /** Sends one batch after `init`. A transactional producer leaves its transaction open. */
+  async produce(target: TopicPartition): Promise<boolean> {
     const { client, site, options, transactionalId } = this;
     const { topic: name, partition: index } = target;
     // The choice includes deposed leaders, which a client with stale metadata would use.
