@@ -11,6 +11,7 @@ import {
   unsupportedAclProblem,
 } from "../../security/mirrored_acls.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
+import { revisionOf } from "./copy_topics.ts";
 
 export interface SourceAcls {
   readonly sourceClusterId: string;
@@ -31,9 +32,9 @@ function copiedAclId(sourceClusterId: string, identity: string): string {
   return uuidText(createHash("sha256").update(sourceClusterId + identity).digest());
 }
 
-function opensLocalTopic(acl: SourceAcl, { isLocalTopic }: SourceAcls): boolean {
+function opensTopic(acl: SourceAcl, matches: (name: string) => boolean): boolean {
   return !isDeny(acl) && acl.resourceType === ResourceType.TOPIC &&
-    acl.patternType === PatternType.LITERAL && isLocalTopic(acl.resourceName);
+    acl.patternType === PatternType.LITERAL && matches(acl.resourceName);
 }
 
 /** DENY ACLs are added first and removed last, so the records can be split into batches. */
@@ -46,7 +47,7 @@ export function* aclRecords(
   let lacksDeny = false;
   for (const acl of source.acls) {
     yield;
-    if (!isCopiedAcl(acl) || opensLocalTopic(acl, source)) continue;
+    if (!isCopiedAcl(acl) || opensTopic(acl, source.isLocalTopic)) continue;
     const unsupported = unsupportedAclProblem(acl);
     if (unsupported === null) wanted.set(identityOf(acl), acl);
     else lacksDeny ||= isDeny(acl);
@@ -62,9 +63,12 @@ export function* aclRecords(
     const record = metadataRecord("RemoveAccessControlEntryRecord", 0, { id: acl.id });
     (isDeny(acl) ? removeDeny : removeAllow).push(record);
   }
+  // A topic that exists only here retains the ACLs that were copied before its creation, but gets no further ALLOW.
+  const isUnmirrored = (name: string): boolean =>
+    image.topicsByName.has(name) && revisionOf(image, name) === null;
   for (const [identity, acl] of wanted) {
     yield;
-    if (existing.has(identity)) continue;
+    if (existing.has(identity) || opensTopic(acl, isUnmirrored)) continue;
     const id = copiedAclId(source.sourceClusterId, identity);
     const record = metadataRecord("AccessControlEntryRecord", 0, { ...acl, id });
     (isDeny(acl) ? addDeny : addAllow).push(record);

@@ -48,6 +48,9 @@ const TOPICS_PER_STEP = 500;
 /** A topic fails only if two polls this far apart agree, because all brokers can be stale after a restart. */
 const ABSENT_MS_MIN = 4_000;
 
+const AWAITS_ACLS = "the topic is not created until the source's ACLs are copied; " +
+  'resolve the ACL problem, or run "takhin mirror start" with --without-acls';
+
 /** The settings or the active controller changed during the poll. */
 export class PollAbandoned extends Error {
   override name = "PollAbandoned";
@@ -204,6 +207,10 @@ export class MetadataPoll {
       const [name, sourceTopicId] = [topic.name!, sourceTopicIdOf(topic)];
       if (!isSameTopic(after.get(name), sourceTopicId)) return [];
       const [configs, revision] = [described.get(name)!, revisionOf(this.image, name)];
+      if (revision === null && !hasAcls) {
+        this.topicProblems.set(name, AWAITS_ACLS);
+        return [];
+      }
       if (configs instanceof KafkaError) {
         this.topicProblems.set(name, configErrorText(configs));
         if (revision === null) return [];

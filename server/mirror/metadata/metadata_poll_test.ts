@@ -197,3 +197,27 @@ Deno.test("metadata poll: many topics are created with few requests, and refresh
     );
   }
 });
+
+Deno.test("metadata poll: a new topic waits until the ACLs are copied, and existing topics are updated", async () => {
+  for (const isListed of [false, true]) {
+    const mirror = await mirroring();
+    mirror.topics.set("t", { id: 1, partitions: 2 }).set("new", { id: 2 });
+    if (isListed) mirror.acls = [{ ...DENY, resourceName: "new", operation: 99 }];
+    else mirror.aclError = ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+    assertEquals([await mirror.poll(), mirror.mirrorTopic("new")], [["acls", "new"], null]);
+    assertEquals(mirror.image.topicsByName.get("t")!.partitions.length, 2);
+    Object.assign(mirror, { acls: [], aclError: ErrorCode.NONE });
+    assertEquals([await mirror.poll(), mirror.mirrorTopic("new")?.state], [[], "mirroring"]);
+  }
+});
+
+Deno.test("metadata poll: a topic that exists only here gets no new ALLOW, and retains an earlier one", async () => {
+  const mirror = await mirroring();
+  const granted = () => [...mirror.image.acls.values()].map(({ resourceName }) => resourceName);
+  mirror.createTopic("payroll");
+  mirror.acls = ["payroll", "planned"].map((resourceName) => ({ ...ALLOW, resourceName }));
+  await mirror.poll();
+  mirror.createTopic("planned");
+  await mirror.poll();
+  assertEquals(granted(), ["planned"]);
+});
