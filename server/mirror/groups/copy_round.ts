@@ -1,7 +1,6 @@
 /** One copy of the source's offsets, for the groups that this broker coordinates. */
 import type { Services } from "../../../broker/dispatch/services.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { TopicPartition } from "../../../client/consumer/fetch.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
@@ -18,11 +17,15 @@ import {
   readStartOffsets,
   type SourceGroup,
   type SourceOffset,
+  type StablePartitions,
 } from "./source_groups.ts";
 
 const GROUPS_PER_REQUEST = 100;
 
-/** Limits the search for pending first commits, which names every sealed partition for every group. */
+/**
+ * The search for pending first commits names every sealed partition for every group. Above this many pairs, a group
+ * that has offsets is searched only in their topics.
+ */
 const NAMED_OFFSETS_MAX = 100_000;
 
 const REMEDIES: Readonly<Record<number, string>> = {
@@ -107,17 +110,23 @@ export class CopyRound {
     }
   }
 
-  private stablePartitions(groupCount: number): TopicPartition[] | null {
+  private stablePartitions(groupCount: number): StablePartitions | null {
     if (!this.isFinal) return null;
-    const partitions = [...this.sealed].flatMap((topic) =>
-      this.image.topicsByName.get(topic)!.partitions.map((_, partition) => ({ topic, partition }))
+    const partitionsOf = (name: string) => (
+      { name, partitionIndexes: [...this.image.topicsByName.get(name)!.partitions.keys()] }
     );
-    return partitions.length * groupCount <= NAMED_OFFSETS_MAX ? partitions : [];
+    const all = Array.from(this.sealed, partitionsOf);
+    const pairs = groupCount * all.reduce((sum, each) => sum + each.partitionIndexes.length, 0);
+    return ({ offsets }) => {
+      if (pairs <= NAMED_OFFSETS_MAX || offsets.length === 0) return all;
+      const consumed = new Set(offsets.map(({ topic }) => topic));
+      return Array.from(consumed.intersection(this.sealed), partitionsOf);
+    };
   }
 
   private async copyGroups(
     groups: readonly SourceGroup[],
-    stable: readonly TopicPartition[] | null,
+    stable: StablePartitions | null,
   ): Promise<void> {
     const { source, writer, services: { pacer } } = this;
     const [{ isShare }] = groups;

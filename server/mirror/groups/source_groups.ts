@@ -4,7 +4,6 @@ import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { shareOffsetsOn } from "../../../client/admin/share_groups.ts";
 import { coordinatorsUnavailableError } from "../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
-import type { TopicPartition } from "../../../client/consumer/fetch.ts";
 import { UNINITIALIZED_START_OFFSET } from "../../../coordinator/share/persister.ts";
 import { mapInSteps, type Pacer } from "../../../lib/async/pacer.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -12,6 +11,7 @@ import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 
 const TOPIC_NAMES_VERSION_MAX = 9;
+const NAMED_OFFSETS_PER_REQUEST = 10_000;
 
 /** These group IDs have consecutive hash codes, so they cover an offsets topic with up to 200 partitions. */
 const PROBE_IDS = Array.from(
@@ -34,6 +34,19 @@ export interface GroupOffsets {
   readonly groupId: string;
   readonly errorCode: number;
   readonly offsets: readonly SourceOffset[];
+}
+
+interface NamedPartitions {
+  readonly name: string;
+  readonly partitionIndexes: number[];
+}
+
+/** Returns the partitions in which a group may have a pending first commit. */
+export type StablePartitions = (group: GroupOffsets) => NamedPartitions[];
+
+interface GroupQuery {
+  readonly groupId: string;
+  readonly topics: NamedPartitions[] | null;
 }
 
 interface Listing {
@@ -82,16 +95,34 @@ async function probeCoordinators(source: ClusterClient): Promise<string | null> 
   return failed ? `a group coordinator is offline (${errorName(failed.errorCode)})` : null;
 }
 
-/** @param stable The partitions to check for a pending first commit, or null to accept unstable offsets. */
+/** Yields the queries of one request at a time. */
+function* namedQueries(
+  groups: readonly GroupOffsets[],
+  stable: StablePartitions,
+): Generator<GroupQuery[]> {
+  const queries: GroupQuery[] = [];
+  let count = 0;
+  for (const group of groups) {
+    const topics = stable(group);
+    if (topics.length > 0) queries.push({ groupId: group.groupId, topics });
+    for (const { partitionIndexes } of topics) count += partitionIndexes.length;
+    if (count < NAMED_OFFSETS_PER_REQUEST) continue;
+    yield queries.splice(0);
+    count = 0;
+  }
+  if (queries.length > 0) yield queries;
+}
+
+/** @param stable Null to accept unstable offsets. */
 export async function readCommittedOffsets(
   source: ClusterClient,
   pacer: Pacer,
   groups: readonly SourceGroup[],
-  stable: readonly TopicPartition[] | null,
+  stable: StablePartitions | null,
 ): Promise<GroupOffsets[]> {
-  const read = async (topics: { name: string; partitionIndexes: number[] }[] | null) => {
+  const read = async (queries: GroupQuery[]) => {
     const response = await source.sendToNode(groups[0].coordinator, OffsetFetch, {
-      groups: groups.map(({ groupId }) => ({ groupId, topics })),
+      groups: queries,
       requireStable: stable !== null,
     }, TOPIC_NAMES_VERSION_MAX);
     return pacer.run(mapInSteps(response.groups, ({ groupId, errorCode, topics }) => {
@@ -109,19 +140,19 @@ export async function readCommittedOffsets(
       return { groupId, errorCode, offsets };
     }));
   };
-  if (stable === null || stable.length === 0) return await read(null);
+  const readAll = () => read(groups.map(({ groupId }) => ({ groupId, topics: null })));
+  if (stable === null) return await readAll();
   // A request for all offsets omits a partition whose first commit is in an open transaction.
-  const named = await read(Array.from(
-    Map.groupBy(stable, ({ topic }) => topic),
-    ([name, all]) => ({ name, partitionIndexes: all.map(({ partition }) => partition) }),
-  ));
-  const unstable = new Map(
-    named.filter(({ errorCode, offsets }) =>
-      errorCode !== ErrorCode.NONE ||
-      offsets.some((each) => each.errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT)
-    ).map((group) => [group.groupId, group]),
-  );
-  return (await read(null)).map((group) => unstable.get(group.groupId) ?? group);
+  const unstable = new Map<string, GroupOffsets>();
+  for (const queries of namedQueries(await readAll(), stable)) {
+    for (const group of await read(queries)) {
+      const isPending = group.offsets.some((each) =>
+        each.errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT
+      );
+      if (isPending || group.errorCode !== ErrorCode.NONE) unstable.set(group.groupId, group);
+    }
+  }
+  return (await readAll()).map((group) => unstable.get(group.groupId) ?? group);
 }
 
 export async function readStartOffsets(

@@ -181,6 +181,18 @@ Deno.test("mirror groups: a response that is delayed past promotion never overwr
   assertEquals(await offsetOf(mirror, "g"), 9);
 });
 
+/** Copies only the group `new`, as if there were too many groups to name every partition for each. */
+async function assertPendingInLargeCluster(pair: MirrorPair): Promise<void> {
+  using source = intercepting(pair.source, "ListGroups", (response) => {
+    const { groups } = response as { groups: { groupId: string }[] };
+    groups.splice(0, Infinity, ...groups.filter(({ groupId }) => groupId === "new"));
+  });
+  const round = new CopyRound(servicesOf(pair), source, pair.mirror.client);
+  round["stablePartitions"] = round["stablePartitions"].bind(round, 1_000_000);
+  await round.run();
+  assertMatch(`${round.problem}`, /group new .*UNSTABLE_OFFSET_COMMIT/);
+}
+
 Deno.test("mirror groups: the final copy is incomplete while a listing fails or a commit is pending", async () => {
   await using pair = await startPair();
   const { source, mirror } = pair;
@@ -207,11 +219,14 @@ Deno.test("mirror groups: the final copy is incomplete while a listing fails or 
     return { transactionalId, ...response };
   }, 30_000);
   const topics = [{ name: "a", partitions: [{ partitionIndex: 0, committedOffset: 6 }] }];
-  await client.sendToCoordinator("g", TxnOffsetCommit, { ...producer, groupId: "g", topics }, 5);
+  for (const groupId of ["g", "new"]) {
+    await client.sendToCoordinator(groupId, TxnOffsetCommit, { ...producer, groupId, topics }, 5);
+  }
   const revision = await changeState(mirror.client, "a", { kind: "seal", isForced: false });
   const report = async () => (await readMirrorReports(mirror.client))[0].report!.groups!;
   await until(async () => /UNSTABLE_OFFSET_COMMIT/.test(`${(await report()).problem}`));
   assert(((await report()).copiedAt[0] ?? -1) <= revision);
+  await assertPendingInLargeCluster(pair);
   await client.request(EndTxn, { ...producer, committed: true });
   await until(async () => (await report()).copiedAt[0] > revision);
   assertEquals(await offsetOf(mirror, "g"), 6);
