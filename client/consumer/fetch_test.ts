@@ -17,12 +17,15 @@ import { storedBatches } from "./stored_records.ts";
 
 const LOG_APPEND_TIME = 8;
 
-/** Its timestamp is 100 plus its offset. */
+/** Bit 23 of a v1 timestamp is at the position of the sign of a v2 batch's last offset delta. */
+const TIME_MS = 2 ** 23;
+
+/** Its timestamp is `TIME_MS` plus its offset. */
 function message(magic: number, offset: number, value: Uint8Array, attributes = 0): Uint8Array {
   const [header, body] = [new Writer(), new Writer()];
   body.int8(magic);
   body.int8(attributes);
-  if (magic === 1) body.int64(100 + offset);
+  if (magic === 1) body.int64(TIME_MS + offset);
   body.int32(-1);
   body.int32(value.length);
   body.raw(value);
@@ -89,8 +92,8 @@ Deno.test("fetch: a legacy message has no timestamp, its own, or its wrapper's a
     return (await decodeRecords(fetched, 0)).records.map(({ timestamp }) => timestamp);
   };
   assertEquals(await timestamps(0), [-1, -1, -1]);
-  assertEquals(await timestamps(1), [101, 102, 105]);
-  assertEquals(await timestamps(1, LOG_APPEND_TIME), [115, 115, 115]);
+  assertEquals(await timestamps(1), [1, 2, 5].map((n) => TIME_MS + n));
+  assertEquals(await timestamps(1, LOG_APPEND_TIME), Array(3).fill(TIME_MS + 15));
 });
 
 Deno.test("fetch: reading stops before an unreadable legacy message, then fails with its offset", async () => {

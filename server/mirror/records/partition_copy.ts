@@ -66,6 +66,8 @@ export class PartitionCopy {
   /** The source's leader epoch and topic ID, from its metadata. */
   sourceEpoch = -1;
   sourceTopicId = "";
+  /** A monotonic time at which the source's topic still had that ID. */
+  identifiedAtMs = -Infinity;
   /** The number of source errors since the last useful response. */
   sourceErrors = 0;
   sourceProblem: string | null = null;
@@ -170,6 +172,10 @@ export class PartitionCopy {
       this.sourceStart = data.logStartOffset;
       this.hasSeenOffsetZero ||= data.logStartOffset === 0;
       this.followStart();
+      // Batches can arrive before the configs under which the source compacted them.
+      if (this.mayMissTombstones(this.progress.unflaggedLagMs)) {
+        return this.flagLag(() => this.progress.unflaggedLagMs = 0);
+      }
       if (data.highWatermark > log.logEndOffset) yield* this.append(data);
       else if (data.highWatermark === log.logEndOffset) this.progressAtMs = sentAt.monotonicMs;
       this.localProblem = null;
@@ -368,19 +374,32 @@ export class PartitionCopy {
 
   /** Flags the topic if the source may have removed tombstones or markers that the log lacks. */
   private flagsLag({ isCompacted }: Chunk, sourceEnd: number): boolean {
-    const { log: { config, logEndOffset }, mirror } = this.partition;
-    if (!config.compact) return false;
+    const { log: { logEndOffset }, mirror } = this.partition;
     const caughtUpAtMs = Math.max(this.progress.caughtUpAtMs, mirror!.caughtUpAtMs ?? 0);
-    if (this.context.clock.now() - caughtUpAtMs <= config.deleteRetentionMs) return false;
+    const lagMs = this.context.clock.now() - caughtUpAtMs;
+    if (!this.mayMissTombstones(lagMs)) {
+      if (isCompacted) this.progress.unflaggedLagMs = Math.max(this.progress.unflaggedLagMs, lagMs);
+      return false;
+    }
     // A verification covers only the records copied before it, so later removals need a new flag.
     const [isFlagged, isCovered] = [mirror!.unverified !== null, logEndOffset < this.flaggedEnd];
     if (isCompacted ? isFlagged && isCovered : isFlagged || isCovered) return false;
+    this.flagLag(() => this.flaggedEnd = sourceEnd);
+    return true;
+  }
+
+  private mayMissTombstones(lagMs: number): boolean {
+    const { compact, deleteRetentionMs } = this.partition.log.config;
+    return compact && lagMs > deleteRetentionMs;
+  }
+
+  private flagLag(then: () => void): void {
+    const { logEndOffset } = this.partition.log;
     this.flagUnverified(
       `the mirror lagged by more than delete.retention.ms at offset ${logEndOffset}, so it may ` +
         "lack tombstones or transaction markers",
-      () => this.flaggedEnd = sourceEnd,
+      then,
     );
-    return true;
   }
 
   private problemAt(nowMs: number): string | null {

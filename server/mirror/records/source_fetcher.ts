@@ -25,6 +25,8 @@ const LINGER_MS = 10;
 const LINGER_MS_PER_PARTITION = 0.02;
 /** How often the end of a partition that is not being fetched is read. */
 const WATCH_INTERVAL_MS = 2000;
+/** Fetches that are closer together than this get an error while a topic is re-created and refilled. */
+const UNIDENTIFIED_MS_MAX = 3 * FETCH_WAIT_MS;
 const IDLE_ENTRIES_PER_STEP = 32;
 /** The client's own requests, which can outlast a round, have smaller responses. */
 const REUSED_BYTES_MIN = 256 * 1024;
@@ -46,6 +48,8 @@ export interface FetcherOwner {
   readonly responseBytesMax: number;
   /** Takes back a partition whose leader must be looked up again. */
   reroute(copy: PartitionCopy, problem: string): void;
+  /** Reroutes the partitions whose source topic was deleted or re-created. */
+  checkTopicIds(fetcher: SourceFetcher, copies: readonly PartitionCopy[]): Promise<void>;
 }
 
 export function sourceProblem(code: number): string {
@@ -62,6 +66,7 @@ export class SourceFetcher {
   private readonly session = new SourceSession();
   private woken = Promise.withResolvers<void>();
   private watchAtMs = 0;
+  private fetchesByName = false;
   private buffer = new Uint8Array(0);
   /** Whether no response uses `buffer`. */
   private isBufferFree = true;
@@ -167,10 +172,19 @@ export class SourceFetcher {
     if (response.throttleTimeMs > 0 && response.responses.length === 0) {
       return response.throttleTimeMs;
     }
+    this.fetchesByName ||= !!response.responses[0]?.topic;
+    if (this.fetchesByName) await this.identifyTopics(copies, sentAt);
     const outOfRange: PartitionCopy[] = [];
     const hasMore = await pacer.run(this.deliver(sentAt, outOfRange));
     if (outOfRange.length > 0) await this.findRanges(outOfRange);
     return hasMore ? 0 : LINGER_MS + copies.length * LINGER_MS_PER_PARTITION;
+  }
+
+  /** Before Kafka 3.1, a fetch has no topic IDs, so after a pause it can return a re-created topic. */
+  private async identifyTopics(copies: readonly PartitionCopy[], sentAt: SentAt): Promise<void> {
+    const oldestMs = this.context.clock.monotonic() - UNIDENTIFIED_MS_MAX;
+    await this.owner.checkTopicIds(this, copies.filter((copy) => copy.identifiedAtMs < oldestMs));
+    for (const copy of copies) copy.identifiedAtMs = sentAt.monotonicMs;
   }
 
   /** Returns whether the copy has advanced, and the source has more records. */

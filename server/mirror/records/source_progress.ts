@@ -5,6 +5,8 @@ export class SourceProgress {
   seenAtMs = -Infinity;
   /** The log has everything that the source had at this Unix time in milliseconds. */
   caughtUpAtMs = 0;
+  /** The highest lag at which compacted batches were copied without flagging the topic. */
+  unflaggedLagMs = 0;
   /** Under load the log never reaches the latest end, so an earlier one is the target. */
   private targetOffset: number | null = null;
   private targetAtMs = 0;

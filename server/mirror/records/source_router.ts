@@ -21,6 +21,8 @@ const QUIET_ERRORS_MAX = 5;
 const WATCH_ERRORS_MAX = 30;
 const TOPICS_PER_REQUEST = 1000;
 
+const TOPIC_MISSING = "the source topic is missing, or has another topic ID";
+
 export class SourceRouter implements FetcherOwner {
   private readonly client: ClusterClient;
   /** By address. */
@@ -68,6 +70,12 @@ export class SourceRouter implements FetcherOwner {
         fetcher.reroute(copy, sourceProblem(ErrorCode.FENCED_LEADER_EPOCH));
       });
     }
+  }
+
+  checkTopicIds(fetcher: SourceFetcher, copies: readonly PartitionCopy[]): Promise<void> {
+    return this.lookUp(copies, false, (copy, topic) => {
+      if (topic?.isGone !== false) fetcher.reroute(copy, TOPIC_MISSING);
+    });
   }
 
   stop(): void {
@@ -135,6 +143,7 @@ export class SourceRouter implements FetcherOwner {
     }
     copy.sourceEpoch = leader.epoch;
     copy.sourceTopicId = topic!.topicId;
+    copy.identifiedAtMs = this.context.clock.monotonic();
     const key = addressKey(leader.node);
     if (this.fetchers.get(key)?.isClosed !== false) {
       this.fetchers.set(key, new SourceFetcher(this.context, leader.node, this));
@@ -145,6 +154,6 @@ export class SourceRouter implements FetcherOwner {
   /** The active controller confirms the deletion, and fails the topic. */
   private onGone(copy: PartitionCopy): void {
     if (copy.topic.state === "promoted" && copy.sourceErrors > WATCH_ERRORS_MAX) return;
-    this.reroute(copy, "the source topic is missing, or has another topic ID");
+    this.reroute(copy, TOPIC_MISSING);
   }
 }

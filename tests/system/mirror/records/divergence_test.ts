@@ -1,5 +1,6 @@
 /** Sources whose log changes while the mirror is not fetching. */
 import { deleteTopics } from "../../../../client/admin/topics.ts";
+import { ClusterClient } from "../../../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { addTopic } from "../../../support/topics.ts";
 import { batchOf } from "../../../support/wire_records.ts";
@@ -122,3 +123,45 @@ copyTest("an old message format fails the topic, and nothing is converted", {}, 
   assertMatch(await pair.failure(), /offset 2 has the old message format v1/);
   assertEquals(pair.log.logEndOffset, 2);
 });
+
+for (const policy of ["compact", "delete"]) {
+  copyTest(`compaction that is configured during an outage flags a ${policy} topic`, {
+    topic: { "cleanup.policy": policy },
+  }, async (pair) => {
+    await pair.mirrorBatches(...batches("a"));
+    await pair.whileDown(() => Promise.all([pair.write(1, ...batches("b")), pair.sim.sleep(3000)]));
+    // The records can arrive before the configs under which the source compacted them.
+    await pair.caughtUp();
+    await pair.configure(pair.source, { ...COMPACTED, "delete.retention.ms": "2000" });
+    await pair.until(() => pair.topic.unverified?.includes("delete.retention.ms"));
+    await pair.change({ kind: "verified", reason: pair.topic.unverified });
+    await pair.mirrorBatches(...batches("c"));
+    pair.assertIdentical();
+  });
+}
+
+/** Kafka before 3.1 has topic IDs in Metadata, but not in Fetch. */
+function fetchByName(): Disposable {
+  const { prototype, prototype: { sendToNode } } = ClusterClient;
+  prototype.sendToNode = function (node, api, body, versionMax) {
+    return sendToNode.bind(this)(node, api, body, api.name === "Fetch" ? 12 : versionMax);
+  };
+  return { [Symbol.dispose]: () => prototype.sendToNode = sendToNode };
+}
+
+for (const start of [0, 3]) {
+  copyTest(`a paused fetch by name ignores a re-created topic at ${start}`, {}, async (pair) => {
+    using _byName = fetchByName();
+    await pair.mirrorBatches(...batches("ab"));
+    const before = contentOf(pair.log);
+    pair.leader.hang();
+    await pair.sim.sleep(2000);
+    await deleteTopics(pair.client(pair.source), [TOPIC]);
+    await addTopic(pair.client(pair.source), TOPIC);
+    await pair.write(...batches("wxyz"));
+    pair.trimSource(start);
+    pair.leader.resume();
+    assertMatch(await pair.failure(), /topic ID/);
+    assertEquals(contentOf(pair.log), before);
+  });
+}

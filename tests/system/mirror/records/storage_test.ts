@@ -166,3 +166,19 @@ copyTest("the throttle limits the bytes, and can be changed", {}, async (pair) =
   await pair.caughtUp();
   pair.assertIdentical();
 });
+
+copyTest("compaction retains the value that a forced promotion restores by an abort", {
+  mirror: CLEANUP,
+  topic: { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0" },
+}, async (pair) => {
+  const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
+  await pair.mirrorBatches(old("a"), old("b"));
+  pair.log.roll();
+  await pair.mirrorBatches(buildBatch([textRecord("open", 1000, "key")], producer));
+  pair.log.roll();
+  await pair.until(() => contentOf(pair.log).length === 2);
+  await pair.sim.sleep(1000);
+  await pair.forcePromotion();
+  const { records } = await readCommitted(pair.client(), TOPIC, 0, 0);
+  assertEquals(records.map(({ offset }) => offset), [1]);
+});
