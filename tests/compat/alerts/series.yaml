@@ -195,6 +195,9 @@ TakhinGroupBehind:
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a"}': "0+6000x40"
   silent:
+    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="mirrored"}': "5x40"
+    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="mirrored"}': "0x40"
+    'takhin_mirror_topic_read_only{instance="a",topic="mirrored"}': "1x40"
     # The lag is many records, but only five minutes of this busy topic.
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "30000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
@@ -232,3 +235,20 @@ TakhinConnectTaskProblem:
 TakhinConnectTaskRestarting:
   fires: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0+2x20" }
   silent: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0 5x20" }
+
+TakhinMirrorFailed:
+  fires: { 'takhin_mirror_topics{instance="a",state="failed"}': "0 1x3" }
+  silent: { 'takhin_mirror_topics{instance="a",state="mirroring"}': "1x4" }
+
+TakhinMirrorSourceWritten:
+  fires: { 'takhin_mirror_problems{instance="a",code="mirrorSourceWritten"}': "0 1x3" }
+  silent: { 'takhin_mirror_problems{instance="a",code="mirrorSourceWritten"}': "0x4" }
+
+TakhinMirrorProblem:
+  fires: { 'takhin_mirror_problems{instance="a",code="mirrorStalled"}': "0 1x10" }
+  silent: { 'takhin_mirror_problems{instance="a",code="mirrorTopicSealed"}': "0 1 0x10" }
+
+TakhinMirrorLagGrowing:
+  fires: { 'takhin_mirror_lag_records{instance="a"}': "0+1000x50" }
+  # The initial copy has a large lag that shrinks.
+  silent: { 'takhin_mirror_lag_records{instance="a"}': "0 9000000-1000x50" }

@@ -8,6 +8,9 @@ import { ProgramError, PROJECT } from "../../support/processes/spawn.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
 import { createTopic } from "../../support/test_broker.ts";
+import { PairNode } from "../../support/mirror/mirror_pair.ts";
+import { addTopic } from "../../support/topics.ts";
+import { run as runCommand } from "../../../cli/testing/run.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { sleep } from "../../support/sleep.ts";
@@ -50,6 +53,13 @@ async function scrapeBusyNode(directory: string): Promise<string[]> {
   const client = await node.connect();
   using cluster = node.broker.serviceHost.internalClient("compat");
   await createTopic(client, "orders", { configs: TIERED_TOPIC });
+  await using source = await PairNode.start();
+  await addTopic(source.client, "mirrored");
+  const target = `--bootstrap-server=127.0.0.1:${node.port}`;
+  for (const args of [["start", "--source", source.address], ["status", "--wait"]]) {
+    const { code, err } = await runCommand("mirror", ...args, target);
+    if (code !== 0) throw new Error(err);
+  }
   const files: string[] = [];
   for (let i = 0; i < SCRAPES; i++) {
     await produceBatch(client, "orders", batchOf(["a", "b"]));
