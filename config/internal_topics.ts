@@ -11,6 +11,9 @@ export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 export const SHARE_GROUP_STATE_TOPIC = "__share_group_state";
 export const SCHEMAS_TOPIC = "_schemas";
 
+/** "schema" in ASCII. Every registry writes with this ID, and continues the sequence that it finds in the log. */
+export const REGISTRY_PRODUCER_ID = 0x736368656d61;
+
 /** A Java Connect cluster chooses its own topic names, so these have a prefix that it would not use. */
 export const CONNECT_CONFIGS_TOPIC = "__takhin_connect_configs";
 export const CONNECT_OFFSETS_TOPIC = "__takhin_connect_offsets";

@@ -118,7 +118,8 @@ async function denyWarnings(client: ClusterClient, topics: Topics): Promise<Find
       ? acl.resourceName
       : `${resourceTypeText(acl.resourceType).toLowerCase()}:${acl.resourceName}`,
     message: `a DENY ACL for ${operationText(acl.operation)} by ${acl.principal} applies here; ` +
-      "if it was copied and only served to fence the source, remove it with `takhin acl`",
+      "if it only served to fence the source, remove it with `takhin acl`: here once all topics " +
+      "are promoted, and until then in the source, because it would be copied again",
   }));
 }
 

@@ -1,8 +1,8 @@
 /** Validates a source's batches, and compares one with its local copy. */
-import { bytesEqual } from "../../lib/bytes.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
-import { readRecords, type Record } from "../../protocol/records/read.ts";
+import { isSameRecord } from "../../protocol/records/equality.ts";
+import { readRecords } from "../../protocol/records/read.ts";
 
 /** The copy cannot continue, and a retry would not change that. */
 export class MirrorFailure extends Error {
@@ -43,18 +43,6 @@ export function checkSourceBatch(batch: BatchView): boolean {
 
 export function isRewritten(batch: BatchView): boolean {
   return batch.recordCount <= batch.lastOffsetDelta || batch.hasDeleteHorizon;
-}
-
-function isSameField(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a === null || b === null ? a === b : bytesEqual(a, b);
-}
-
-function isSameRecord(a: Record, b: Record): boolean {
-  return a.timestamp === b.timestamp && isSameField(a.key, b.key) &&
-    isSameField(a.value, b.value) && a.headers.length === b.headers.length &&
-    a.headers.every(([key, value], i) =>
-      isSameField(key, b.headers[i][0]) && isSameField(value, b.headers[i][1])
-    );
 }
 
 /**

@@ -1,4 +1,5 @@
 /** How the replicas of a mirror topic treat clients (ADR 59). These rules outlive the mirror. */
+import { REGISTRY_PRODUCER_ID } from "../../config/internal_topics.ts";
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { preMirrorProducerError } from "../../protocol/pre_mirror_producer.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
@@ -6,9 +7,6 @@ import type { LogConfig } from "../../storage/log/log_config.ts";
 import { MIRROR_PRODUCER_ID_MIN } from "../image/mirror_topics.ts";
 import { ReadOnlyTopicError } from "./imported_log.ts";
 import type { EpochEnd } from "./partition_reading.ts";
-
-/** Every schema registry writes with this ID, and continues the sequence that it finds in the log. */
-const REGISTRY_PRODUCER_ID = 0x736368656d61;
 
 function mayCollide(producerId: number): boolean {
   return producerId >= 0 && producerId < MIRROR_PRODUCER_ID_MIN &&

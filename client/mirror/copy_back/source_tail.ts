@@ -6,6 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { hasSameContent } from "../../../protocol/records/equality.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import type { ClusterClient } from "../../cluster.ts";
 import { LATEST, listOffset } from "../../consumer/reader.ts";
@@ -13,7 +14,7 @@ import { BatchWriter } from "../../producer/batch_writer.ts";
 import type { ProduceRequests } from "../../producer/produce_requests.ts";
 import { ProducerIdentity } from "../../producer/producer_identity.ts";
 import { isCompacted } from "../logs/layout.ts";
-import { hasSameContent, recordsIn, scanBatches } from "../logs/scan.ts";
+import { recordsIn, scanBatches } from "../logs/scan.ts";
 import { codecFor } from "./source_limits.ts";
 import { type Chunk, CopyBackError, type Tail } from "./tail.ts";
 

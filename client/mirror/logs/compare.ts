@@ -3,15 +3,9 @@ import { createHash } from "node:crypto";
 import { asBuffer, bytesEqual } from "../../../lib/bytes.ts";
 import { crc32c } from "../../../lib/crypto/crc32c.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
+import { isSameRecord } from "../../../protocol/records/equality.ts";
 import type { Record } from "../../../protocol/records/read.ts";
-import {
-  CommittedRecords,
-  CURRENT_END,
-  isSameRecord,
-  type Log,
-  recordsIn,
-  scanBatches,
-} from "./scan.ts";
+import { CommittedRecords, CURRENT_END, type Log, recordsIn, scanBatches } from "./scan.ts";
 
 /** The position of the low attribute byte. The leader epoch and the encrypted flag precede it. */
 const COMPARED_FROM = 22;

@@ -1,21 +1,23 @@
 /** Replays, tails and writes the `_schemas` topic (docs/adr/0009-registry-writes.md). */
 import { SequencedTopic, type SequencedTopicOptions } from "../../../client/sequenced_topic.ts";
-import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
+import {
+  CLEANUP_POLICY,
+  REGISTRY_PRODUCER_ID,
+  SCHEMAS,
+  SCHEMAS_TOPIC,
+} from "../../../config/internal_topics.ts";
 import { RECORD_BYTES_MAX } from "../core/records.ts";
 import { requireNoPendingMirror } from "./mirror_guard.ts";
 import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 
 export { SCHEMAS_TOPIC };
 
-/** "schema" in ASCII. */
-const PRODUCER_ID = 0x736368656d61;
-
 export class SchemasTopic extends SequencedTopic {
   constructor(options: SequencedTopicOptions) {
     super({
       name: SCHEMAS_TOPIC,
       contents: "schemas",
-      producerId: PRODUCER_ID,
+      producerId: REGISTRY_PRODUCER_ID,
       recordBytesMax: RECORD_BYTES_MAX,
       configs: { [CLEANUP_POLICY]: SCHEMAS.cleanupPolicy },
     }, options);

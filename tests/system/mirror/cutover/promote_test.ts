@@ -3,6 +3,7 @@ import { createAcls } from "../../../../client/admin/acls.ts";
 import { createPartitions, deleteTopics } from "../../../../client/admin/topics.ts";
 import { changeMirrorTopics, readMirrorTopics } from "../../../../client/mirror/state.ts";
 import { until } from "../../../../lib/testing/wait.ts";
+import { KafkaError } from "../../../../protocol/errors.ts";
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ShareGroupHeartbeat } from "../../../../protocol/messages/76_share_group_heartbeat.ts";
@@ -104,6 +105,24 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
       assertFinding((await promote(sides, [topic])).blockers, "the source");
       assertEquals(await stateOf(pair, topic), "mirroring");
     }
+  },
+
+  async "a source topic that is denied or deleted after the final copy blocks it"(pair, topic) {
+    const changes = {
+      "denied": () => Promise.reject(new KafkaError("TOPIC_AUTHORIZATION_FAILED", "denied")),
+      "no longer exists": () => deleteTopics(pair.source.client, [topic]),
+    };
+    for (const [expected, change] of Object.entries(changes)) {
+      const lastCheck = beforeFirst(expected === "denied" ? "ListOffsets" : "ListGroups", change);
+      let isSealed = false;
+      using sides = intercept(pair, (apiName, send) => {
+        isSealed ||= apiName === "IncrementalAlterConfigs";
+        return isSealed ? lastCheck(apiName, send) : send();
+      });
+      assertFinding((await promote(sides, [topic])).blockers, expected);
+      assert(["mirroring", "failed"].includes((await stateOf(pair, topic))!));
+    }
+    await promote(pair, [topic], { isForced: true });
   },
 
   async "a leader without a recent response from the source blocks it"(pair, topic) {

@@ -2,6 +2,7 @@
 import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../../../protocol/errors.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
+import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { OffsetForLeaderEpoch } from "../../../../protocol/messages/23_offset_for_leader_epoch.ts";
 import { WriteTxnMarkers } from "../../../../protocol/messages/27_write_txn_markers.ts";
 import { endTxnMarkerBatch } from "../../../../protocol/records/end_txn_marker.ts";
@@ -82,6 +83,22 @@ copyTest(
     await pair.write(batchOf(["a", "b", "c"]));
     await pair.until(() => pair.report!.sourceEndOffset === 6);
     assertEquals(pair.log.logEndOffset, 4);
+  },
+);
+
+copyTest(
+  "no local producer's batch is dropped as a duplicate of the source's",
+  {},
+  async (pair) => {
+    const request = { transactionalId: null, transactionTimeoutMs: 0 };
+    const newId = async () => (await pair.client().request(InitProducerId, request)).producerId;
+    // This also makes the broker cache a block of low IDs.
+    const earlierId = await newId();
+    await pair.mirrorBatches(...Array.from({ length: 10 }, (_, id) => batchFrom(id)));
+    await pair.forcePromotion();
+    assertEquals(await produce(pair, batchFrom(earlierId)), "POLICY_VIOLATION");
+    assertEquals(await produce(pair, batchFrom(await newId())), "NONE");
+    assertEquals(pair.log.logEndOffset, 11);
   },
 );
 
