@@ -11,7 +11,7 @@ import {
   leaderReports,
   readMirrorReports,
 } from "./reports.ts";
-import { changeMirrorTopics, readMirrorTopics } from "./state.ts";
+import { changeMirrorTopics, readMirrorSettings, readMirrorTopics } from "./state.ts";
 
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 500;
@@ -43,16 +43,27 @@ export function findingsOf(
   });
 }
 
-/** Reads the named mirror topics, or all if `names` is null. */
+/** Reads the named mirror topics, or all if `names` is null. Topics of an earlier source are omitted. */
 export async function selectTopics(
   client: ClusterClient,
   names: readonly string[] | null,
 ): Promise<{ topics: Topics; unknown: Finding[] }> {
   const unique = names === null ? undefined : [...new Set(names)];
-  const topics = await client.withRetries(() => readMirrorTopics(client, unique));
-  const message = "it is not a mirror topic; `takhin mirror status` lists them";
-  const unknown = (unique ?? []).filter((name) => !topics.has(name));
-  return { topics, unknown: unknown.map((resource) => ({ resource, message })) };
+  const settings = await client.withRetries(() => readMirrorSettings(client));
+  const stored = await client.withRetries(() => readMirrorTopics(client, unique));
+  const topics = filterTopics(
+    stored,
+    ({ sourceClusterId }) => settings === null || sourceClusterId === settings.sourceClusterId,
+  );
+  const unknown = (unique ?? []).filter((name) => !topics.has(name)).map((resource) => ({
+    resource,
+    message: stored.has(resource)
+      ? `it was mirrored from an earlier source (cluster ID ${
+        stored.get(resource)!.sourceClusterId
+      }); omit it`
+      : "it is not a mirror topic; `takhin mirror status` lists them",
+  }));
+  return { topics, unknown };
 }
 
 /** Returns why the source's topic is not the one that was mirrored, or null. */

@@ -5,7 +5,7 @@ import { type RequestSender, viaBroker } from "../admin/requests.ts";
 import { topicMetadata } from "../admin/topics.ts";
 import { type ClusterClient, isRetriableError } from "../cluster.ts";
 import { checkMirror, type CheckResult } from "./check/check_mirror.ts";
-import type { MirrorRequest } from "./check/findings.ts";
+import type { Finding, MirrorRequest } from "./check/findings.ts";
 import { encodeCredentials } from "./source_credentials.ts";
 import { deleteMirrorSettings, readMirrorSettings, writeMirrorSettings } from "./state.ts";
 
@@ -36,6 +36,22 @@ async function awaitBrokers(
   return false;
 }
 
+/** It is easy to forget the other options when repeating `start` only to change the credentials. */
+function removedOptions(before: MirrorRequest | null, after: MirrorRequest): Finding[] {
+  if (before === null) return [];
+  const removed = (["include", "exclude"] as const)
+    .filter((option) => before[option] !== null && after[option] === null)
+    .map((option) => `--${option} '${before[option]}'`);
+  if (before.throttleBytesPerSecond !== null && after.throttleBytesPerSecond === null) {
+    removed.push(`--throttle ${before.throttleBytesPerSecond}`);
+  }
+  if (!before.copiesAcls && after.copiesAcls) removed.push("--without-acls");
+  if (removed.length === 0) return [];
+  const message = "omitted options no longer apply; to restore them, repeat the command with " +
+    removed.join(" ");
+  return [{ resource: "settings", message }];
+}
+
 /** Changes nothing if the result has a blocker. `credentials` must be those with which `source` was opened. */
 export async function startMirror(
   mirror: ClusterClient,
@@ -45,6 +61,8 @@ export async function startMirror(
 ): Promise<CheckResult> {
   const result = await checkMirror(mirror, source, request);
   if (result.blockers.length > 0) return result;
+  const previous = await mirror.withRetries(() => readMirrorSettings(mirror));
+  const warnings = [...result.warnings, ...removedOptions(previous, request)];
   const settings = { ...request, sourceClusterId: result.sourceClusterId! };
   // The brokers must connect as the check did, so a plaintext source replaces stored credentials too.
   await mirror.withRetries(() =>
@@ -57,7 +75,7 @@ export async function startMirror(
       (await topicMetadata(broker, result.topics))
         .every(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
   );
-  if (isApplied) return result;
+  if (isApplied) return { ...result, warnings };
   // A dedicated controller has no report, and an older one stores the keys as ordinary configs.
   if (await readMirrorSettings(mirror) === null) {
     throw new KafkaError(
@@ -67,7 +85,7 @@ export async function startMirror(
     );
   }
   const message = 'not all mirror topics exist yet; run "takhin mirror status" to see why';
-  return { ...result, warnings: [...result.warnings, { resource: "topics", message }] };
+  return { ...result, warnings: [...warnings, { resource: "topics", message }] };
 }
 
 /** Returns the source's address, or null if there was no mirror. Throws like `deleteMirrorSettings`. */

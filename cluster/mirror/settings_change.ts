@@ -79,7 +79,8 @@ function requireAllPromoted(image: MetadataImage): void {
   throw new KafkaError(
     "POLICY_VIOLATION",
     `Cannot stop the mirror, because ${name} is ${state}. Promote or delete the remaining ` +
-      `${pluralize(remaining.length, "mirror topic")} first.`,
+      `${pluralize(remaining.length, "mirror topic")} first. A deleted topic is copied again, ` +
+      'unless you repeat "takhin mirror start" with --exclude.',
   );
 }
 

@@ -1,5 +1,5 @@
 /** The options and output that `mirror verify`, `promote` and `rollback` share. */
-import type { ClusterClient } from "../../../client/cluster.ts";
+import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
 import type { Finding } from "../../../client/mirror/cutover.ts";
 import { readMirrorSettings } from "../../../client/mirror/state.ts";
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
@@ -45,6 +45,18 @@ export async function withMirrorCluster<T>(
   }
 }
 
+async function requireSource(source: ClusterClient): Promise<void> {
+  try {
+    await source.metadata([]);
+  } catch (error) {
+    if (!(error instanceof ConnectionError)) throw error;
+    throw new InputError(
+      `source: ${error.message}; check the source and --source-config (this command cannot use ` +
+        "the mirror's stored credentials)",
+    );
+  }
+}
+
 export function withBothClusters<T>(
   args: Arguments,
   run: (client: ClusterClient, source: ClusterClient) => Promise<T>,
@@ -57,7 +69,13 @@ export function withBothClusters<T>(
       );
     }
     using source = await openMirrorSource(args, settings);
-    return await run(client, source);
+    try {
+      return await run(client, source);
+    } catch (error) {
+      // The usual advice for a connection error concerns this cluster's options, not the source's.
+      if (error instanceof ConnectionError) await requireSource(source);
+      throw error;
+    }
   });
 }
 

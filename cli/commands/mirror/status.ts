@@ -104,7 +104,8 @@ export const mirrorStatus: Command = {
     const read = args.has("wait") ? waitWithProgress : readOnce;
     return withCluster(args, async (cluster) => {
       const { status, failure } = await read(cluster, timeoutMs);
-      if (status !== null) (args.has("json") ? printJson : printStatus)(status);
+      if (status !== null && args.has("json")) printJson(status);
+      else if (status !== null && failure !== NO_MIRROR) printStatus(status);
       if (failure !== null) throw new InputError(failure);
       return ExitCode.OK;
     });

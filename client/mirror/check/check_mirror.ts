@@ -1,5 +1,6 @@
 /** `mirror check`: finds what would prevent or impair a mirror. It changes neither cluster. */
 import { topicSelector } from "../../../config/mirror/topic_selection.ts";
+import { compilePattern } from "../../../lib/text/re2.ts";
 import { brokerMetadata } from "../../admin/brokers.ts";
 import { brokerResource, readConfigs } from "../../admin/configs.ts";
 import { viaBroker } from "../../admin/requests.ts";
@@ -106,6 +107,21 @@ async function reachSource(
   return findings.blockers.length > 0 ? null : { clusterId: metadata.clusterId!, nodes };
 }
 
+/** A list of names or a glob is a valid pattern too, but does not match what was meant. */
+function checkPatterns(findings: Findings, request: MirrorRequest, names: readonly string[]): void {
+  for (const option of ["include", "exclude"] as const) {
+    const text = request[option];
+    if (text === null) continue;
+    const pattern = compilePattern(text);
+    if (names.some((name) => pattern.matches(name))) continue;
+    findings.warn(
+      "topics",
+      `--${option} '${text}' matches no topic of the source; use a regular expression for whole ` +
+        "names, such as 'a|b' or 'prefix.*'",
+    );
+  }
+}
+
 function checkSelection({ findings, request, local, selected, sourceNodes }: CheckContext): void {
   const isSelected = topicSelector(request);
   if (selected.length === 0) {
@@ -173,7 +189,9 @@ export async function checkMirror(
   }
   const topics = await findings.attempt("block", "source", "cannot check the source", async () => {
     const isSelected = topicSelector(request);
-    const selected = (await topicMetadata(source, null, { includeOperations: true }))
+    const listed = await topicMetadata(source, null, { includeOperations: true });
+    checkPatterns(findings, request, listed.map(({ name }) => name!));
+    const selected = listed
       .filter(({ name }) => local.mirrored.has(name!) || isSelected(name!))
       .sort((a, b) => a.name! < b.name! ? -1 : 1);
     const added = selected.filter(({ name }) => !local.mirrored.has(name!));
