@@ -8,6 +8,7 @@ import { readActiveGroups } from "./active_members.ts";
 import { historyProblem, isDeletionHarmless } from "./copy_back/history.ts";
 import { LIMIT_KEYS, requireAcceptable } from "./copy_back/source_limits.ts";
 import { SourceTail } from "./copy_back/source_tail.ts";
+import { StreamsTopics } from "./copy_back/streams_topics.ts";
 import { CopyBackError, type PartitionSide, type Tail, walkTail } from "./copy_back/tail.ts";
 import { offsetsOf } from "./copy_back/translate_commit.ts";
 import {
@@ -115,16 +116,24 @@ class Planner implements Findings {
     }
   }
 
-  async survey(tail: Tail, committed: readonly GroupOffset[]): Promise<void> {
+  async survey(
+    tail: Tail,
+    committed: readonly GroupOffset[],
+    ends: readonly number[],
+  ): Promise<void> {
     this.checkDeletion(tail, committed);
     const copied = new SourceTail(tail);
-    const summary = await walkTail(tail, committed.flatMap(offsetsOf), async (chunk) => {
-      requireAcceptable(
-        tail.source.configs,
-        await copied.missingOf(chunk),
-        this.source.clock.now(),
-      );
-    });
+    const summary = await walkTail(
+      tail,
+      committed.flatMap(offsetsOf).concat(ends),
+      async (chunk) => {
+        requireAcceptable(
+          tail.source.configs,
+          await copied.missingOf(chunk),
+          this.source.clock.now(),
+        );
+      },
+    );
     const isRolledBack = this.topics.get(tail.topic)!.state === "rolled-back";
     const name = partitionName(tail.topic, tail.partition);
     this.surveyed.set(name, { ...tail, ...summary, isRolledBack });
@@ -194,10 +203,14 @@ export async function planRollback(
   const committed = Map.groupBy(offsets, nameOf);
   const planner = new Planner(source, topics);
   const { blockers, warnings, surveyed } = planner;
+  const streams = new StreamsTopics(all, offsets);
+  blockers.push(...await client.withRetries(() => streams.blockers(client)));
   await forEachConcurrently(
     all,
     (tail) =>
-      planner.survey(tail, committed.get(nameOf(tail)) ?? []).catch(blockOnError(tail, blockers)),
+      planner.survey(tail, committed.get(nameOf(tail)) ?? [], streams.endsIn(tail)).catch(
+        blockOnError(tail, blockers),
+      ),
   );
   const tails = all.flatMap((tail) => surveyed.get(nameOf(tail)) ?? []);
   await forEachConcurrently(
@@ -207,6 +220,6 @@ export async function planRollback(
   );
   await source.withRetries(() => planner.checkWritePermissions());
   await client.withRetries(() => planner.checkLocalMembers(client));
-  const commits = await planCommits(source, offsets, surveyed, planner);
+  const commits = await planCommits(source, streams.translate(surveyed), surveyed, planner);
   return { tails, commits, blockers, warnings };
 }

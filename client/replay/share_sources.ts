@@ -7,6 +7,7 @@ import type { ClusterClient } from "../cluster.ts";
 import { partitionName } from "../admin/group_offsets.ts";
 import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../consumer/remote_fetch.ts";
 import type { ShareOrigin } from "../dead_letters.ts";
+import { readTopicOrigins, type TopicOrigin } from "../topic_origins.ts";
 import { asBuffer } from "../../lib/bytes.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type StoredBatch, storedBatches, type StoredRecord } from "../consumer/stored_records.ts";
@@ -40,6 +41,8 @@ export class ShareSources {
   bytes = 0;
   /** Records often fail together, so the latest batch is cached, from offset `from` on. */
   private cached: { name: string; from: number; batch: StoredBatch } | null = null;
+  /** By the current topic ID. */
+  private readonly mirrors = new Map<string, TopicOrigin | null>();
 
   constructor(private readonly client: ClusterClient) {}
 
@@ -74,14 +77,27 @@ export class ShareSources {
 
   private async isSource(
     record: StoredRecord,
-    { topic, topicId }: ShareOrigin,
+    origin: ShareOrigin,
     deadLetter: StoredRecord,
   ): Promise<boolean> {
     if (hasCopy(deadLetter)) {
       return isSame(record.key, deadLetter.key) && isSame(record.value, deadLetter.value);
     }
-    if (topicId !== null) return (await this.client.topic(topic)).topicId === topicId;
+    if (origin.topicId !== null) return await this.isSameTopic(origin);
     return record.timestamp <= deadLetter.timestamp + CLOCK_SKEW_MS_MAX;
+  }
+
+  /** A mirror topic has its source's records up to the promotion. */
+  private async isSameTopic({ topic, topicId, partition, offset }: ShareOrigin): Promise<boolean> {
+    const { client, mirrors } = this;
+    const { topicId: currentId } = await client.topic(topic);
+    if (currentId === topicId) return true;
+    if (!mirrors.has(currentId)) {
+      mirrors.set(currentId, (await readTopicOrigins(client, [topic])).get(topic) ?? null);
+    }
+    const mirror = mirrors.get(currentId);
+    return mirror?.sourceTopicId === topicId &&
+      (mirror.promotionOffsets === null || offset < (mirror.promotionOffsets[partition] ?? 0));
   }
 
   /** Returns the first batch that ends after the offset, or null if there is none. */

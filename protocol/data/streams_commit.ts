@@ -32,13 +32,30 @@ export interface StreamsCommit {
   readonly order?: OrderCommit;
   /** Set by a restore. Earlier commits refer to offsets that may have been assigned again. */
   readonly isRestored?: true;
-  /** Set by a restore that has found no commit to resume from. It describes what is missing. */
+  /** Set by a restore or a mirror that has no commit to resume from. It describes what is missing. */
   readonly gap?: string;
 }
 
 /** A prefix of the topic ID is short, and does not match a later topic with the same name. */
 export function topicKey(topicId: string): string {
   return topicId.slice(0, TOPIC_KEY_CHARACTERS);
+}
+
+/** Replaces the topic keys that are in `keys`, for a cluster in which the topics have other IDs. */
+export function withTopicKeys(
+  commit: StreamsCommit,
+  keys: ReadonlyMap<string, string>,
+): StreamsCommit {
+  const rekey = <V>(values?: Readonly<Record<string, V>>) =>
+    values &&
+    Object.fromEntries(Object.entries(values).map(([key, value]) => [keys.get(key) ?? key, value]));
+  const { changelogs, outputs, order } = commit;
+  return {
+    ...commit,
+    changelogs: rekey(changelogs),
+    outputs: rekey(outputs),
+    order: order && { ...order, windows: rekey(order.windows) },
+  };
 }
 
 /** Earlier versions of the library depend on the order of the first two fields. */
@@ -73,7 +90,7 @@ export function decodeStreamsCommit(metadata: string): StreamsCommit | null {
 }
 
 export function gapMessage(applicationId: string, gap: string): string {
-  return `Application ${applicationId} cannot resume after the restore of its cluster: ${gap}. ` +
+  return `Application ${applicationId} cannot resume after the restore or failover of its cluster: ${gap}. ` +
     "Call reset() to rebuild its state from the retained input. To continue with the restored " +
     "state, which may lack records or count them twice, run " +
     `"takhin group reset-offsets ${applicationId} --all-topics --shift 0 --execute".`;

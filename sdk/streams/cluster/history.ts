@@ -11,7 +11,9 @@ import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { isAsync, nodesOf } from "../processing/graph.ts";
 import { compareDefinitions, type Difference, requireAccepted } from "./definitions.ts";
+import { checkFailover } from "./failover.ts";
 import { changelogTopics, repartitionTopics, type TopicInfo } from "./layout.ts";
+import { describeMoved, requirePromoted, sourceIdsOf, withCurrentIds } from "./moved_topics.ts";
 import { awaitTopics, describeTopics } from "./topics.ts";
 import {
   committedRecords,
@@ -23,6 +25,7 @@ import {
 
 export interface History {
   readonly record: TopologyRecord | null;
+  readonly mirroredFrom: TopologyRecord["mirroredFrom"];
   /** The accepted changes and other facts that the user should know. */
   readonly warnings: readonly string[];
 }
@@ -60,7 +63,7 @@ async function requireNoneDeleted(evidence: Evidence): Promise<void> {
   const own = topologyTopic(applicationId);
   const found = await awaitTopics(cluster, record === null ? expected : [own, ...expected]);
   const hasNewId = (name: string) => found.get(name)?.topicId !== record?.topics[name];
-  // If the application was copied from another cluster, all its topics have new IDs.
+  // If the application was copied without a mirror, all its topics have new IDs.
   const comparesIds = record !== null && !hasNewId(own);
   const deleted = expected.filter((name) => !found.has(name) || (comparesIds && hasNewId(name)));
   if (deleted.length === 0) return;
@@ -120,7 +123,7 @@ async function recreatedSources(evidence: Evidence, plan: TopologyPlan): Promise
   ).map(({ topic }) => topic);
   const own = topologyTopic(applicationId);
   const found = await describeTopics(cluster, [own, ...stateful]);
-  // If the application was copied from another cluster, all its topics have new IDs.
+  // If the application was copied without a mirror, all its topics have new IDs.
   if (found.get(own)?.topicId !== topics[own]) return [];
   const recreated = stateful.filter((name) =>
     found.has(name) && found.get(name)!.topicId !== ids[name]
@@ -148,7 +151,7 @@ async function warnOfOrphanedState(evidence: Evidence): Promise<string[]> {
   return [];
 }
 
-/** Throws `TopologyError` if a restore of the cluster has found no commit that the application can resume from. */
+/** Throws `TopologyError` if a restore or a forced promotion has left no commit that the application can resume from. */
 export function requireNoGap(applicationId: string, offsets: Iterable<CommittedOffset>): void {
   for (const { metadata } of offsets) {
     const gap = decodeStreamsCommit(metadata)?.gap;
@@ -166,17 +169,22 @@ export async function checkHistory(
   const names = [...repartitionTopics(plan), ...changelogTopics(plan)];
   // Another instance creates topics, writes the record and commits, so these reads go in the opposite order.
   const offsets = await committedOffsets(cluster, applicationId);
-  requireNoGap(applicationId, offsets.values());
   const record = await readTopologyRecord(cluster, applicationId);
   const existing = await describeTopics(cluster, names);
-  const evidence = { cluster, applicationId, offsets, record, names, existing };
+  const moved = await describeMoved(cluster, plan, record);
+  requirePromoted(plan, moved);
+  requireNoGap(applicationId, offsets.values());
+  const current = record && withCurrentIds(record, moved);
+  const evidence = { cluster, applicationId, offsets, record: current, names, existing };
   const differences = compareDefinitions(record?.definitions ?? plan.definitions, plan.definitions)
     .concat(await recreatedSources(evidence, plan));
+  const warnings = differences.map(({ description }) => `Accepted change: ${description}`);
   try {
     requireAccepted(applicationId, differences, acceptChanges);
     await requireNoneDeleted(evidence);
     await requireAddedUnused(evidence);
     await requireRemovedDrained(evidence);
+    warnings.push(...await checkFailover(cluster, plan, moved, offsets));
   } catch (error) {
     if (!(error instanceof TopologyError)) throw error;
     const latest = await readTopologyRecord(cluster, applicationId);
@@ -184,6 +192,6 @@ export async function checkHistory(
     // Another instance has recorded a topology meanwhile, and may have written to its new topics.
     return await checkHistory(cluster, plan, acceptChanges);
   }
-  const accepted = differences.map(({ description }) => `Accepted change: ${description}`);
-  return { record, warnings: [...accepted, ...await warnOfOrphanedState(evidence)] };
+  warnings.push(...await warnOfOrphanedState(evidence));
+  return { record, mirroredFrom: sourceIdsOf(record, moved), warnings };
 }

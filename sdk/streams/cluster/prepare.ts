@@ -167,7 +167,7 @@ async function recordTopology(
   acceptChanges: readonly string[],
   stateId: string | undefined,
 ): Promise<void> {
-  const { record } = await checkHistory(cluster, plan, acceptChanges);
+  const { record, mirroredFrom } = await checkHistory(cluster, plan, acceptChanges);
   const { applicationId, definitions } = plan;
   if (record?.stateId !== stateId && record?.stateId?.startsWith(RESTORED_STATE_PREFIX)) {
     throw new TopologyError(
@@ -184,6 +184,7 @@ async function recordTopology(
     definitions,
     topics: idsOf(internal),
     sources: idsOf(inputs),
+    mirroredFrom,
     retired: earlier.filter((name) => !internal.has(name)),
     stateId,
   });

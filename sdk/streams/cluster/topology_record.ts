@@ -22,6 +22,8 @@ export interface TopologyRecord {
   readonly topics: Readonly<Record<string, string>>;
   /** The topic ID of each source topic. Earlier versions omit it. */
   readonly sources?: Readonly<Record<string, string>>;
+  /** The IDs of both kinds in the cluster that the application came from, and to which a rollback returns it. */
+  readonly mirroredFrom?: Readonly<Record<string, string>>;
   /** The internal topics of removed stores and repartitions, which `reset` deletes too. */
   readonly retired: readonly string[];
   /** Local state with another ID is discarded. A restore of the cluster changes it. */

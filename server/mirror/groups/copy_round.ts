@@ -19,6 +19,7 @@ import {
   type SourceOffset,
   type StablePartitions,
 } from "./source_groups.ts";
+import { StreamsCommits } from "./streams_commits.ts";
 
 const GROUPS_PER_REQUEST = 100;
 
@@ -46,6 +47,7 @@ export class CopyRound {
   private readonly endOffsets = new Map<GroupShard, number>();
   private readonly limits: OffsetLimits;
   private readonly writer: OffsetWriter;
+  private readonly streams: StreamsCommits;
 
   constructor(
     private readonly services: Services,
@@ -54,6 +56,7 @@ export class CopyRound {
   ) {
     this.image = services.image;
     this.limits = new OffsetLimits(source, local, this.image);
+    this.streams = new StreamsCommits(this.image);
     this.writer = new OffsetWriter(services, this.image, this.endOffsets);
   }
 
@@ -166,7 +169,7 @@ export class CopyRound {
       return [];
     }
     return offsets.flatMap((each) => {
-      const { topic, partition, errorCode, offset } = each;
+      const { topic, partition, errorCode } = each;
       if (!this.topics.has(topic)) return [];
       // Promotion compares the partition counts.
       if (partition < 0 || partition >= this.image.topicsByName.get(topic)!.partitions.length) {
@@ -174,7 +177,7 @@ export class CopyRound {
       }
       const limit = this.limits.of(topic, partition);
       if (errorCode === ErrorCode.NONE && limit !== undefined) {
-        return offset <= limit ? each : { ...each, offset: limit };
+        return this.streams.copy(each, limit);
       }
       if (this.isFinal && !this.sealed.has(topic)) return [];
       const reason = errorCode === ErrorCode.NONE
