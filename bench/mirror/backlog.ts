@@ -15,7 +15,7 @@ import { type Pair, runMirror, TOPIC_CONFIGS, withPair } from "./pair.ts";
 export const MIRROR_MAKER = "MirrorMaker 2";
 
 const TOPIC = "backlog";
-const BACKLOG_MIB = 768;
+const BACKLOG_MIB = 512;
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const POLL = { intervalMs: 20 };
 const BYTES_CONVERTER = "org.apache.kafka.connect.converters.ByteArrayConverter";

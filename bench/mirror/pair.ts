@@ -1,8 +1,8 @@
 /** A source broker, and the Takhin node that its topics are copied to. */
 import { mustRun } from "../../tests/support/processes/run.ts";
 import { takhinInvocation } from "../../tests/support/processes/takhin.ts";
-import type { Broker, BrokerKind } from "../brokers/broker.ts";
-import { type PartContext, withBrokers } from "../parts/part.ts";
+import { Broker, type BrokerKind } from "../brokers/broker.ts";
+import { createPreparedDirectory, type PartContext } from "../parts/part.ts";
 
 /** The generated records have old timestamps. */
 export const TOPIC_CONFIGS = { "retention.ms": "-1" };
@@ -12,15 +12,22 @@ export interface Pair {
   readonly target: Broker;
 }
 
-export function withPair(
+/** Kills the brokers afterward, because a graceful shutdown would fsync thousands of logs. */
+export async function withPair(
   context: PartContext,
   sourceKind: BrokerKind,
   use: (pair: Pair) => Promise<void>,
 ): Promise<void> {
   // A client that is shutting down must not recreate a deleted topic.
   const targetKind = context.brokers[0].with(() => ({ "auto.create.topics.enable": "false" }));
-  const brokers = [sourceKind, targetKind];
-  return withBrokers({ ...context, brokers }, ([source, target]) => use({ source, target }));
+  const directory = await Deno.makeTempDir({ dir: context.directory });
+  const start = async (kind: BrokerKind): Promise<Broker> =>
+    await Broker.start(kind, await createPreparedDirectory({ ...context, directory }, kind));
+  try {
+    await use({ source: await start(sourceKind), target: await start(targetKind) });
+  } finally {
+    await Broker.killAll();
+  }
 }
 
 /** Runs `takhin mirror`. Throws `ProgramError` if it fails. */
