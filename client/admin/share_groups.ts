@@ -75,6 +75,14 @@ export interface ShareOffset {
   readonly errorCode: number;
 }
 
+/**
+ * Returns the offset at which a copy of the group should start. That is the end if all records are finished, because the
+ * stored start offset trails the last acknowledgements. `endOffset` must have been read before the group's offsets.
+ */
+export function resumeOffset({ startOffset, lag }: ShareOffset, endOffset = 0): number | null {
+  return startOffset !== null && lag === 0 ? Math.max(startOffset, endOffset) : startOffset;
+}
+
 /** Converts a group from a DescribeShareGroupOffsets response. The result is sorted. */
 function toShareOffsets(
   { topics }: Decoded<typeof DescribeShareGroupOffsets.response>["groups"][number],

@@ -13,6 +13,7 @@ import {
 import { nullOn } from "../admin/requests.ts";
 import {
   alterShareOffsets,
+  resumeOffset,
   type ShareOffset,
   shareOffsets,
   shareOffsetsOn,
@@ -55,9 +56,15 @@ function isDenied(authorizedOperations: number, operation: number): boolean {
   return authorizedOperations >= 0 && (authorizedOperations & (1 << operation)) === 0;
 }
 
-function startOffsets(groupId: string, offsets: readonly ShareOffset[]): OffsetAndMetadata[] {
-  return offsets.flatMap(({ topic, partition, startOffset: offset, errorCode }) => {
+function startOffsets(
+  groupId: string,
+  offsets: readonly ShareOffset[],
+  ends?: ReadonlyMap<string, number>,
+): OffsetAndMetadata[] {
+  return offsets.flatMap((each) => {
+    const { topic, partition, errorCode } = each;
     requireGroup({ groupId, errorCode });
+    const offset = resumeOffset(each, ends?.get(partitionName(topic, partition)));
     return offset === null ? [] : [{ topic, partition, offset }];
   });
 }
@@ -68,13 +75,16 @@ export async function readGroupOffsets(
   partitions: readonly Tail[],
 ): Promise<GroupOffset[]> {
   const topics = new Set(partitions.map(({ topic }) => topic));
+  const ends = new Map(
+    partitions.map(({ topic, partition, local }) => [partitionName(topic, partition), local.end]),
+  );
   const all: GroupOffset[] = [];
   const isSelected = ({ topic }: { topic: string }) => topics.has(topic);
   for (const { node, type, ids } of await listGroupBatches(client)) {
     const isShare = type === "Share";
     const groups = isShare
       ? (await shareOffsetsOn(client, node, ids)).map((group) => (
-        { ...group, offsets: startOffsets(group.groupId, group.offsets.filter(isSelected)) }
+        { ...group, offsets: startOffsets(group.groupId, group.offsets.filter(isSelected), ends) }
       ))
       : await committedOffsetsOn(client, node, ids, { requireStable: true });
     for (let group of groups) {

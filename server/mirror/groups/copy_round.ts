@@ -133,8 +133,13 @@ export class CopyRound {
   ): Promise<void> {
     const { source, writer, services: { pacer } } = this;
     const [{ isShare }] = groups;
+    if (isShare) await this.limits.load(this.sealed);
     const found = isShare
-      ? await readStartOffsets(source, groups)
+      ? await readStartOffsets(
+        source,
+        groups,
+        (topic, partition) => this.sealed.has(topic) ? this.limits.of(topic, partition) : undefined,
+      )
       : await readCommittedOffsets(source, pacer, groups, stable);
     if (found.length < groups.length) this.fail("read group offsets", "the source omitted a group");
     const topics = new Set<string>();

@@ -1,7 +1,7 @@
 /** Reads the source's groups and offsets. Whatever could not be read is reported, never treated as absent. */
 import { listAvailableGroups } from "../../../client/admin/all_groups.ts";
 import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
-import { shareOffsetsOn } from "../../../client/admin/share_groups.ts";
+import { resumeOffset, shareOffsetsOn } from "../../../client/admin/share_groups.ts";
 import { coordinatorsUnavailableError } from "../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
 import { UNINITIALIZED_START_OFFSET } from "../../../coordinator/share/persister.ts";
@@ -155,9 +155,11 @@ export async function readCommittedOffsets(
   return (await readAll()).map((group) => unstable.get(group.groupId) ?? group);
 }
 
+/** @param endOf Returns an end offset that was read before this call, if any. */
 export async function readStartOffsets(
   source: ClusterClient,
   groups: readonly SourceGroup[],
+  endOf: (topic: string, partition: number) => number | undefined,
 ): Promise<GroupOffsets[]> {
   const found = await shareOffsetsOn(
     source,
@@ -167,14 +169,10 @@ export async function readStartOffsets(
   return found.map(({ groupId, errorCode, offsets }) => ({
     groupId,
     errorCode,
-    offsets: offsets.map(({ topic, partition, startOffset, errorCode }) => (
-      {
-        topic,
-        partition,
-        offset: startOffset ?? UNINITIALIZED_START_OFFSET,
-        metadata: "",
-        errorCode,
-      }
-    )),
+    offsets: offsets.map((each) => {
+      const { topic, partition, errorCode } = each;
+      const offset = resumeOffset(each, endOf(topic, partition)) ?? UNINITIALIZED_START_OFFSET;
+      return { topic, partition, offset, metadata: "", errorCode };
+    }),
   }));
 }

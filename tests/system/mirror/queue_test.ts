@@ -7,7 +7,7 @@ import { promote } from "../../support/mirror/cutover.ts";
 import { MirrorPair } from "../../support/mirror/mirror_pair.ts";
 import { produceRecords } from "../../support/topics.ts";
 
-/** Only start offsets are copied, and they can precede the last acknowledgements, whose jobs `mayRepeat`. */
+/** Unless a queue is drained, its start offsets can precede the last acknowledgements, whose jobs `mayRepeat`. */
 async function assertWorks(
   queue: Queue<string>,
   expected: string[],
@@ -36,15 +36,41 @@ function referenceTo(topicId: string, offset: number): [Uint8Array, Uint8Array][
   ) => [encoder.encode(name), encoder.encode(String(value))]);
 }
 
-Deno.test("mirror: a queue resumes after a promotion and a rollback, and replays the source's dead letters", async () => {
-  await using pair = await MirrorPair.start();
-  await using stack = new AsyncDisposableStack();
-  const [source, mirror] = [pair.source, pair.mirror].map(({ address }) =>
+function queuesOf({ source, mirror }: MirrorPair, stack: AsyncDisposableStack): Queue<string>[] {
+  return [source, mirror].map(({ address }) =>
     stack.adopt(
       new Queue<string>("jobs", { bootstrapServers: address, group: "workers" }),
       (queue) => queue.close(),
     )
   );
+}
+
+Deno.test("mirror: a drained queue repeats no job after a promotion or a rollback", async () => {
+  await using pair = await MirrorPair.start();
+  await using stack = new AsyncDisposableStack();
+  const [source, mirror] = queuesOf(pair, stack);
+  await source.setup({ partitions: 1 });
+  await source.add("a");
+  await assertWorks(source, ["a"]);
+  await pair.startMirror();
+  await pair.caughtUp();
+  assertEquals((await promote(pair, null)).blockers, []);
+  await mirror.setup({ partitions: 1 });
+  await mirror.add("b");
+  await assertWorks(mirror, ["b"]);
+  const everything = { topics: null, execute: true };
+  assertEquals(
+    (await rollBackTopics(pair.mirror.client, pair.source.client, everything)).blockers,
+    [],
+  );
+  await source.add("c");
+  await assertWorks(source, ["c"]);
+});
+
+Deno.test("mirror: a queue resumes after a promotion and a rollback, and replays the source's dead letters", async () => {
+  await using pair = await MirrorPair.start();
+  await using stack = new AsyncDisposableStack();
+  const [source, mirror] = queuesOf(pair, stack);
   const settings = { partitions: 1, deadLetterTopic: "dlq.jobs" };
   await source.setup(settings);
   await source.add("a");
