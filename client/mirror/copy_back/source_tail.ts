@@ -27,10 +27,14 @@ const ALREADY_WRITTEN: readonly number[] = [
   ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
 ];
 
-function divergedError(offset: number): CopyBackError {
+/** Replicas compact independently, so another leader can map the same records to other source offsets. */
+const OTHER_REPLICA_HINT = "; if its leader here has changed since the rollback started, " +
+  "first make the earlier one the leader and rerun the command, because replicas compact differently";
+
+function divergedError(offset: number, hint = ""): CopyBackError {
   return new CopyBackError(
     `has another producer's record at offset ${offset} in the source; the records here are ` +
-      "intact, so copy the missing ones with `takhin export` and `takhin import`",
+      "intact, so copy the missing ones with `takhin export` and `takhin import`" + hint,
   );
 }
 
@@ -85,7 +89,8 @@ export class SourceTail {
       this.lookahead = undefined;
       const isCopy = !theirs.isTransactional && hasSameContent(ours, theirs.record) &&
         (theirs.isLogAppendTime || ours.timestamp === theirs.record.timestamp);
-      if (!isCopy) throw divergedError(offset);
+      if (isCopy) continue;
+      throw divergedError(offset, isCompacted(this.tail.local.configs) ? OTHER_REPLICA_HINT : "");
     }
     return skip(chunk, count);
   }

@@ -192,7 +192,7 @@ async function rollBack(pair: Pair, topics: readonly string[]): Promise<void> {
     await run.outcome;
   }
   await runToSuccess(pair, "rollback", command);
-  await source.untilReplicated(TOPICS);
+  await Promise.all([source.untilReplicated(TOPICS), mirror.untilReplicated(topics)]);
   await checkRolledBack(pair, topics);
 }
 
