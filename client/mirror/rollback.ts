@@ -5,7 +5,7 @@ import type { ClusterClient } from "../cluster.ts";
 import { ProduceRequests } from "../producer/produce_requests.ts";
 import { restampsRecords } from "./copy_back/source_limits.ts";
 import { SourceTail } from "./copy_back/source_tail.ts";
-import { CopyBackError, walkTail } from "./copy_back/tail.ts";
+import { rewalkTail } from "./copy_back/tail.ts";
 import {
   CLUSTER,
   filterTopics,
@@ -126,8 +126,7 @@ async function copy(source: ClusterClient, { tails, commits }: RollbackPlan): Pr
   const requests = new ProduceRequests(source);
   const copyTail = async (tail: SurveyedTail): Promise<void> => {
     const target = new SourceTail(tail);
-    const { records } = await walkTail(tail, [], (chunk) => target.append(source, requests, chunk));
-    if (records !== tail.records) throw new CopyBackError("changed while it was copied");
+    await rewalkTail(tail, (chunk) => target.append(source, requests, chunk));
   };
   await forEachConcurrently(tails.filter((tail) => missingRecords(tail) > 0), async (tail) => {
     if (blockers.length === 0) await copyTail(tail).catch(blockOnError(tail, blockers));

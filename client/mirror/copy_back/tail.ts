@@ -80,3 +80,17 @@ export async function walkTail(
   for (const offset of pending) translated.set(offset, sourceOffset);
   return { records: sourceOffset - promotionOffset, gaps, translated };
 }
+
+/**
+ * Visits the records again, and throws `CopyBackError` unless the summary still holds. A new leader may have compacted
+ * other records, so an equal count does not prove that.
+ */
+export async function rewalkTail(
+  tail: Pick<Tail, "promotionOffset" | "local"> & TailSummary,
+  visit: (chunk: Chunk) => Promise<void>,
+): Promise<void> {
+  const { records, translated } = await walkTail(tail, [...tail.translated.keys()], visit);
+  const isSame = records === tail.records &&
+    translated.entries().every(([offset, to]) => tail.translated.get(offset) === to);
+  if (!isSame) throw new CopyBackError("changed while it was copied; run the command again");
+}

@@ -1,4 +1,4 @@
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import {
   compact,
@@ -9,7 +9,7 @@ import {
   modelLog,
 } from "../testing/model_log.ts";
 import { historyProblem } from "./history.ts";
-import { type PartitionSide, walkTail } from "./tail.ts";
+import { CopyBackError, type PartitionSide, rewalkTail, walkTail } from "./tail.ts";
 import { offsetsOf, translateCommit } from "./translate_commit.ts";
 
 const offsets = fc.nat(LOG_END);
@@ -99,4 +99,15 @@ Deno.test("compaction prevents a rollback exactly if a deleted key would reappea
       },
     ),
   );
+});
+
+Deno.test("a copy fails if a new leader has as many records, but they shift a planned offset", async () => {
+  const replica = (...survivors: number[]) => ({
+    promotionOffset: 0,
+    local: sideOf(survivors.map((offset) => ({ offset, key: "k", value: "v", outcome: "plain" }))),
+  });
+  const visit = () => Promise.resolve();
+  const plan = await walkTail(replica(0, 6), [2], visit);
+  await rewalkTail({ ...plan, ...replica(0, 6) }, visit);
+  await assertRejects(() => rewalkTail({ ...plan, ...replica(4, 6) }, visit), CopyBackError);
 });
