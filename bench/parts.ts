@@ -23,6 +23,7 @@ import type { Part } from "./parts/part.ts";
 import { produce } from "./parts/produce.ts";
 import { responsiveness } from "./parts/responsiveness.ts";
 import { scrub } from "./parts/scrub.ts";
+import { service } from "./parts/service.ts";
 import { soak } from "./parts/soak.ts";
 import { startup } from "./parts/startup.ts";
 import { throughput } from "./parts/throughput.ts";
@@ -90,6 +91,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   consume: shared("Java and librdkafka consumers; CPU", consume, "essential", "comparesCheckouts"),
   latency: shared("end-to-end latency at fixed rates", latency, "essential"),
   unbatched: shared("single-record requests on 50 connections", unbatched, "essential"),
+  service: shared("small batches on 200 partitions; CPU per record", service, "comparesCheckouts"),
   throughput: shared("by batch size and connection count", throughput),
   transactions: shared("a transactional producer", transactions),
   codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),
