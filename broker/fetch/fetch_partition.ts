@@ -2,6 +2,7 @@
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
+import type { CachedRead } from "./read_cache.ts";
 
 type FetchTopic = FetchRequest["topics"][number];
 type RequestedPartition = FetchTopic["partitions"][number];
@@ -35,6 +36,9 @@ export class FetchPartition {
   followerStartOffset = -1;
   /** Partitions of a session are read in ascending order of rank. */
   rank = 0;
+  /** In a `ReadCache`: the last read if it was empty, and the number of the last request that named the partition. */
+  cached: CachedRead | null = null;
+  lastRequest = 0;
   /** The offsets in the last response. The partition is included again if either changes. */
   private highWatermark = -1;
   private logStartOffset = -1;
@@ -61,6 +65,15 @@ export class FetchPartition {
     this.lastFetchedEpoch = epochOf(request.lastFetchedEpoch);
     this.followerStartOffset = request.logStartOffset;
     this.knownWatermark = request.highWatermark;
+  }
+
+  /** Whether `update` would change nothing that a consumer's read depends on. */
+  matches(request: RequestedPartition): boolean {
+    return this.fetchOffset === request.fetchOffset &&
+      this.bytesMax === request.partitionMaxBytes &&
+      this.currentLeaderEpoch === epochOf(request.currentLeaderEpoch) &&
+      this.lastFetchedEpoch === epochOf(request.lastFetchedEpoch) &&
+      this.knownWatermark === request.highWatermark;
   }
 
   /** Forces the next response to include this partition. */

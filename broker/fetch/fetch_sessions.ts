@@ -17,7 +17,7 @@ const LAST_EPOCH = -1;
 const EPOCH_MAX = 0x7fffffff;
 
 /** The first Fetch version that identifies topics by ID. */
-const TOPIC_IDS_VERSION = 13;
+export const TOPIC_IDS_VERSION = 13;
 
 /** A session that has been unused for this long can be evicted by any other. */
 const EVICTABLE_AFTER_MS = 120_000;
@@ -43,6 +43,11 @@ export interface FetchContext {
   preview(results: readonly FetchResult[]): FetchResponse;
   /** Builds an empty response that leaves the session's partitions unchanged. */
   throttled(): FetchResponse;
+}
+
+/** Whether a request neither opens, uses nor closes a session. */
+export function isSessionless({ sessionId, sessionEpoch }: FetchRequest): boolean {
+  return sessionId === NO_SESSION && sessionEpoch === LAST_EPOCH;
 }
 
 function nextEpoch(epoch: number): number {
@@ -136,7 +141,7 @@ export class FetchSessions {
     if (sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH) {
       if (session !== undefined) this.close(sessionId);
       const partitions = yield* requestedPartitions(request, nameOf);
-      if (sessionEpoch === LAST_EPOCH) return sessionlessContext(partitions);
+      if (sessionEpoch === LAST_EPOCH) return sessionlessContext(partitions.values());
       return this.full(partitions, usesTopicIds, fetcher);
     }
     if (session === undefined) return failedContext(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -159,7 +164,7 @@ export class FetchSessions {
     }
     if (session.partitions.size === 0) {
       this.close(sessionId);
-      return sessionlessContext(yield* requestedPartitions(request, nameOf));
+      return sessionlessContext((yield* requestedPartitions(request, nameOf)).values());
     }
     session.lastUsedMs = this.options.clock.monotonic();
     session.partitions.recordFetch(session.lastUsedMs);
@@ -312,10 +317,10 @@ function sessionlessResponse(results: readonly FetchResult[]): FetchResponse {
   return fetchResponse(ErrorCode.NONE, NO_SESSION, results);
 }
 
-function sessionlessContext(partitions: Map<string, FetchPartition>): FetchContext {
+export function sessionlessContext(partitions: Iterable<FetchPartition>): FetchContext {
   const respond = sessionlessResponse;
   return {
-    partitions: partitions.values(),
+    partitions,
     respond,
     dropSession: respond,
     preview: respond,

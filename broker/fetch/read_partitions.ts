@@ -12,6 +12,7 @@ import type { ReplicationThrottle } from "../../cluster/replication/replication_
 import type { DiskClient } from "../../storage/segment/disk_loads.ts";
 import { type FetchLoads, LoadBudget, type LoadPass } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
+import type { ReadCache } from "./read_cache.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
 
@@ -34,6 +35,8 @@ export interface FetchParams {
   readonly throttle: ReplicationThrottle | null;
   /** Returns a consumer's preferred read replica, or -1. Null if no replica selector applies. */
   readonly preferredReplica: ((partition: Partition, offset: number) => number) | null;
+  /** Set if the partitions are those of this cache. */
+  readonly cache?: ReadCache | null;
 }
 
 /** The result of reading one partition. */
@@ -97,7 +100,13 @@ export function* readPartitions(
   let isRemotePending = false;
   const budget = new LoadBudget(params.maxBytes);
   const pass: ReadPass = { report, isFirstRead, budget, client: params.client, isProbe: false };
-  for (const partition of partitions) {
+  for (let i = 0; i < partitions.length; i++) {
+    const partition = partitions[i];
+    if (partition.cached?.isCurrent) {
+      reads.push(partition.cached.read);
+      continue;
+    }
+    partition.cached?.drop();
     if (reads.length > 0) {
       yield;
       if (isOverdue?.()) {
@@ -119,7 +128,7 @@ export function* readPartitions(
     if (isUrgent(read)) urgent = true;
     else if (isFirstRead && idle !== null && isUpToDate(read, params)) {
       idle.add(partition, read.source!, read.source!.follower(params.replicaId));
-    }
+    } else if (params.cache && isAtEnd(read, params)) params.cache.add(read);
     reads.push(read);
   }
   return { reads, bytes, urgent, budget, isRemotePending };
@@ -141,15 +150,19 @@ export function probePartition(
 
 /**
  * Whether repeating a successful read is pointless until the partition changes. A partition that returned nothing
- * because of a throttle or a byte limit is not up to date. The preferred replica can change without a notification.
+ * because of a throttle or a byte limit is not at its end. The preferred replica can change without a notification.
  */
-function isUpToDate(
+function isAtEnd(
   { partition, source, changeCount, info }: PartitionRead,
   params: FetchParams,
 ): boolean {
   return params.preferredReplica === null && source!.changeCount === changeCount &&
-    !info!.isRemotePending && partition.fetchOffset >= source!.upperOffset(params.isolation) &&
-    partition.hasCachedOffsets(info!);
+    !info!.isRemotePending && partition.fetchOffset >= source!.upperOffset(params.isolation);
+}
+
+/** Whether a session has nothing to report about the partition until it changes. */
+function isUpToDate(read: PartitionRead, params: FetchParams): boolean {
+  return isAtEnd(read, params) && read.partition.hasCachedOffsets(read.info!);
 }
 
 /** Whether to respond immediately, even without records. */
@@ -175,9 +188,12 @@ function readPartition(
     const { changeCount } = partition;
     const preferredReplica = params.preferredReplica?.(partition, fetchOffset) ??
       NO_PREFERRED_REPLICA;
+    const isWithheld = preferredReplica >= 0 || isThrottled(partition, params);
+    const { bytesMax, minOneBatch } = isWithheld ? EMPTY_READ_LIMITS : limits;
     const options: ReadOptions = {
       offset: fetchOffset,
-      ...(preferredReplica >= 0 || isThrottled(partition, params) ? EMPTY_READ_LIMITS : limits),
+      bytesMax,
+      minOneBatch,
       isolation: params.isolation,
       currentLeaderEpoch: requested.currentLeaderEpoch,
       lastFetchedEpoch: requested.lastFetchedEpoch,

@@ -8,6 +8,7 @@ import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Client, DelayedOperation } from "../network/client.ts";
 import { FetchLoads, type LoadBudget } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
+import { type CacheWaiter, ReadCaches } from "./read_cache.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
 import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
 
@@ -17,9 +18,12 @@ export class WaitingFetches {
   private stopped = false;
   /** The disk reads that fetches wait for. */
   readonly loads: FetchLoads;
+  /** These watch partitions for consumers without a session. */
+  readonly caches: ReadCaches;
 
   constructor(private readonly clock: Clock, private readonly replicas: ReplicaManager) {
     this.loads = new FetchLoads(clock);
+    this.caches = new ReadCaches(clock);
   }
 
   /** Whether a wait of this client would end immediately. */
@@ -69,8 +73,9 @@ interface WatchedPartition {
   bytes: number;
 }
 
-/** Watches only the active partitions; the session watches the idle ones and reports when they change. */
-class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, DelayedOperation {
+/** Watches only the active partitions; the session or the cache watches the idle ones and reports when they change. */
+class WaitingFetch
+  implements FetchWait, PartitionWatcher, ActivationListener, CacheWaiter, DelayedOperation {
   private readonly watched = new Map<Partition, WatchedPartition>();
   private bytes = 0;
   private done = false;
@@ -93,12 +98,13 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
   }
 
   watch({ reads, budget }: FetchReads): void {
-    const { idle } = this;
+    const { idle, params: { cache } } = this;
+    if (cache && !this.done) cache.waiter = this;
     this.budget = budget;
     if (idle?.isSuperseded) this.complete();
     for (const { partition, source, changeCount, info } of reads) {
       if (this.done) return;
-      if (idle?.has(partition)) continue;
+      if (partition.cached !== null || idle?.has(partition)) continue;
       this.add(source!, partition, info?.slice?.byteLength ?? 0);
       if (source!.changeCount !== changeCount) this.partitionChanged(source!);
     }
@@ -111,6 +117,11 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
     if (this.done) return;
     const source = this.replicas.find(partition.topic!, partition.index);
     if (source === undefined) return this.complete();
+    if (!this.watched.has(source)) this.add(source, partition, 0);
+    this.partitionChanged(source);
+  }
+
+  cachedReadChanged(partition: FetchPartition, source: Partition): void {
     if (!this.watched.has(source)) this.add(source, partition, 0);
     this.partitionChanged(source);
   }
@@ -140,6 +151,7 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
     if (this.done) return;
     this.done = true;
     if (this.idle !== null) this.idle.waiter = null;
+    if (this.params.cache?.waiter === this) this.params.cache.waiter = null;
     for (const source of this.watched.keys()) source.unwatch(this);
     this.onComplete();
   }

@@ -18,10 +18,15 @@ import {
   NO_RECORDS,
 } from "../fetch/fetch_authorization.ts";
 import type { FetchPartition, PartitionData } from "../fetch/fetch_partition.ts";
-import type { FetchResult } from "../fetch/fetch_sessions.ts";
+import {
+  type FetchContext,
+  type FetchResult,
+  sessionlessContext,
+} from "../fetch/fetch_sessions.ts";
 import { countReads, countSent, countThrottled } from "../fetch/fetch_traffic.ts";
 import { waitForLoads } from "../fetch/load_wait.ts";
 import { decryptReads } from "../fetch/decrypt_reads.ts";
+import type { ReadCache } from "../fetch/read_cache.ts";
 import {
   type FetchParams,
   type FetchReads,
@@ -45,6 +50,8 @@ const TOP_LEVEL_ERROR_VERSION = 13;
 const FOLLOWER_FETCH_VERSION = 11;
 const REPLICA_STATE_VERSION = 15;
 const LEADER_HINTS_VERSION = 16;
+
+const CONSUMER_REPLICA_ID = -1;
 
 /** The replica ID of a future replica, which moves between the log directories of one broker. */
 const FUTURE_LOCAL_REPLICA_ID = -3;
@@ -75,7 +82,11 @@ function isolationOf(request: FetchRequest, replicaId: number): Isolation {
   return isolationLevel === 1 ? "committed" : "highWatermark";
 }
 
-function toFetchParams(request: FetchRequest, context: RequestContext): FetchParams {
+function toFetchParams(
+  request: FetchRequest,
+  context: RequestContext,
+  cache: ReadCache | null,
+): FetchParams {
   const { version, services, throttle } = context;
   const { replicas } = services;
   const replicaId = replicaIdOf(request, version);
@@ -97,6 +108,7 @@ function toFetchParams(request: FetchRequest, context: RequestContext): FetchPar
     client: context.client,
     throttle: replicaId >= 0 && replicas.leaderThrottle.isActive ? replicas.leaderThrottle : null,
     preferredReplica: isConsumer ? createReplicaSelector(request, context) : null,
+    cache,
   };
 }
 
@@ -272,51 +284,74 @@ function* responseBytesInSteps(response: FetchResponse, version: number): Steps<
   return writer.pos + writer.slotBytes;
 }
 
-export const fetch = apiHandler({
-  api: Fetch,
-  async handle(request, context) {
-    const { services, version, client, throttle } = context;
-    if (client.role === "controller") return fetchMetadata(request, version, services);
-    const replicaId = replicaIdOf(request, version);
-    const isReplica = replicaId >= 0;
-    const isFollower = isReplica && mayReplicate(context);
-    if (isFollower && replicaId === REPAIR_REPLICA_ID) return fetchForRepair(request, context);
-    if (isFollower) {
-      services.replicas.onFollowerFetch(replicaId);
-      client.onDisconnected ??= () => services.replicas.onFollowerDisconnected(replicaId);
-    }
-    const pendingSession = inStepsIfLarge(
-      context,
-      services.fetchSessions.newContext(
-        request,
-        version,
-        { principal: client.principal, isFollower },
-        (topicId) => topicNameOf(services.image, topicId),
-        readConditions(request, context),
-      ),
-    );
+function resultOf(
+  read: PartitionRead,
+  params: FetchParams,
+  hints: LeaderHints,
+  version: number,
+): FetchResult {
+  const { partition } = read;
+  const cached = partition.cached?.read === read ? partition.cached : null;
+  if (cached?.result) return cached.result;
+  const result = { partition, data: partitionData(read, params, hints, version) };
+  if (cached !== null) cached.result = result;
+  return result;
+}
+
+function resolveSession(
+  request: FetchRequest,
+  context: RequestContext,
+  isFollower: boolean,
+): FetchContext | Promise<FetchContext> {
+  const { services, version, client } = context;
+  return inStepsIfLarge(
+    context,
+    services.fetchSessions.newContext(
+      request,
+      version,
+      { principal: client.principal, isFollower },
+      (topicId) => topicNameOf(services.image, topicId),
+      readConditions(request, context),
+    ),
+  );
+}
+
+/** Serves a consumer or a follower. */
+async function fetchRecords(
+  request: FetchRequest,
+  context: RequestContext,
+  isFollower: boolean,
+): Promise<FetchResponse> {
+  const { services, version, client, throttle } = context;
+  const replicaId = replicaIdOf(request, version);
+  const isReplica = replicaId >= 0;
+  // The preferred replica can change without a notification.
+  const cache =
+    replicaId === CONSUMER_REPLICA_ID && createReplicaSelector(request, context) === null
+      ? services.waitingFetches.caches.acquire(request, context)
+      : null;
+  try {
+    const pendingSession = cache === null
+      ? resolveSession(request, context, isFollower)
+      : sessionlessContext(cache.partitions);
     const session = pendingSession instanceof Promise ? await pendingSession : pendingSession;
     const { idle = null } = session;
-    const classifying = inStepsIfLarge(
-      context,
-      classifyPartitions(session.partitions, context, isReplica),
-    );
+    const classifying = cache === null
+      ? inStepsIfLarge(context, classifyPartitions(session.partitions, context, isReplica))
+      : { readable: cache.partitions, failed: [] };
     const classified = classifying instanceof Promise ? await classifying : classifying;
     const hints = new LeaderHints(services, client.listener);
-    const results: FetchResult[] = [];
+    let results: FetchResult[] = [];
     let reads: readonly PartitionRead[] = [];
     if (classified.readable.length > 0 || idle?.isEmpty === false) {
-      const params = toFetchParams(request, context);
+      const params = toFetchParams(request, context, cache);
       ({ reads } = await read(classified, idle, params, context));
       params.loads.release(reads);
       const plain = isReplica ? reads : decryptReads(reads, services.logs.logEnvironment.cipher);
       reads = plain instanceof Promise ? await plain : plain;
-      for (const each of reads) {
-        const data = partitionData(each, params, hints, version);
-        results.push({ partition: each.partition, data });
-      }
+      results = reads.map((each) => resultOf(each, params, hints, version));
     }
-    const all = [...results, ...classified.failed];
+    const all = classified.failed.length === 0 ? results : results.concat(classified.failed);
     const { nodeEndpoints } = hints;
     const keepsSession = isFollower || mayKeepSession(classified, idle !== null, context);
     // Dropping the session comes before throttling, which would otherwise let it grow.
@@ -336,6 +371,24 @@ export const fetch = apiHandler({
     if (isReplica) countThrottled(reads, replicaId, services.replicas);
     // Followers get the other brokers' endpoints from the metadata log.
     return isReplica ? response : { ...response, nodeEndpoints };
+  } finally {
+    cache?.release();
+  }
+}
+
+export const fetch = apiHandler({
+  api: Fetch,
+  handle(request, context) {
+    const { services, version, client } = context;
+    if (client.role === "controller") return fetchMetadata(request, version, services);
+    const replicaId = replicaIdOf(request, version);
+    const isFollower = replicaId >= 0 && mayReplicate(context);
+    if (isFollower && replicaId === REPAIR_REPLICA_ID) return fetchForRepair(request, context);
+    if (isFollower) {
+      services.replicas.onFollowerFetch(replicaId);
+      client.onDisconnected ??= () => services.replicas.onFollowerDisconnected(replicaId);
+    }
+    return fetchRecords(request, context, isFollower);
   },
   throttleMs: (throttle) => throttle.finalThrottleMs(),
   failed({ code: errorCode }, request, { version }) {
