@@ -26,6 +26,8 @@ Deno.test("takhin/queue loads no code of the broker", () => {
     }
   }
   assert(paths.has("client/share/share_session.ts"));
+  // These only decode the state of a mirror topic, which a replay reads.
+  for (const name of ["keys", "stored_values"]) assert(paths.delete(`config/mirror/${name}.ts`));
   assertEquals(
     new Set(Array.from(paths, (path) => path.split("/")[0])),
     new Set(["sdk", "client", "security", "peers", "protocol", "lib"]),
