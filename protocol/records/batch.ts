@@ -5,6 +5,7 @@
  * leader epoch are outside it, so the leader can set both in place.
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
+import { readInt16, readInt32, readInt64, readInt8, writeInt32, writeInt64 } from "./integers.ts";
 
 export const BATCH_HEADER_BYTES = 61;
 /** The base offset and length fields, which the batch length does not include. */
@@ -87,10 +88,14 @@ export class CorruptBatchError extends Error {
 
 /** The batch at position `at` of `bytes`. Use `moveTo` to reuse the view for another batch. */
 export class BatchView {
-  readonly view: DataView;
+  #view: DataView | null = null;
 
-  constructor(readonly bytes: Uint8Array, public at = 0) {
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  constructor(readonly bytes: Uint8Array, public at = 0) {}
+
+  /** Created on first use, because that costs more than reading the whole header. */
+  get view(): DataView {
+    const { bytes } = this;
+    return this.#view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   /** Returns the codec of the batch that starts `bytes`, without the cost of a view. */
@@ -110,7 +115,7 @@ export class BatchView {
   sizeIfComplete(end = this.bytes.length): number {
     const left = end - this.at;
     if (left < LOG_OVERHEAD_BYTES) return -1;
-    const length = this.view.getInt32(this.at + LENGTH);
+    const length = readInt32(this.bytes, this.at + LENGTH);
     if (length < LENGTH_MIN) {
       throw new CorruptBatchError(
         `Batch length ${length} is less than the minimum record overhead`,
@@ -127,7 +132,7 @@ export class BatchView {
 
   /** The size in bytes, including the header. */
   get size(): number {
-    return this.view.getInt32(this.at + LENGTH) + LOG_OVERHEAD_BYTES;
+    return readInt32(this.bytes, this.at + LENGTH) + LOG_OVERHEAD_BYTES;
   }
 
   get end(): number {
@@ -135,15 +140,15 @@ export class BatchView {
   }
 
   get baseOffset(): number {
-    return getInt64(this.view, this.at);
+    return readInt64(this.bytes, this.at);
   }
 
   set baseOffset(offset: number) {
-    setInt64(this.view, this.at, offset);
+    writeInt64(this.bytes, this.at, offset);
   }
 
   get lastOffsetDelta(): number {
-    return this.view.getInt32(this.at + LAST_OFFSET_DELTA);
+    return readInt32(this.bytes, this.at + LAST_OFFSET_DELTA);
   }
 
   get lastOffset(): number {
@@ -155,20 +160,20 @@ export class BatchView {
   }
 
   get leaderEpoch(): number {
-    return this.view.getInt32(this.at + LEADER_EPOCH);
+    return readInt32(this.bytes, this.at + LEADER_EPOCH);
   }
 
   set leaderEpoch(epoch: number) {
-    this.view.setInt32(this.at + LEADER_EPOCH, epoch);
+    writeInt32(this.bytes, this.at + LEADER_EPOCH, epoch);
   }
 
   get magic(): number {
-    return this.view.getInt8(this.at + MAGIC);
+    return readInt8(this.bytes, this.at + MAGIC);
   }
 
   /** The CRC stored in the header. */
   get crc(): number {
-    return this.view.getUint32(this.at + CRC);
+    return readInt32(this.bytes, this.at + CRC) >>> 0;
   }
 
   computeCrc(): number {
@@ -181,7 +186,7 @@ export class BatchView {
   }
 
   updateCrc(): void {
-    this.view.setUint32(this.at + CRC, this.computeCrc());
+    writeInt32(this.bytes, this.at + CRC, this.computeCrc());
   }
 
   /** The low byte of the attributes, which is the only one that Kafka uses. */
@@ -222,7 +227,7 @@ export class BatchView {
    * records must already be written.
    */
   setStored(size: number, isEncrypted: boolean): this {
-    this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
+    writeInt32(this.bytes, this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
     this.setEncryptedFlag(isEncrypted);
     this.updateCrc();
     return this;
@@ -230,7 +235,7 @@ export class BatchView {
 
   /** Sets the length and clears the codec, but does not update the CRC. */
   setUncompressed(size: number): this {
-    this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
+    writeInt32(this.bytes, this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
     this.bytes[this.at + ATTRIBUTES + 1] &= ~COMPRESSION_MASK;
     return this;
   }
@@ -242,13 +247,13 @@ export class BatchView {
 
   /** Clears the header fields that depend on the stored form: length, encrypted flag and CRC. */
   clearStored(): void {
-    this.view.setInt32(this.at + LENGTH, 0);
-    this.view.setInt32(this.at + CRC, 0);
+    writeInt32(this.bytes, this.at + LENGTH, 0);
+    writeInt32(this.bytes, this.at + CRC, 0);
     this.setEncryptedFlag(false);
   }
 
   get baseTimestamp(): number {
-    return getInt64(this.view, this.at + BASE_TIMESTAMP);
+    return readInt64(this.bytes, this.at + BASE_TIMESTAMP);
   }
 
   /** The base timestamp as a bigint, because a number cannot represent every int64. */
@@ -261,7 +266,7 @@ export class BatchView {
   }
 
   get maxTimestamp(): number {
-    return getInt64(this.view, this.at + MAX_TIMESTAMP);
+    return readInt64(this.bytes, this.at + MAX_TIMESTAMP);
   }
 
   /**
@@ -282,12 +287,12 @@ export class BatchView {
       ? this.attributes | LOG_APPEND_TIME
       : this.attributes & ~LOG_APPEND_TIME;
     this.view.setInt16(this.at + ATTRIBUTES, attributes);
-    setInt64(this.view, this.at + MAX_TIMESTAMP, timestamp);
+    writeInt64(this.bytes, this.at + MAX_TIMESTAMP, timestamp);
     this.updateCrc();
   }
 
   get producerId(): number {
-    return getInt64(this.view, this.at + PRODUCER_ID);
+    return readInt64(this.bytes, this.at + PRODUCER_ID);
   }
 
   get hasProducerId(): boolean {
@@ -295,11 +300,11 @@ export class BatchView {
   }
 
   get producerEpoch(): number {
-    return this.view.getInt16(this.at + PRODUCER_EPOCH);
+    return readInt16(this.bytes, this.at + PRODUCER_EPOCH);
   }
 
   get baseSequence(): number {
-    return this.view.getInt32(this.at + BASE_SEQUENCE);
+    return readInt32(this.bytes, this.at + BASE_SEQUENCE);
   }
 
   get lastSequence(): number {
@@ -308,7 +313,7 @@ export class BatchView {
   }
 
   get recordCount(): number {
-    return this.view.getInt32(this.at + RECORD_COUNT);
+    return readInt32(this.bytes, this.at + RECORD_COUNT);
   }
 
   /** The position of the first record in `bytes`. */

@@ -93,14 +93,17 @@ export function lz4DecompressFrame(
 export function withValidHeaderChecksum(bytes: Uint8Array): Uint8Array {
   const at = HEADER_BYTES - 1 +
     ((bytes[MAGIC_BYTES] & CONTENT_SIZE) === 0 ? 0 : CONTENT_SIZE_BYTES);
-  return at < bytes.length
-    ? bytes.with(at, headerChecksum(bytes.subarray(MAGIC_BYTES, at)))
-    : bytes;
+  return at < bytes.length ? bytes.with(at, headerChecksum(bytes, at)) : bytes;
 }
 
 function isFrame(bytes: Uint8Array): boolean {
   if (bytes.length < HEADER_BYTES) return false;
-  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) === MAGIC;
+  return wordAt(bytes, 0) === MAGIC;
+}
+
+/** Reads a little-endian uint32. */
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24)) >>> 0;
 }
 
 function reject(reason: string): never {
@@ -118,7 +121,7 @@ function checkHeader(bytes: Uint8Array): number {
   if (BLOCK_SIZES[blockSize >> 4] === 0) reject(`invalid block size ID ${blockSize >> 4}`);
   const end = HEADER_BYTES + ((flags & CONTENT_SIZE) === 0 ? 0 : CONTENT_SIZE_BYTES);
   if (bytes.length < end) reject("the frame is truncated");
-  if (bytes[end - 1] !== headerChecksum(bytes.subarray(MAGIC_BYTES, end - 1))) {
+  if (bytes[end - 1] !== headerChecksum(bytes, end - 1)) {
     reject("frame header checksum mismatch");
   }
   return end;
@@ -127,14 +130,13 @@ function checkHeader(bytes: Uint8Array): number {
 /** Locates and scans the blocks, and stops as soon as they exceed the limit of `output`. */
 function walkBlocks(bytes: Uint8Array, blocksStart: number, output: OutputBuffer): Frame {
   const blockBytesMax = BLOCK_SIZES[bytes[MAGIC_BYTES + 1] >> 4];
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const flags = bytes[MAGIC_BYTES];
   const checksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : CHECKSUM_BYTES;
   const blocks: Block[] = [];
   let total = 0;
   for (let at = blocksStart;;) {
     if (at + 4 > bytes.length) reject("the frame is truncated");
-    const word = view.getUint32(at, true);
+    const word = wordAt(bytes, at);
     const start = at + 4;
     const length = word & 0x7fffffff;
     if (length === 0) {
@@ -168,7 +170,7 @@ function plainFrame(bytes: Uint8Array, { blocksStart, blocksEnd }: Frame): Uint8
   if (flags === plainFlags && bytes[frameEnd - 1] === 0) return bytes.subarray(0, frameEnd);
   const header = bytes.slice(0, HEADER_BYTES);
   header[MAGIC_BYTES] = plainFlags;
-  header[HEADER_BYTES - 1] = headerChecksum(header.subarray(MAGIC_BYTES, HEADER_BYTES - 1));
+  header[HEADER_BYTES - 1] = headerChecksum(header, HEADER_BYTES - 1);
   return concatenate([header, bytes.subarray(blocksStart, blocksEnd), END_MARK]);
 }
 
@@ -179,20 +181,17 @@ const PRIME_4 = 0x27d4eb2f;
 const PRIME_5 = 0x165667b1;
 
 /**
- * Returns the second byte of the descriptor's xxHash32. Implements only the case of inputs under 16
- * bytes.
+ * Returns the second byte of the xxHash32 of the descriptor, which ends at `end`. Implements only
+ * the case of inputs under 16 bytes.
  */
-function headerChecksum(descriptor: Uint8Array): number {
-  const { length } = descriptor;
-  let hash = (PRIME_5 + length) | 0;
-  let at = 0;
-  for (; at + 4 <= length; at += 4) {
-    const word = descriptor[at] | (descriptor[at + 1] << 8) | (descriptor[at + 2] << 16) |
-      (descriptor[at + 3] << 24);
-    hash = Math.imul(rotate(hash + Math.imul(word, PRIME_3), 17), PRIME_4);
+function headerChecksum(frame: Uint8Array, end: number): number {
+  let hash = (PRIME_5 + end - MAGIC_BYTES) | 0;
+  let at = MAGIC_BYTES;
+  for (; at + 4 <= end; at += 4) {
+    hash = Math.imul(rotate(hash + Math.imul(wordAt(frame, at), PRIME_3), 17), PRIME_4);
   }
-  for (; at < length; at++) {
-    hash = Math.imul(rotate(hash + Math.imul(descriptor[at], PRIME_5), 11), PRIME_1);
+  for (; at < end; at++) {
+    hash = Math.imul(rotate(hash + Math.imul(frame[at], PRIME_5), 11), PRIME_1);
   }
   hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);
   hash = Math.imul(hash ^ (hash >>> 13), PRIME_3);
