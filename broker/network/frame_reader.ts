@@ -22,6 +22,12 @@ const IDLE_BUFFER_BYTES = 512;
 /** The buffer size used for throughput once a read fills the current buffer. */
 const BUSY_BUFFER_BYTES = 256 * 1024;
 
+/** The buffer size once pipelined small requests fill the idle buffer. */
+const PIPELINE_BUFFER_BYTES = 4 * 1024;
+
+/** That buffer is retained for this many reads that do not need it, because bursts vary in size. */
+const SHORT_READS_MAX = 16;
+
 /** The most that a paused connection may hold outside the pool. It is comparable to a socket buffer. */
 const PAUSED_BYTES_MAX = 1024 * 1024;
 
@@ -56,7 +62,8 @@ export class FrameReader {
   /** The bytes that are received but not yet consumed are `buffer[start..end]`. */
   private start = 0;
   private end = 0;
-  private lastRead = 0;
+  /** The number of consecutive reads that would not have filled the idle buffer. */
+  private shortReads = 0;
   private awaitsMemory = false;
   /** The bounds in `bytes` of the request that `next` found. */
   frameStart = 0;
@@ -142,20 +149,22 @@ export class FrameReader {
 
   /** Records that `bytes` were read into the result of `readBuffer`. */
   received(bytes: number): void {
-    this.lastRead = bytes;
+    this.shortReads = bytes < IDLE_BUFFER_BYTES ? this.shortReads + 1 : 0;
     this.end += bytes;
   }
 
   private ensureCapacity(): Promise<void> | undefined {
     if (this.buffer !== this.idleBuffer && !this.isMidFrame) {
-      const isBusy = this.isBorrowed && this.lastRead >= IDLE_BUFFER_BYTES &&
-        this.pool.hasHeadroom;
+      const shortReadsMax = this.buffer.length === PIPELINE_BUFFER_BYTES ? SHORT_READS_MAX : 0;
+      const isBusy = this.isBorrowed && this.shortReads <= shortReadsMax && this.pool.hasHeadroom;
       if (!isBusy || this.buffer.length > BUSY_BUFFER_BYTES) this.release();
     }
     const isFull = this.end === this.buffer.length && this.isBorrowed;
+    const isPipelining = this.buffer === this.idleBuffer && this.end === IDLE_BUFFER_BYTES &&
+      this.start > 0 && !this.limits.pendingAuthentication;
     const frameBytes = LENGTH_BYTES + Math.max(0, this.announcedLength());
     if (this.start > 0) {
-      this.buffer.copyWithin(0, this.start, this.end);
+      if (this.isMidFrame) this.buffer.copyWithin(0, this.start, this.end);
       this.end -= this.start;
       this.start = 0;
     }
@@ -164,8 +173,8 @@ export class FrameReader {
       if (pendingAuthentication) return this.growUnauthenticated(frameBytes, pendingAuthentication);
       if (this.growPartially(frameBytes)) return undefined;
     }
-    const mayBeLarger = isFull && this.pool.hasHeadroom;
-    return this.grow(mayBeLarger ? Math.max(frameBytes, BUSY_BUFFER_BYTES) : frameBytes);
+    if (!(isFull || isPipelining) || !this.pool.hasHeadroom) return this.grow(frameBytes);
+    return this.grow(Math.max(frameBytes, isFull ? BUSY_BUFFER_BYTES : PIPELINE_BUFFER_BYTES));
   }
 
   private growUnauthenticated(

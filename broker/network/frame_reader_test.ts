@@ -244,3 +244,13 @@ Deno.test("frame reader: the buffer grows gradually only for a producer's first 
   while (await fill(reader, source)) if (reader.next()) reads.push(source.reads);
   assertEquals(reads, [5, 7, 9]);
 });
+
+Deno.test("frame reader: reads a burst of small requests at once, until the bursts stop", async () => {
+  const small = frame(content(200, 1));
+  const burst = concat(Array(10).fill(small));
+  const { reader, source, pool } = readerOf([burst, small, burst, ...Array(20).fill(small)]);
+  const counts: number[] = [];
+  while (await fill(reader, source)) counts.push(bufferedFrames(reader).length);
+  assertEquals(counts, [2, 8, 1, 10, ...Array(20).fill(1)]);
+  assertEquals(pool.size, 0);
+});
