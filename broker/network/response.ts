@@ -284,7 +284,8 @@ export class ResponseStream {
       const slot = slots[this.slot];
       const until = slot === undefined ? bytes.length : slot.at;
       const length = Math.min(until - this.position, chunk.length - at);
-      chunk.set(bytes.subarray(this.position, this.position + length), at);
+      const isWhole = length === bytes.length;
+      chunk.set(isWhole ? bytes : bytes.subarray(this.position, this.position + length), at);
       this.position += length;
       at += length;
       if (this.position < until) break;

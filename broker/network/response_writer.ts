@@ -113,7 +113,7 @@ export class ResponseWriter {
   private async write(): Promise<void> {
     // Responses that complete in the same event loop iteration share one write.
     await Promise.resolve();
-    const { outputPool, clock } = this.options;
+    const { outputPool, clock, transport } = this.options;
     let yieldAtMs: number | null = null;
     const next = () => this.nextResponse();
     const fill = () => this.stream.fill(chunk, next);
@@ -126,7 +126,11 @@ export class ResponseWriter {
           length = await this.stream.fillFromDisk(chunk);
           if (this.owner.isClosed) break;
         }
-        await this.send(chunk.subarray(0, length));
+        for (let sent = 0; sent < length;) {
+          const written = await transport.write(chunk.subarray(sent, length));
+          sent += written;
+          this.traffic.record(written);
+        }
         if (this.stream.isAtFile) await this.sendFiles();
         this.recordTimes();
         this.owner.progress();
@@ -173,14 +177,6 @@ export class ResponseWriter {
     const endMs = clock.monotonic();
     sensor.count((endMs - startMs) * PERCENT_PER_MS, Math.trunc(endMs));
     return bytes;
-  }
-
-  private async send(bytes: Uint8Array): Promise<void> {
-    for (let sent = 0; sent < bytes.length;) {
-      const written = await this.options.transport.write(bytes.subarray(sent));
-      sent += written;
-      this.traffic.record(written);
-    }
   }
 
   /** Sends records with sendfile while the socket accepts them, yielding between chunks. */
