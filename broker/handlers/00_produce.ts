@@ -39,11 +39,18 @@ function buildResponse(
   appends: readonly PartitionAppend[],
   context: RequestContext,
 ): ProduceResponse | Promise<ProduceResponse> {
-  if (appends.length !== 1 || hasLeaderChanged(appends[0])) {
+  if (context.isLarge || !isOneTopic(appends) || appends.some(hasLeaderChanged)) {
     return inStepsIfLarge(context, responseInSteps(appends, context));
   }
-  const [{ topic: name, topicId, response }] = appends;
-  return { responses: [{ name, topicId, partitionResponses: [response] }] };
+  const { topic: name, topicId } = appends[0];
+  const partitionResponses = appends.map(({ response }) => response);
+  return { responses: [{ name, topicId, partitionResponses }] };
+}
+
+function isOneTopic(appends: readonly PartitionAppend[]): boolean {
+  const first = appends[0];
+  return first !== undefined &&
+    appends.every(({ topic, topicId }) => topic === first.topic && topicId === first.topicId);
 }
 
 function* responseInSteps(
@@ -82,22 +89,30 @@ function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicResponse[]> {
 }
 
 /** Returns the response once all appends are acknowledged. */
-async function respondAfterAcks(
+function respondAfterAcks(
   appends: readonly PartitionAppend[],
   acks: number,
   timeoutMs: number,
   context: RequestContext,
 ): Promise<ProduceResponse> {
-  const writes = [];
-  for (const { appended } of appends) if (appended !== null) writes.push(appended);
-  if (writes.length === 0) return buildResponse(appends, context);
+  const writes = appends.map(({ appended }) => appended).filter((write) => write !== null);
+  if (writes.length === 0) return Promise.resolve(buildResponse(appends, context));
   const { logs, clock, counts } = context.services;
   counts.unacknowledged++;
-  const codes = await waitForAcks(writes, acks, timeoutMs, logs, clock);
-  counts.unacknowledged--;
-  if (codes.every((code) => code === ErrorCode.NONE)) return buildResponse(appends, context);
+  return waitForAcks(writes, acks, timeoutMs, logs, clock).then((codes) => {
+    counts.unacknowledged--;
+    const hasFailed = codes.some((code) => code !== ErrorCode.NONE);
+    return buildResponse(hasFailed ? withAckErrors(appends, codes) : appends, context);
+  });
+}
+
+/** `codes` has one entry for each append that wrote records. */
+function withAckErrors(
+  appends: readonly PartitionAppend[],
+  codes: readonly number[],
+): PartitionAppend[] {
   let next = 0;
-  const completedAppends = appends.map((append) => {
+  return appends.map((append) => {
     if (append.appended === null) return append;
     const errorCode = codes[next++];
     if (errorCode === ErrorCode.NONE) return append;
@@ -108,7 +123,6 @@ async function respondAfterAcks(
       : { ...append.response, errorCode };
     return { ...append, response };
   });
-  return buildResponse(completedAppends, context);
 }
 
 function append(

@@ -29,7 +29,11 @@ export function waitForAcks(
 ): Promise<number[]> {
   const resultOf = acks === ACKS_ALL ? acksAllResult : acksOneResult;
   return new Promise((resolve) => {
-    logs.whenFlushed(() => new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs));
+    logs.whenFlushed(() => {
+      const code = writes.length === 1 ? resultOf(writes[0]) : null;
+      if (code !== null) resolve([code]);
+      else new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs);
+    });
   });
 }
 

@@ -7,8 +7,8 @@ import type { ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { holdingFrame, inWaitingSteps } from "../dispatch/incremental.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { appendAll, type PartitionAppend } from "./append_request.ts";
-import { offloadBatches } from "./offloading.ts";
+import { appendAll, appendPrepared, type PartitionAppend } from "./append_request.ts";
+import { offloadBatches, prepareBatch } from "./offloading.ts";
 import type { PartitionRecords, Verifications } from "./partition_records.ts";
 import { needsVerification, NOTHING_VERIFIED, verifyTransactions } from "./verify_transactions.ts";
 
@@ -27,9 +27,24 @@ export function appendInOrder(
     needsVerification(requested, context);
   const appends = mustWait
     ? verifyAndAppend(requested, needsLookup, request, context)
-    : inWaitingSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
+    : appendUnverified(requested, request, context);
   if (appends instanceof Promise) return keepOrder(appends, requested, request, context);
   return request.acks === 0 ? requireNoError(appends) : appends;
+}
+
+/** librdkafka sends one partition per request, which needs no pacing and so no generators. */
+function appendUnverified(
+  requested: readonly PartitionRecords[],
+  request: ProduceRequest,
+  context: RequestContext,
+): PartitionAppend[] | Promise<PartitionAppend[]> {
+  if (requested.length === 1 && requested[0].rejection === ErrorCode.NONE) {
+    const prepared = prepareBatch(requested[0], context);
+    if (!(prepared instanceof Promise)) {
+      return [appendPrepared(requested[0], prepared, undefined, request, context)];
+    }
+  }
+  return inWaitingSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
 }
 
 /** With acks=0, closing the connection is the only way to report an error. */

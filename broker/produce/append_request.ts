@@ -42,6 +42,9 @@ const ADMIN_TOPICS: ReadonlySet<string> = new Set([SCHEMAS_TOPIC, CONNECT_CONFIG
 /** Duplicates among this many partitions are found without yielding. */
 const UNPACED_PARTITIONS_MAX = 1000;
 
+/** Up to this many partitions, comparing all pairs is cheaper than building a key for each. */
+const PAIRWISE_PARTITIONS_MAX = 64;
+
 const NO_RECORDS = new Uint8Array(0);
 
 type TopicResponse = NonNullable<ProduceResponse["responses"]>[number];
@@ -152,20 +155,14 @@ export function* appendAll(
 ): WaitingSteps<PartitionAppend[]> {
   const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
-  for (const each of accepted.length < 2 ? accepted : yield* lastPerPartition(accepted)) {
+  for (const each of isSmallAndDistinct(accepted) ? accepted : yield* lastPerPartition(accepted)) {
     if (appends.length > 0) yield;
     let prepared = prepareBatch(each, context);
     while (prepared instanceof Promise) {
       yield prepared;
       prepared = prepareBatch(each, context);
     }
-    const append = appendPartition(each, prepared, verified.get(each), request, context);
-    each.task?.release();
-    if (append.appended !== null) {
-      context.client.activity.produced.add(append.topic, each.records.length);
-    }
-    each.records = NO_RECORDS; // They need not be retained.
-    appends.push(append);
+    appends.push(appendPrepared(each, prepared, verified.get(each), request, context));
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(
@@ -181,6 +178,23 @@ export function* appendAll(
   );
 }
 
+/** Appends the records of an accepted partition, immediately after `prepareBatch`, and releases them. */
+export function appendPrepared(
+  each: PartitionRecords,
+  prepared: PreparedBatch | undefined,
+  verification: Verification | undefined,
+  request: ProduceRequest,
+  context: RequestContext,
+): PartitionAppend {
+  const append = appendPartition(each, prepared, verification, request, context);
+  each.task?.release();
+  if (append.appended !== null) {
+    context.client.activity.produced.add(append.topic, each.records.length);
+  }
+  each.records = NO_RECORDS;
+  return append;
+}
+
 function notAppended(
   { topic = "", topicId }: PartitionRecords,
   response: PartitionResponse,
@@ -194,14 +208,13 @@ export function validatePartitions(
   { services: { image }, version }: RequestContext,
 ): PartitionRecords[] {
   const requested: PartitionRecords[] = [];
-  const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
     const topic = resolveTopicName(image, name, topicId, version);
     for (const data of partitionData) {
-      requested.push(validatePartition(image, topic, topicId, data, version, producers));
+      requested.push(validatePartition(image, topic, topicId, data, version));
     }
   }
-  requireOneProducer(producers);
+  requireOneProducer(requested);
   return requested;
 }
 
@@ -213,26 +226,23 @@ export function* validatePartitionsInSteps(
   { services: { image }, version }: RequestContext,
 ): Steps<PartitionRecords[]> {
   const requested: PartitionRecords[] = [];
-  const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
     const topic = resolveTopicName(image, name, topicId, version);
     for (const data of partitionData) {
-      requested.push(validatePartition(image, topic, topicId, data, version, producers));
+      requested.push(validatePartition(image, topic, topicId, data, version));
       yield;
     }
   }
-  requireOneProducer(producers);
+  requireOneProducer(requested);
   return requested;
 }
 
-/** Validates the records of one partition, and adds their producer to `producers` if they are transactional. */
 function validatePartition(
   image: MetadataImage,
   topic: string | undefined,
   topicId: string,
   { index, records }: ProduceRequest["topicData"][number]["partitionData"][number],
   version: number,
-  producers: Set<string>,
 ): PartitionRecords {
   let isTransactional = false;
   let rejection: number = ErrorCode.NONE;
@@ -243,7 +253,6 @@ function validatePartition(
     try {
       const batch = requireOneBatch(records!, version);
       isTransactional = batch.isTransactional && batch.hasProducerId;
-      if (isTransactional) producers.add(`${batch.producerId}/${batch.producerEpoch}`);
     } catch (error) {
       rejection = codeOf(error);
       if (rejection === ErrorCode.UNKNOWN_SERVER_ERROR) throw error;
@@ -252,12 +261,32 @@ function validatePartition(
   return { topic, topicId, index, records: records!, isTransactional, rejection, task: null };
 }
 
-function requireOneProducer(producers: ReadonlySet<string>): void {
-  if (producers.size <= 1) return;
-  throw new KafkaError(
-    "INVALID_PRODUCER_ID_MAPPING",
-    "Transactional records contained more than one producer ID",
-  );
+function requireOneProducer(requested: readonly PartitionRecords[]): void {
+  let first: BatchView | undefined;
+  for (const { isTransactional, records } of requested) {
+    if (!isTransactional) continue;
+    const batch = new BatchView(records);
+    first ??= batch;
+    if (batch.producerId === first.producerId && batch.producerEpoch === first.producerEpoch) {
+      continue;
+    }
+    throw new KafkaError(
+      "INVALID_PRODUCER_ID_MAPPING",
+      "Transactional records contained more than one producer ID",
+    );
+  }
+}
+
+/** Whether there are only a few entries, and no partition is listed twice. */
+function isSmallAndDistinct(accepted: readonly PartitionRecords[]): boolean {
+  if (accepted.length > PAIRWISE_PARTITIONS_MAX) return false;
+  for (let i = 1; i < accepted.length; i++) {
+    const { topic, index } = accepted[i];
+    for (let j = 0; j < i; j++) {
+      if (accepted[j].index === index && accepted[j].topic === topic) return false;
+    }
+  }
+  return true;
 }
 
 function* lastPerPartition(

@@ -135,7 +135,8 @@ function appendBatch(parts: OpenLogState, batch: BatchView): void {
   const aborted = producerState.transactionAbortedBy(batch);
   if (aborted !== null) indexAbortedTransaction(parts, aborted);
   const position = segment.size;
-  segment.append(batch.bytes.subarray(batch.at, batch.end));
+  const { bytes, at, end } = batch;
+  segment.append(at === 0 && end === bytes.length ? bytes : bytes.subarray(at, end));
   indexBatch(segment, batch, position);
   producerState.update(batch);
   offsets.setEnd(batch.nextOffset);
