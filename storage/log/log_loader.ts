@@ -102,7 +102,7 @@ export function tryLoadLog(
   const opened = openDirectory(environment, options, names, inventory);
   const { toRecover, end } = checkDirectory(opened, options);
   if (toRecover.length > 0) return recoveryJob(environment, opened, options, toRecover);
-  const state = completeState(environment, opened, options, end);
+  const state = completeState(environment, opened, options, { end });
   // The producer snapshot that a clean shutdown writes is missing or corrupt.
   if (state.producerState.endOffset < state.logEndOffset) {
     return recoveryJob(environment, opened, options, []);
@@ -131,14 +131,14 @@ function usableInventory(
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { corruption, reports, recentBatches, rewritten, repair }: RecoveryResult,
+  { corruption, reports, recentBatches, rewritten, repair, unwrittenEpochs }: RecoveryResult,
 ): PartitionLog {
   if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
   const opened = openDirectory(environment, options, names, repair?.inventory ?? null, rewritten);
   if (repair !== undefined) applyRecovery(repair, opened.segments);
-  const state = completeState(environment, opened, options);
+  const state = completeState(environment, opened, options, { unwrittenEpochs });
   state.staleProducersFrom = repair?.staleProducersFrom ?? null;
   state.producerState.restoreRecentBatches(recentBatches);
   return openLog(environment, options, state);
@@ -420,7 +420,7 @@ function completeState(
   { files, clock }: LogEnvironment,
   { segments, leaderEpochs, hadTopicId, markers, inventory, inventoryName }: OpenedDirectory,
   options: LoadOptions,
-  end?: SegmentEnd,
+  { end, unwrittenEpochs = [] }: { end?: SegmentEnd } & Pick<RecoveryResult, "unwrittenEpochs">,
 ) {
   const { directory, partition, config } = options;
   let logEndOffset = end?.nextOffset ?? -1;
@@ -442,6 +442,7 @@ function completeState(
   const logStartOffset = isTiered(config, markers) ? options.logStartOffset : localStartOffset;
   leaderEpochs.truncateFromEnd(logEndOffset);
   const hasLostEpochs = !leaderEpochs.isWritten;
+  for (const { epoch, startOffset } of unwrittenEpochs) leaderEpochs.assign(epoch, startOffset);
   leaderEpochs.truncateFromStart(logStartOffset);
   const producerState = new ProducerState(files, directory, partitionDirectoryName(partition));
   producerState.removeStraySnapshots(new Set(segments.baseOffsets));

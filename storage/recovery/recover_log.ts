@@ -151,10 +151,29 @@ class LogRecovery {
     }
     // The scan found no corruption, so it is now safe to modify the log.
     if (faulty.length > 0) this.dropLost(faulty, trackEpoch);
+    const defersEpochs = faulty.length === 0 && this.canDeferEpochs(leaderEpochs);
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
-    leaderEpochs.persist();
+    if (!defersEpochs) leaderEpochs.persist();
     this.recoverTransactions();
-    return this.recoverProducers();
+    const result = this.recoverProducers();
+    if (defersEpochs && result.corruption === null && !this.isTruncated) {
+      return { ...result, unwrittenEpochs: this.epochs };
+    }
+    leaderEpochs.persist();
+    return result;
+  }
+
+  /**
+   * Whether the recovered epochs can stay in memory, as they did before the crash, which saves two
+   * fsyncs per log. The next recovery must find them again, so they must only extend the file, with
+   * intact batches after the recovery point. The metadata log and offline tools always write them.
+   */
+  private canDeferEpochs({ latest }: LeaderEpochCache): boolean {
+    const { job, epochs, damage, segments } = this;
+    if (job.repair === undefined || epochs.length === 0 || this.isTruncated) return false;
+    const { startOffset } = epochs[0];
+    return startOffset >= damage.fsyncedOffset && startOffset > (latest?.startOffset ?? -1) &&
+      !segments.some(({ integrity }) => integrity.isDamaged);
   }
 
   /** A power failure can shorten a segment to a batch boundary and keep the next segment. */

@@ -4,6 +4,7 @@
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecentBatches } from "../producer/producer_entry.ts";
+import type { EpochEntry } from "../text_formats.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { Inventory } from "../integrity/inventory.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
@@ -85,6 +86,8 @@ export interface RecoveryResult {
   readonly isTruncated?: boolean;
   /** The base offsets of segments whose indexes were rebuilt. These may not be fsynced yet. */
   readonly rewritten: readonly number[];
+  /** The leader epochs after the recovery point that the checkpoint file still lacks. */
+  readonly unwrittenEpochs?: readonly EpochEntry[];
   /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
   /** The recent batches of each producer that the snapshot at the log end offset does not store. */
