@@ -34,6 +34,7 @@ import {
 import { removeOrphanedIndexes, requireSegments } from "./missing_segments.ts";
 import { isTiered, markersAmong } from "./remote_markers.ts";
 import { createLog } from "./new_log.ts";
+import { snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
 import { CorruptLogError, remedyFor } from "../recovery/corruption.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
@@ -102,7 +103,7 @@ export function tryLoadLog(
   const opened = openDirectory(environment, options, names, inventory);
   const { toRecover, end } = checkDirectory(opened, options);
   if (toRecover.length > 0) return recoveryJob(environment, opened, options, toRecover);
-  const state = completeState(environment, opened, options, { end });
+  const state = completeState(environment, opened, options, end?.nextOffset);
   // The producer snapshot that a clean shutdown writes is missing or corrupt.
   if (state.producerState.endOffset < state.logEndOffset) {
     return recoveryJob(environment, opened, options, []);
@@ -131,14 +132,15 @@ function usableInventory(
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { corruption, reports, recentBatches, rewritten, repair, unwrittenEpochs }: RecoveryResult,
+  result: RecoveryResult,
 ): PartitionLog {
+  const { corruption, reports, recentBatches, rewritten, repair, unwrittenSnapshot } = result;
   if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
   const opened = openDirectory(environment, options, names, repair?.inventory ?? null, rewritten);
   if (repair !== undefined) applyRecovery(repair, opened.segments);
-  const state = completeState(environment, opened, options, { unwrittenEpochs });
+  const state = completeState(environment, opened, options, unwrittenSnapshot?.offset, result);
   state.staleProducersFrom = repair?.staleProducersFrom ?? null;
   state.producerState.restoreRecentBatches(recentBatches);
   return openLog(environment, options, state);
@@ -156,6 +158,7 @@ function openLog(
 
 /** An opened partition directory, with temporary files removed and segments sorted. */
 interface OpenedDirectory {
+  readonly names: ReadonlySet<string>;
   readonly segments: LogSegments;
   readonly leaderEpochs: LeaderEpochCache;
   /** The base offsets of segments whose indexes are missing or corrupt. */
@@ -200,6 +203,7 @@ function openDirectory(
   }
   return {
     ...checkIndexes(names, segments, options, reindexed),
+    names,
     segments,
     leaderEpochs,
     hadTopicId,
@@ -418,13 +422,13 @@ function recoveryJob(
 /** Builds the state of a log whose files are known to be valid. */
 function completeState(
   { files, clock }: LogEnvironment,
-  { segments, leaderEpochs, hadTopicId, markers, inventory, inventoryName }: OpenedDirectory,
+  { segments, leaderEpochs, hadTopicId, markers, inventory, inventoryName, names }: OpenedDirectory,
   options: LoadOptions,
-  { end, unwrittenEpochs = [] }: { end?: SegmentEnd } & Pick<RecoveryResult, "unwrittenEpochs">,
+  knownEndOffset: number | undefined,
+  { unwrittenEpochs = [], unwrittenSnapshot }: Partial<RecoveryResult> = {},
 ) {
   const { directory, partition, config } = options;
-  let logEndOffset = end?.nextOffset ?? -1;
-  if (end === undefined && segments.count > 0) logEndOffset = readNextOffset(segments.active);
+  let logEndOffset = knownEndOffset ?? (segments.count > 0 ? readNextOffset(segments.active) : -1);
   if (logEndOffset < options.logStartOffset) {
     if (segments.count > 0) {
       options.report(
@@ -444,9 +448,16 @@ function completeState(
   const hasLostEpochs = !leaderEpochs.isWritten;
   for (const { epoch, startOffset } of unwrittenEpochs) leaderEpochs.assign(epoch, startOffset);
   leaderEpochs.truncateFromStart(logStartOffset);
-  const producerState = new ProducerState(files, directory, partitionDirectoryName(partition));
+  const name = partitionDirectoryName(partition);
+  const snapshotOffsets = unwrittenSnapshot && snapshotOffsetsAmong(names);
+  const producerState = new ProducerState(files, directory, name, snapshotOffsets);
   producerState.removeStraySnapshots(new Set(segments.baseOffsets));
-  producerState.reload(logStartOffset, logEndOffset, clock.now(), config.producerIdExpirationMs);
+  if (unwrittenSnapshot?.offset === logEndOffset) {
+    producerState.restore(unwrittenSnapshot);
+    producerState.removeExpired(clock.now(), config.producerIdExpirationMs);
+  } else {
+    producerState.reload(logStartOffset, logEndOffset, clock.now(), config.producerIdExpirationMs);
+  }
   producerState.onLogStartIncremented(localStartOffset);
   return {
     segments,

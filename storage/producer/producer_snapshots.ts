@@ -17,15 +17,19 @@ export interface ProducerSnapshot {
   readonly entries: readonly ProducerSnapshotEntry[];
 }
 
+/** Returns the offsets of the snapshots among these file names, ascending. */
+export function snapshotOffsetsAmong(names: Iterable<string>): number[] {
+  return [...names].filter((name) => /^\d{20}\.snapshot$/.test(name))
+    .map((name) => Number(name.slice(0, 20)))
+    .sort((a, b) => a - b);
+}
+
 export class ProducerSnapshots {
   /** Ascending. */
   private offsets: number[];
 
   constructor(private readonly files: FileSystem, public directory: string, offsets?: number[]) {
-    this.offsets = offsets ?? files.list(directory)
-      .filter(({ name }) => /^\d{20}\.snapshot$/.test(name))
-      .map(({ name }) => Number(name.slice(0, 20)))
-      .sort((a, b) => a - b);
+    this.offsets = offsets ?? snapshotOffsetsAmong(files.list(directory).map(({ name }) => name));
   }
 
   private path(offset: number): string {

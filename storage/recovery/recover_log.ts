@@ -39,6 +39,10 @@ const INDEXED_GAP_OFFSETS_MAX = RELATIVE_OFFSET_MAX - 2 ** 24;
 /** Maximum number of open segment files. */
 const OPEN_FILES_MAX = 4;
 
+/** A log with more bytes to scan, or with more producers, gets a snapshot file at its end. */
+const DEFERRED_SNAPSHOT_BYTES_MAX = 1024 * 1024;
+const DEFERRED_PRODUCERS_MAX = 128;
+
 /** Bytes read between two progress events. */
 const PROGRESS_BYTES = 16 * 1024 * 1024;
 
@@ -79,6 +83,7 @@ class LogRecovery {
   private readonly damage: RecoveryDamage;
   private bytesUnreported = 0;
   private isTruncated = false;
+  private hasLostBatches = false;
 
   constructor(
     private readonly files: FileSystem,
@@ -151,12 +156,12 @@ class LogRecovery {
     }
     // The scan found no corruption, so it is now safe to modify the log.
     if (faulty.length > 0) this.dropLost(faulty, trackEpoch);
-    const defersEpochs = faulty.length === 0 && this.canDeferEpochs(leaderEpochs);
+    const defersEpochs = this.canDeferEpochs(leaderEpochs);
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
     if (!defersEpochs) leaderEpochs.persist();
     this.recoverTransactions();
     const result = this.recoverProducers();
-    if (defersEpochs && result.corruption === null && !this.isTruncated) {
+    if (defersEpochs && result.corruption === null && this.canDeferWrites) {
       return { ...result, unwrittenEpochs: this.epochs };
     }
     leaderEpochs.persist();
@@ -164,16 +169,28 @@ class LogRecovery {
   }
 
   /**
-   * Whether the recovered epochs can stay in memory, as they did before the crash, which saves two
-   * fsyncs per log. The next recovery must find them again, so they must only extend the file, with
-   * intact batches after the recovery point. The metadata log and offline tools always write them.
+   * Whether rebuilt state may stay in memory, as it did before the crash. That requires an intact
+   * log, from which the next recovery rebuilds the same state. The metadata log and offline tools,
+   * whose jobs have no `repair`, always write it.
    */
+  private get canDeferWrites(): boolean {
+    return this.job.repair !== undefined && !this.isTruncated && !this.hasLostBatches &&
+      this.damage.isEmpty;
+  }
+
+  /** Writing the epochs costs two fsyncs. Only those after the recovery point are found again. */
   private canDeferEpochs({ latest }: LeaderEpochCache): boolean {
-    const { job, epochs, damage, segments } = this;
-    if (job.repair === undefined || epochs.length === 0 || this.isTruncated) return false;
+    const { epochs, damage } = this;
+    if (epochs.length === 0 || !this.canDeferWrites) return false;
     const { startOffset } = epochs[0];
-    return startOffset >= damage.fsyncedOffset && startOffset > (latest?.startOffset ?? -1) &&
-      !segments.some(({ integrity }) => integrity.isDamaged);
+    return startOffset >= damage.fsyncedOffset && startOffset > (latest?.startOffset ?? -1);
+  }
+
+  /** Replacing a snapshot costs more than replaying a short tail that is scanned anyway. */
+  private canDeferSnapshot(replayedFrom: number, { endOffset, entries }: ProducerState): boolean {
+    const { fsyncedOffset } = this.damage;
+    return this.canDeferWrites && replayedFrom >= fsyncedOffset && endOffset > fsyncedOffset &&
+      this.job.bytes <= DEFERRED_SNAPSHOT_BYTES_MAX && entries.size <= DEFERRED_PRODUCERS_MAX;
   }
 
   /** A power failure can shorten a segment to a batch boundary and keep the next segment. */
@@ -193,6 +210,7 @@ class LogRecovery {
    */
   private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
     if (this.job.isReplicated) return this.truncateLog(faulty[0].at, faulty[0].checked);
+    this.hasLostBatches = true;
     this.damage.beforeDropping(faulty[0].at, true);
     this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
     for (const { at, checked, lost } of faulty) {
@@ -395,6 +413,10 @@ class LogRecovery {
         return this.recoverProducers();
       }
       return this.result(corruption);
+    }
+    if (this.canDeferSnapshot(from, producers)) {
+      const unwrittenSnapshot = { offset: logEndOffset, entries: producers.snapshotEntries };
+      return { ...this.result(null, producers), unwrittenSnapshot };
     }
     producers.takeSnapshot();
     return this.result(null, producers);

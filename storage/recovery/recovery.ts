@@ -4,6 +4,7 @@
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecentBatches } from "../producer/producer_entry.ts";
+import type { ProducerSnapshot } from "../producer/producer_snapshots.ts";
 import type { EpochEntry } from "../text_formats.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { Inventory } from "../integrity/inventory.ts";
@@ -88,6 +89,8 @@ export interface RecoveryResult {
   readonly rewritten: readonly number[];
   /** The leader epochs after the recovery point that the checkpoint file still lacks. */
   readonly unwrittenEpochs?: readonly EpochEntry[];
+  /** The producer state at the log end offset, if recovery has not written it to a file. */
+  readonly unwrittenSnapshot?: ProducerSnapshot;
   /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
   /** The recent batches of each producer that the snapshot at the log end offset does not store. */

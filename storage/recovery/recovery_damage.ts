@@ -50,6 +50,13 @@ export class RecoveryDamage {
     return this.job.repair !== undefined && this.job.isReplicated === true;
   }
 
+  /** Whether no damage is known or has been found so far. */
+  get isEmpty(): boolean {
+    return this.known.size === 0 && this.staleProducersFrom === null &&
+      this.staleTransactions.length === 0 &&
+      !this.segments.some(({ integrity }) => integrity.isDamaged);
+  }
+
   /** Whether the inventory has an offset's leader epoch, which no CRC covers in the batch. */
   hasEpochAt(offset: number): boolean {
     const { inventory } = this;
