@@ -17,7 +17,10 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 function readLines(files: FileSystem, path: string): string[] | null {
-  if (!files.exists(path)) return null;
+  const status = files.status(path);
+  if (status === null) return null;
+  // A log's epoch checkpoint is empty until its first roll or clean shutdown.
+  if (status.size === 0 && !status.isDirectory) return [""];
   return decoder.decode(files.readFile(path)).split("\n");
 }
 

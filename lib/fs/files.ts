@@ -393,11 +393,16 @@ const STAT_BLOCK_BYTES = 512;
  * Returns a file's metadata, or null if it does not exist. Node's `statSync` is four times slower.
  */
 function statOrNull(path: string): Deno.FileInfo | null {
+  // The stack trace for a missing file costs several times as much as the call. Errors name the path.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     return Deno.statSync(path);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
     throw error;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
 

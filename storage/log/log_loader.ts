@@ -182,7 +182,8 @@ function openDirectory(
 ): OpenedDirectory {
   const { directory, config, report } = options;
   const { files } = environment;
-  const hadTopicId = claimDirectory(files, names, options);
+  // With an inventory, `restoreFiles` has already verified the topic ID.
+  const hadTopicId = inventory !== null || claimDirectory(files, names, options);
   if (!names.has(LEADER_EPOCH_CHECKPOINT)) {
     files.openWrite(joinPath(directory, LEADER_EPOCH_CHECKPOINT)).close();
   }
@@ -306,7 +307,9 @@ function checkDirectory(
   if (segments.count === 0) return { toRecover: [] };
   const { active, baseOffsets } = segments;
   const isIndexed = !unindexed.includes(active.baseOffset);
-  const end = isIndexed ? findEnd(segments, isReplicated) : undefined;
+  // Records after the recovery point are scanned wherever they end.
+  const isUnsynced = !clean && active.size > 0 && recoveryPoint <= active.baseOffset;
+  const end = isIndexed && !isUnsynced ? findEnd(segments, isReplicated) : undefined;
   // No CRC covers the last batch's base offset, from which the log end offset follows.
   const isEndKnown = inventory !== null && active.size > 0 && active.integrity.knownDigest !== null;
   const isComplete = end?.position === active.size &&

@@ -251,7 +251,7 @@ export class IndexEntries {
     const file = files.openWrite(path);
     try {
       file.writeAt(added, persistedBytes);
-      if (size > persistedBytes) file.truncate(persistedBytes + addedCount * format.bytes);
+      if (size > persistedBytes + added.length) file.truncate(persistedBytes + added.length);
     } finally {
       file.close();
     }
