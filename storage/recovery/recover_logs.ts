@@ -16,6 +16,14 @@ const PROGRESS_MS = 5000;
  */
 export const IN_PROCESS_BYTES_MAX = 8 * 1024 * 1024;
 
+/**
+ * The first bytes of each log do not count toward that limit, because passing a job to a worker and
+ * back costs as much as scanning them. With more than `FEW_WORKERS_MAX` workers in all directories,
+ * every byte counts, so that their disk reads overlap.
+ */
+export const SMALL_LOG_BYTES_MAX = 256 * 1024;
+const FEW_WORKERS_MAX = 2;
+
 /** The runners available for recovery jobs. */
 export interface RecoveryRunners {
   /** Maximum number of workers per directory. Read when recovery starts. */
@@ -63,7 +71,9 @@ export class LogRecoveries {
   async run(directories: readonly DirectoryToRecover[]): Promise<Map<string, RecoveryOutcome>> {
     const outcomes = new Map<string, RecoveryOutcome>();
     const withJobs = directories.filter(({ jobs }) => jobs.length > 0);
-    await Promise.all(withJobs.map((directory) => this.recoverDirectory(directory, outcomes)));
+    await Promise.all(
+      withJobs.map((directory) => this.recoverDirectory(directory, withJobs.length, outcomes)),
+    );
     if (this.stopped) throw new JobAbortedError("recovery was stopped");
     return outcomes;
   }
@@ -76,6 +86,7 @@ export class LogRecoveries {
 
   private async recoverDirectory(
     { path, jobs }: DirectoryToRecover,
+    directoryCount: number,
     outcomes: Map<string, RecoveryOutcome>,
   ): Promise<void> {
     const startMs = this.clock.monotonic();
@@ -107,7 +118,7 @@ export class LogRecoveries {
         outcomes.set(job.directory, outcome);
       }
     };
-    const workers = this.workersFor(bytes, jobs.length);
+    const workers = this.workersFor(jobs, directoryCount);
     try {
       await Promise.all((workers.length > 0 ? workers : [this.runners.inProcess]).map(recoverNext));
     } finally {
@@ -125,10 +136,13 @@ export class LogRecoveries {
     });
   }
 
-  private workersFor(bytes: number, jobs: number): RecoveryRunner[] {
+  private workersFor(jobs: readonly RecoveryJob[], directoryCount: number): RecoveryRunner[] {
     const { startWorker, threadsPerDirectory, needsWorker = false } = this.runners;
+    const threads = threadsPerDirectory();
+    const exemptBytes = threads * directoryCount <= FEW_WORKERS_MAX ? SMALL_LOG_BYTES_MAX : 0;
+    const bytes = jobs.reduce((sum, job) => sum + Math.max(0, job.bytes - exemptBytes), 0);
     if (startWorker === null || (bytes <= IN_PROCESS_BYTES_MAX && !needsWorker)) return [];
-    return Array.from({ length: Math.min(threadsPerDirectory(), jobs) }, startWorker);
+    return Array.from({ length: Math.min(threads, jobs.length) }, startWorker);
   }
 
   /** Recovers one log. An error is returned, not thrown. */

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
-import { IN_PROCESS_BYTES_MAX, LogRecoveries } from "./recover_logs.ts";
+import { IN_PROCESS_BYTES_MAX, LogRecoveries, SMALL_LOG_BYTES_MAX } from "./recover_logs.ts";
 import type { RecoveryJob, RecoveryResult, RecoveryRunner } from "./recovery.ts";
 
 const MIB = 1024 * 1024;
@@ -112,6 +112,18 @@ Deno.test("LogRecoveries: starts no worker for a small or empty recovery", async
   await test.jobs[1].end();
   await done;
   assertEquals([test.started, test.inProcess], [0, 2]);
+});
+
+Deno.test("LogRecoveries: many small logs get workers only if more than two can run", async () => {
+  const jobs = Array.from({ length: 100 }, (_, i) => job(`t${i}`, SMALL_LOG_BYTES_MAX));
+  const cases = [[2, ["/a"], 0], [3, ["/a"], 3], [2, ["/a", "/b"], 4]] as const;
+  for (const [threads, paths, workers] of cases) {
+    const test = new TestRecoveries(threads);
+    const done = test.recoveries.run(paths.map((path) => ({ path, jobs })));
+    assertEquals(test.started, workers);
+    test.recoveries.stop();
+    await assertRejects(() => done, JobAbortedError);
+  }
 });
 
 Deno.test("LogRecoveries: logs progress periodically, and a summary at the end", async () => {
