@@ -36,7 +36,7 @@ import { isTiered, markersAmong } from "./remote_markers.ts";
 import { createLog } from "./new_log.ts";
 import { snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { CorruptLogError, remedyFor } from "../recovery/corruption.ts";
+import { CorruptLogError, remedyFor, REPAIR_MARKER } from "../recovery/corruption.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "../recovery/recovery.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -86,15 +86,23 @@ export function loadLog(environment: LogEnvironment, options: LoadOptions): Part
   return loadRecovered(environment, options, result);
 }
 
-/** Like `loadLog`, but returns a `RecoveryJob` if the log needs recovery. */
+/**
+ * Like `loadLog`, but returns a `RecoveryJob` if the log needs recovery. If `log repair` has left its
+ * marker, calls `onRepaired` first, which may remove files or throw.
+ */
 export function tryLoadLog(
   environment: LogEnvironment,
   options: LoadOptions,
+  onRepaired?: () => void,
 ): PartitionLog | RecoveryJob {
   const { files } = environment;
   files.createDirectory(options.directory);
   // One listing is much cheaper than probing for each file that may be missing.
   let names = fileNames(files, options.directory);
+  if (onRepaired !== undefined && names.has(REPAIR_MARKER)) {
+    onRepaired();
+    names = fileNames(files, options.directory);
+  }
   if (names.size === 0) return createLog(environment, options);
   const stored = usableInventory(environment, options, names);
   const inventory = stored && restoreFiles(files, stored, options);

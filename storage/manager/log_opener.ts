@@ -130,8 +130,7 @@ export class LogOpener {
 
   private prepare(log: LogToOpen): PartitionLog | RecoveryJob | Error {
     try {
-      this.checkRepair(log);
-      return tryLoadLog(this.environment, this.loadOptions(log));
+      return tryLoadLog(this.environment, this.loadOptions(log), () => this.checkRepair(log));
     } catch (error) {
       return error as Error;
     }
@@ -141,7 +140,6 @@ export class LogOpener {
   private checkRepair(log: LogToOpen): void {
     const { files } = this.environment;
     const marker = joinPath(pathOf(log), REPAIR_MARKER);
-    if (!files.exists(marker)) return;
     removeInventory(files, pathOf(log));
     if (log.hasOtherReplicas) throw new RepairedLogError(pathOf(log));
     files.remove(marker);

@@ -13,8 +13,9 @@ import { JobAbortedError, type JobContext } from "../../lib/async/jobs.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import type { EpochEntry } from "../text_formats.ts";
 import { LeaderEpochCache } from "../log/leader_epoch_cache.ts";
+import { offsetFileName, TXN_INDEX_SUFFIX } from "../segment/file_names.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { ProducerSnapshots } from "../producer/producer_snapshots.ts";
+import { ProducerSnapshots, snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
 import { RELATIVE_OFFSET_MAX, Segment } from "../segment/segment.ts";
 import { readNextOffset } from "../segment/segment_scan.ts";
@@ -84,6 +85,10 @@ class LogRecovery {
   private bytesUnreported = 0;
   private isTruncated = false;
   private hasLostBatches = false;
+  /** Whether a scanned batch has a producer ID. */
+  private hasProducers = false;
+  /** The offset after the last segment, once that has been scanned. */
+  private scannedEndOffset: number | null = null;
 
   constructor(
     private readonly files: FileSystem,
@@ -159,8 +164,10 @@ class LogRecovery {
     const defersEpochs = this.canDeferEpochs(leaderEpochs);
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
     if (!defersEpochs) leaderEpochs.persist();
-    this.recoverTransactions();
-    const result = this.recoverProducers();
+    // One listing is much cheaper than probing for each file that may be missing.
+    const names = new Set(this.files.list(this.job.directory).map(({ name }) => name));
+    this.recoverTransactions(names);
+    const result = this.recoverProducers(snapshotOffsetsAmong(names));
     if (defersEpochs && result.corruption === null && this.canDeferWrites) {
       return { ...result, unwrittenEpochs: this.epochs };
     }
@@ -174,8 +181,11 @@ class LogRecovery {
    * whose jobs have no `repair`, always write it.
    */
   private get canDeferWrites(): boolean {
-    return this.job.repair !== undefined && !this.isTruncated && !this.hasLostBatches &&
-      this.damage.isEmpty;
+    return this.job.repair !== undefined && this.isIntact;
+  }
+
+  private get isIntact(): boolean {
+    return !this.isTruncated && !this.hasLostBatches && this.damage.isEmpty;
   }
 
   /** Writing the epochs costs two fsyncs. Only those after the recovery point are found again. */
@@ -238,13 +248,14 @@ class LogRecovery {
   private finish(at: number, { nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
     this.damage.onScanned(at, nextOffset);
+    if (at === this.segments.length - 1) this.scannedEndOffset = nextOffset;
     segment.finalize();
     if (nextOffset <= this.job.recoveryPoint) this.sync(...segment.paths.slice(0, 3));
     this.rewritten.push(segment.baseOffset);
   }
 
   /** Rebuilds the transaction indexes of the scanned segments. */
-  private recoverTransactions(): void {
+  private recoverTransactions(names: ReadonlySet<string>): void {
     const { withMarkers, damage } = this;
     const scanned = this.segments.filter(({ baseOffset }) =>
       this.scanned.has(baseOffset) && !damage.hasIntactTransactions(baseOffset)
@@ -252,7 +263,9 @@ class LogRecovery {
     const rebuilt: number[] = [];
     for (const { baseOffset, transactionIndex, integrity } of scanned) {
       if (withMarkers.has(baseOffset) || integrity.isDamaged) rebuilt.push(baseOffset);
-      else transactionIndex.replace([]);
+      else if (names.has(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))) {
+        transactionIndex.replace([]);
+      }
     }
     if (rebuilt.length === 0) return;
     const producers = this.createProducerState();
@@ -267,9 +280,24 @@ class LogRecovery {
     return isTiered ? logStartOffset : Math.max(logStartOffset, this.segments[0]?.baseOffset ?? 0);
   }
 
-  private createProducerState(): ProducerState {
+  private get logEndOffset(): number {
+    if (this.isIntact && this.scannedEndOffset !== null) return this.scannedEndOffset;
+    return this.segments.length === 0 ? 0 : readNextOffset(this.segments.at(-1)!);
+  }
+
+  /** Whether the scan has validated all batches from `offset` on, and none has a producer ID. */
+  private hasNoProducersFrom(offset: number): boolean {
+    const { segments, scanned } = this;
+    return this.isIntact && !this.hasProducers &&
+      segments.every(({ baseOffset }, at) =>
+        scanned.has(baseOffset) || (segments[at + 1]?.baseOffset ?? Infinity) <= offset
+      );
+  }
+
+  private createProducerState(snapshotOffsets?: number[]): ProducerState {
     const { files, job } = this;
-    return new ProducerState(files, job.directory, partitionDirectoryName(job.partition));
+    const name = partitionDirectoryName(job.partition);
+    return new ProducerState(files, job.directory, name, snapshotOffsets);
   }
 
   private result(corruption: LogCorruption | null, producers?: ProducerState): RecoveryResult {
@@ -295,6 +323,7 @@ class LogRecovery {
     return this.damage.checkSegment(at, () => this.throwIfAborted(), (batch, position) => {
       segment.indexBatch(batch, position);
       trackEpoch(batch);
+      this.hasProducers ||= batch.hasProducerId;
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
       this.progress(batch.size);
     });
@@ -388,19 +417,19 @@ class LogRecovery {
     this.reports.push(describeLost(baseOffset, lost));
   }
 
-  /** Replays the producer state to the log end offset, and takes a snapshot there. */
-  private recoverProducers(): RecoveryResult {
+  /** Replays the producer state to the log end offset, and writes or returns a snapshot of it. */
+  private recoverProducers(snapshotOffsets?: number[]): RecoveryResult {
     const { job, segments } = this;
-    const logEndOffset = segments.length === 0 ? 0 : readNextOffset(segments.at(-1)!);
-    const { logStartOffset } = this;
+    const { logStartOffset, logEndOffset } = this;
     if (logEndOffset <= logStartOffset) return this.result(null);
-    const producers = this.createProducerState();
+    const producers = this.createProducerState(snapshotOffsets);
     producers.removeStraySnapshots(new Set(segments.map(({ baseOffset }) => baseOffset)));
     producers.reload(logStartOffset, logEndOffset, job.nowMs, job.producerIdExpirationMs);
     const onBatch = () => this.throwIfAborted();
     const from = producers.endOffset;
     try {
       this.damage.rebuildProducers(from, () => {
+        if (this.hasNoProducersFrom(from)) return;
         replayProducers(segments, producers, logEndOffset, onBatch);
       });
       producers.endOffset = logEndOffset;

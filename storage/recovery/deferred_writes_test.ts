@@ -1,0 +1,65 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import type { PartitionLog } from "../log/log.ts";
+import { producerBatch } from "../testing/batches.ts";
+import { TestManager } from "../testing/test_manager.ts";
+
+const EPOCHS_PATH = "/data/t-0/leader-epoch-checkpoint";
+const EPOCHS = [0, 2, 4].map((epoch, startOffset) => ({ epoch, startOffset }));
+const EPOCHS_TEXT = "0\n3\n0 0\n2 1\n4 2\n";
+
+function open(files: MemoryFiles): PartitionLog {
+  const node = new TestManager(files);
+  node.manager.enableRepairs({ check() {}, leaderEpochOf: () => undefined });
+  return node.open("t");
+}
+
+/** Appends the one record of a leader epoch. Returns whether it is a duplicate. */
+function append(log: PartitionLog, epoch: number): boolean {
+  return log.appendAsLeader(producerBatch(7, 0, epoch / 2).bytes, epoch, "client").duplicate;
+}
+
+/** Returns the files after one fsynced append and one power failure per epoch. */
+async function afterPowerFailures(): Promise<MemoryFiles> {
+  let files = new MemoryFiles();
+  for (const { epoch } of EPOCHS) {
+    const log = open(files);
+    append(log, epoch);
+    log.flush();
+    await log.sync();
+    files = files.afterPowerLoss(new SeededRandom(epoch));
+  }
+  return files;
+}
+
+Deno.test("recovery: an intact log gets its epochs and producers without an fsync or a new file", async () => {
+  const files = await afterPowerFailures();
+  const synced: string[] = [];
+  files.onBlockingSync = (path) => void synced.push(path);
+  const log = open(files);
+  assertEquals(synced.filter((path) => path.includes("t-0")), []);
+  assertEquals(files.paths.filter((path) => path.endsWith(".snapshot")), []);
+  assertEquals(log.leaderEpochs.all, EPOCHS);
+  assertEquals(log.syncs.blocksAcks, false);
+  assertEquals(EPOCHS.map(({ epoch }) => append(log, epoch)), [true, true, true]);
+});
+
+Deno.test("recovery: recovered epochs are fsynced before the recovery point passes them", async () => {
+  for (const operation of ["roll", "close"] as const) {
+    const files = await afterPowerFailures();
+    const log = open(files);
+    await log[operation]();
+    if (operation === "roll") await log.sync();
+    assertEquals(log.recoveryPoint, 3);
+    assertEquals(files.afterPowerLoss(new SeededRandom(1)).readText(EPOCHS_PATH), EPOCHS_TEXT);
+    assertEquals(files.exists("/data/t-0/00000000000000000003.snapshot"), true);
+  }
+});
+
+Deno.test("recovery: epochs that contradict the checkpoint are written immediately", async () => {
+  const files = await afterPowerFailures();
+  files.putText(EPOCHS_PATH, "0\n2\n0 0\n1 9\n");
+  open(files);
+  assertEquals(files.readText(EPOCHS_PATH), EPOCHS_TEXT);
+});
