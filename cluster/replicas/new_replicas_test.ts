@@ -30,6 +30,7 @@ Deno.test("replicas: logs are created incrementally, and immediately if they are
   node.commit(topic("t"), ...MANY.map((i) => partition(i)));
   const created = node.partitionDirs().length;
   assert(created <= 3 * STEP_MS_MAX, `${created} directories`);
+  assertEquals([0, 49, 50].map((i) => node.replicas.isPending("t", i)), [false, true, false]);
   node.replicas.require("t", 49).append(textBatch(["a"]), "client", 1);
   assertEquals([node.partitionDirs().length, node.count("t", 49)], [created + 1, 1]);
   await node.runIteration();

@@ -430,6 +430,11 @@ export class ReplicaManager {
     return counts;
   }
 
+  /** Whether `find` and `require` would first create the log, so that a loop over them must yield. */
+  isPending(topic: string, index: number): boolean {
+    return this.replicas.get(topic)?.[index] === PENDING;
+  }
+
   /** Returns the partition if this broker has an online replica of it. */
   find(topic: string, index: number): Partition | undefined {
     const replica = this.replicaOf(topic, index);
