@@ -24,7 +24,8 @@ Maximum latency during 1,000 TLS handshakes: >-
 Idle memory: >-
   The cluster, security and HTTP code is loaded at startup. The runtime alone uses 34 MiB.
 Startup after kill -9, 2,000 partitions: >-
-  Every log is recovered and opened before the node responds. This was not profiled. Kafka took 24.6 s.
+  Every log is recovered and opened before the node responds. Intact logs need no fsync, so the time is CPU time: the
+  runtime's file calls to list, inspect and open each log's files, the scan of its batches, and the loading of modules.
 CPU time of a schema lookup by ID: >-
   Each request crosses to the service process and back ([ADR 26](../docs/adr/0026-service-process.md)), which costs
   about four times the CPU time of a lookup within one process.
