@@ -13,15 +13,15 @@ async function inTemporaryDirectory(test: (directory: string) => Promise<void>):
 
 Deno.test("install() installs a subset of the locked packages without changing the lock file", () =>
   inTemporaryDirectory(async (directory) => {
-    const dependencies = { pino: packageJson.devDependencies.pino };
+    const dependencies = { ajv: packageJson.devDependencies.ajv };
     // `--frozen` fails if Deno has to change the lock file.
     const modules = await install(directory, dependencies);
-    const { version } = JSON.parse(await Deno.readTextFile(`${modules}pino/package.json`));
-    assertEquals(version, dependencies.pino);
+    const { version } = JSON.parse(await Deno.readTextFile(`${modules}ajv/package.json`));
+    assertEquals(version, dependencies.ajv);
   }));
 
 Deno.test("install() rejects a package that is not in the lock file", () =>
   inTemporaryDirectory(async (directory) => {
-    const unlocked = () => install(directory, { pino: "1.0.0" });
-    await assertRejects(unlocked, Error, "npm:pino@1.0.0 is not in deno.lock");
+    const unlocked = () => install(directory, { ajv: "1.0.0" });
+    await assertRejects(unlocked, Error, "npm:ajv@1.0.0 is not in deno.lock");
   }));

@@ -1,7 +1,6 @@
 /**
  * Structured log output: a message and fields, as text on a terminal and as JSON lines elsewhere.
  */
-import { type Logger, pino } from "pino";
 import { limitFields, truncate } from "./log_limits.ts";
 import { printable } from "../text/printable.ts";
 
@@ -51,48 +50,34 @@ export interface LogOutputOptions {
   readonly write: (line: string, level: LogLevel) => void;
 }
 
-/** Makes pino set `lastLevel` on the destination before each write. */
-const WITH_LEVEL = Symbol.for("pino.metadata");
-
-function asLog(logger: Logger): AreaLog {
-  const at =
-    (name: "debug" | "info" | "warn" | "error") => (message: string, fields: LogFields = {}) => {
-      if (!logger.isLevelEnabled(name)) return;
-      logger[name](limitFields(fields), truncate(message, MESSAGE_BYTES_MAX));
-    };
-  return {
+/** Adds `bindings` to every line. */
+function createLog({ level, format, write }: LogOutputOptions, bindings: LogFields): AreaLog {
+  const at = (name: keyof LogOutput) => (message: string, fields: LogFields = {}) => {
+    if (!logsAt(log.level, name)) return;
+    const line = JSON.stringify({
+      level: name,
+      time: new Date().toISOString(),
+      ...bindings,
+      ...limitFields(fields),
+      message: truncate(message, MESSAGE_BYTES_MAX),
+    });
+    write(format === "json" ? `${printable(line)}\n` : textLine(line), name);
+  };
+  const log: AreaLog = {
     debug: at("debug"),
     info: at("info"),
     warn: at("warn"),
     error: at("error"),
-    get level() {
-      return logger.level as LogLevel;
-    },
-    set level(name) {
-      logger.level = name;
-    },
+    level,
   };
+  return log;
 }
 
 /** Creates a logger that truncates and escapes everything it is given. */
-export function createLogOutput({ level, format, write }: LogOutputOptions): RootLog {
-  const destination = {
-    [WITH_LEVEL]: true,
-    lastLevel: 0,
-    write(line: string) {
-      const name = pino.levels.labels[this.lastLevel] as LogLevel;
-      write(format === "json" ? `${printable(line.trimEnd())}\n` : textLine(line), name);
-    },
-  };
-  const root = pino({
-    level,
-    base: null,
-    messageKey: "message",
-    timestamp: pino.stdTimeFunctions.isoTime,
-    formatters: { level: (label: string) => ({ level: label }) },
-  }, destination);
-  const area = (name: string) => asLog(root.child({ logger: name }, { level: root.level }));
-  return Object.assign(asLog(root), { area });
+export function createLogOutput(options: LogOutputOptions): RootLog {
+  const root = createLog(options, {});
+  const area = (name: string) => createLog({ ...options, level: root.level }, { logger: name });
+  return Object.assign(root, { area });
 }
 
 /** Quotes a value if it could be mistaken for another `key=value` pair, or needs escapes. */

@@ -159,7 +159,6 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   lmdb: "sdk/streams/state/lmdb.ts",
   "lz4-napi": "lib/compression/lz4.ts",
   pg: "connect/connectors/postgres/connection.ts",
-  pino: "lib/logging/log_output.ts",
   "playwright-core": "tests/web/browser.ts",
   negotiator: "services/http/media_types.ts",
   re2js: "lib/text/re2.ts",
