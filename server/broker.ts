@@ -1,4 +1,4 @@
-/** A running node: a broker, a controller, or both. `start_broker.ts` creates it. */
+/** A running node: a broker, a controller, or both. `launch_broker.ts` creates it. */
 import { markRecovered } from "../cluster/controller/partitions.ts";
 import { requireSupportedLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
@@ -10,6 +10,7 @@ import type { ReadOnlyTiering } from "../cluster/read_only/read_only_tiering.ts"
 import type { Tiering } from "../cluster/tiering/tiering.ts";
 import { remoteStoreOf } from "../config/remote_store.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
+import { GROUP_METADATA_TOPIC } from "../config/internal_topics.ts";
 import { membershipOf } from "../config/membership.ts";
 import { afterIoPoll, inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
@@ -23,8 +24,9 @@ import { advertisedAddress, type BrokerListener } from "../broker/network/advert
 import { catchUp } from "./catch_up.ts";
 import { NodeConnect } from "./connect/node_connect.ts";
 import { divideDescriptors } from "./descriptor_budget.ts";
+import { groupHandlers } from "../broker/dispatch/api_table.ts";
 import { createProcessor } from "../broker/dispatch/dispatcher.ts";
-import type { Services } from "../broker/dispatch/services.ts";
+import { withHandlerLoading } from "../broker/dispatch/handler_loading.ts";
 import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import { createRequestRejecter } from "../broker/authentication/reject_request.ts";
 import { listenWhenFree } from "../broker/network/bind_retry.ts";
@@ -52,7 +54,7 @@ import type { NodeSecurity } from "./node_security.ts";
 import { createLogManager } from "./node_storage.ts";
 import { type MonitoredComponents, Monitoring } from "./monitoring/monitoring.ts";
 import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
-import { nodeServices } from "./node_services.ts";
+import { type NodeServices, nodeServices } from "./node_services.ts";
 import { ServiceRunner } from "./service_process/service_runner.ts";
 import { NodeServiceHost } from "./service_host.ts";
 import { affectsNode, applyStoredConfigs, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
@@ -78,7 +80,7 @@ export class Broker {
   private readonly quotas: NodeQuotas;
   private readonly monitoring: Monitoring;
   private readonly monitored: MonitoredComponents;
-  private readonly services: Services;
+  private readonly services: NodeServices;
   private readonly server: Server;
   /** The interface through which HTTP services use this node. */
   readonly serviceHost: NodeServiceHost;
@@ -122,7 +124,7 @@ export class Broker {
     security.follow(this.metadata.loader);
     const services = this.services = this.createServices();
     security.reject = createRequestRejecter(services);
-    const process = createProcessor(services);
+    const process = withHandlerLoading(createProcessor(services));
     const listener = localClientListener(config, specs);
     const [peers, connect] = [this.peers, () => this.connect];
     const host = this.serviceHost = new NodeServiceHost({
@@ -262,7 +264,7 @@ export class Broker {
     });
   }
 
-  private createServices(): Services {
+  private createServices(): NodeServices {
     return nodeServices({
       nodeId: this.nodeId,
       clusterId: this.clusterId,
@@ -377,6 +379,9 @@ export class Broker {
     this.monitoring.state.transitionTo("recovering");
     const location = remoteStoreOf(this.config);
     if (location !== null) await this.openTiering(location);
+    // Groups fail over to this broker as soon as it is unfenced.
+    const hasGroups = loader.image.topicsByName.has(GROUP_METADATA_TOPIC);
+    if (hasGroups && !groupHandlers.isLoaded) await groupHandlers.load();
     await this.recover(signal);
     if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
     lifecycle.requireRegistered(loader.image);
@@ -584,7 +589,7 @@ export class Broker {
     this.security.stop();
     this.quotas.close();
     this.waitingFetches.stop();
-    this.services.shareLeader.stop();
+    this.services.lazyShareLeader.stop();
     this.nodeDisks.stop();
     await this.coordinators.close();
     await this.server.drain("broker");
@@ -630,7 +635,7 @@ export class Broker {
     this.server.closeAll();
     this.quotas.close();
     this.waitingFetches.stop();
-    this.services.shareLeader.stop();
+    this.services.lazyShareLeader.stop();
     this.coordinators.abandon();
     this.control.stop();
     this.tiering?.stop();

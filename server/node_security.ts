@@ -8,6 +8,7 @@ import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { superUsers } from "../config/super_users.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { Authorizer } from "../security/authorizer.ts";
@@ -19,7 +20,8 @@ import { ActiveValidators } from "../security/sasl/oauth/active_validators.ts";
 import { JwksRegistry } from "../security/sasl/oauth/jwks_registry.ts";
 import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../broker/network/https_listeners.ts";
 import { ListenerMechanisms } from "../broker/authentication/listener_mechanisms.ts";
-import { ListenerTls } from "../broker/authentication/listener_tls.ts";
+import { guardsModule } from "../broker/dispatch/api_table.ts";
+import type { ListenerTls } from "../broker/authentication/listener_tls.ts";
 import {
   AuthenticationGate,
   type RejectRequest,
@@ -38,6 +40,8 @@ import { DenialLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
 import { AuditTopic } from "./audit/audit_topic.ts";
+
+export const tlsModule = new LazyModule(() => import("../broker/authentication/listener_tls.ts"));
 
 /** How often key and certificate files are checked for changes. */
 const RELOAD_INTERVAL_MS = 60_000;
@@ -131,9 +135,11 @@ export class NodeSecurity {
     environment: Environment,
   ): Promise<NodeSecurity> {
     const security = new NodeSecurity(config, specs, environment);
+    if (security.authorization.authorizer !== null) await guardsModule.load();
     for (const spec of specs) {
       if (!hasTls(spec.securityProtocol)) continue;
       const listenerConfig = ListenerConfig.of(config, spec.name);
+      const { ListenerTls } = await tlsModule.load();
       security.tls.set(
         spec.name,
         await ListenerTls.open(spec, listenerConfig, environment, security.authenticationLog),
@@ -141,6 +147,7 @@ export class NodeSecurity {
     }
     for (const { spec, protocols } of httpsListeners(config)) {
       const listenerConfig = ListenerConfig.of(config, HTTP_LISTENER);
+      const { ListenerTls } = await tlsModule.load();
       const tls = await ListenerTls.open(
         spec,
         listenerConfig,

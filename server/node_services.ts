@@ -11,7 +11,7 @@ import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
-import { ShareLeader } from "../broker/share/leader/share_leader.ts";
+import { LazyShareLeader } from "../broker/share/leader/lazy_share_leader.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
@@ -36,7 +36,13 @@ import type { PeerConnections } from "../peers/peer_connections.ts";
 import { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
 import { deadLetterProducer } from "./dead_letter_producer.ts";
 import type { Environment } from "./environment.ts";
-import { shareGroupTopics } from "../client/admin/share_groups.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
+
+export const shareAdminModule = new LazyModule(() => import("../client/admin/share_groups.ts"));
+
+export interface NodeServices extends Services {
+  readonly lazyShareLeader: LazyShareLeader;
+}
 
 export interface NodeComponents {
   readonly nodeId: number;
@@ -63,7 +69,7 @@ export interface NodeComponents {
   readonly mirror: () => MirrorHost;
 }
 
-export function nodeServices(parts: NodeComponents): Services {
+export function nodeServices(parts: NodeComponents): NodeServices {
   const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
     parts;
   const { channel: controllerChannel, heartbeatManager, producerIds } = parts.control;
@@ -75,7 +81,7 @@ export function nodeServices(parts: NodeComponents): Services {
   const batchPool = createBatchPool(parts);
   const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
-  const services: Services = {
+  const services: NodeServices = {
     reports: nodeReports(parts, () => services),
     nodeId,
     clusterId,
@@ -97,6 +103,9 @@ export function nodeServices(parts: NodeComponents): Services {
     groups,
     transactions,
     ...createShareServices(parts, batchPool, () => services),
+    get shareLeader() {
+      return this.lazyShareLeader.get();
+    },
     writeMarker,
     txnPartitions,
     fetchSessions: new FetchSessions({
@@ -152,18 +161,19 @@ function createShareServices(
   parts: NodeComponents,
   batchPool: BatchPool,
   services: () => Services,
-): Pick<Services, "shareCoordinator" | "sharePersister" | "shareLeader" | "deadLetters"> {
+): Pick<NodeServices, "shareCoordinator" | "sharePersister" | "lazyShareLeader" | "deadLetters"> {
   const { config, pacer, replicas, cipher, metadata: { loader }, environment: { clock, areas } } =
     parts;
   const { shareCoordinator, sharePersister } = parts.coordinators;
   const logger = areas.of("group");
   const produce = deadLetterProducer(parts.serviceHost);
   const groupTopics = async (groupId: string) => {
+    const { shareGroupTopics } = await shareAdminModule.load();
     using client = parts.serviceHost().internalClient("share-dead-letters");
     return await shareGroupTopics(client, groupId);
   };
   const deadLetters = new DeadLetterWriter({ clock, logger, services, produce, groupTopics });
-  const shareLeader = new ShareLeader({
+  const lazyShareLeader = new LazyShareLeader({
     config,
     clock,
     pacer,
@@ -175,8 +185,8 @@ function createShareServices(
     deadLetters,
     newSearch: () => nonblockingSearch({ batchPool, pacer }),
   });
-  loader.onImage((image, changes) => shareLeader.onImage(image, changes));
-  return { shareCoordinator, sharePersister, shareLeader, deadLetters };
+  loader.onImage((image, changes) => lazyShareLeader.onImage(image, changes));
+  return { shareCoordinator, sharePersister, lazyShareLeader, deadLetters };
 }
 
 /** A node on a test file system uses no threads, so that it stays deterministic. */

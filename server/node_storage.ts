@@ -3,9 +3,9 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { inNextIteration } from "../lib/async/clock.ts";
 import { systemFiles } from "../lib/fs/files.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
 import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../storage/cleaner/cleaning.ts";
-import { CleaningInProcess } from "../storage/cleaner/cleaning_in_process.ts";
 import { CleaningInWorker } from "../storage/cleaner/cleaning_in_worker.ts";
 import type { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import type { LogDirectory } from "../storage/manager/log_directory.ts";
@@ -26,6 +26,11 @@ const FLUSH_CHECK_MS_MAX = 1000;
 
 /** The share of the free space up to which compaction merges segments. */
 const CLEANING_SHARE_MAX = 1 / 4;
+
+/** Only a node on a test file system needs it, and `start_broker.ts` loads it. */
+export const inProcessCleaningModule = new LazyModule(() =>
+  import("../storage/cleaner/cleaning_in_process.ts")
+);
 
 export interface NodeStorageOptions {
   readonly nodeId: number;
@@ -122,5 +127,6 @@ function withinFreeSpace(runner: CleaningRunner, disks: Disks): CleaningRunner {
  */
 function cleaningRunner({ files, clock, random }: Environment): CleaningRunner {
   if (files === systemFiles) return new CleaningInWorker();
+  const { CleaningInProcess } = inProcessCleaningModule.get();
   return new CleaningInProcess({ files, clock, random, sleep() {} });
 }

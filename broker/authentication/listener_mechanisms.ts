@@ -3,17 +3,17 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { HttpMechanisms } from "../../security/direct_authenticator.ts";
 import type { SaslMechanism } from "../../security/sasl_server_authenticator.ts";
-import {
-  logMechanismWarnings,
-  type MechanismSources,
-  saslMechanisms,
-} from "../../security/sasl/mechanisms.ts";
+import type { MechanismSources } from "../../security/sasl/mechanisms.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { PlainUsers } from "../../security/sasl/plain.ts";
 import { hasSasl, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
 import type { NodeUsers } from "./node_users.ts";
+
+/** It must be loaded before a listener with SASL is configured. */
+export const saslModule = new LazyModule(() => import("../../security/sasl/mechanisms.ts"));
 
 type Mechanisms = ReadonlyMap<string, SaslMechanism>;
 
@@ -39,7 +39,7 @@ class SaslListener {
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
     if (plain !== null) this.plainUsers.update(parseUserPasswords(plain.options));
-    this.configured = saslMechanisms(config, this.sources);
+    this.configured = saslModule.get().saslMechanisms(config, this.sources);
     if (!this.configured.has("PLAIN")) this.plainUsers.update(new Map());
     this.mechanisms = new Map(
       Array.from(this.configured, ([name, mechanism]) => [name, this.current(name, mechanism)]),
@@ -125,7 +125,7 @@ export class ListenerMechanisms implements HttpMechanisms {
   async prepare(logger: LogOutput): Promise<void> {
     for (const { spec, mechanisms } of this.listeners) {
       for (const { prepare } of mechanisms.values()) await prepare?.();
-      logMechanismWarnings(spec.name, mechanisms, logger);
+      saslModule.get().logMechanismWarnings(spec.name, mechanisms, logger);
     }
   }
 
@@ -135,6 +135,7 @@ export class ListenerMechanisms implements HttpMechanisms {
       try {
         const previous = listener.mechanisms;
         listener.configure(this.config);
+        const { logMechanismWarnings } = saslModule.get();
         logMechanismWarnings(listener.spec.name, listener.mechanisms, logger, previous);
       } catch (error) {
         if (!(error instanceof ConfigError)) throw error;

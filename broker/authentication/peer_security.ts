@@ -12,15 +12,13 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import type { Random } from "../../lib/random.ts";
-import { readClientSecurity } from "../../security/client_security.ts";
-import {
-  type ClientSecurity,
-  secureConnect,
-  type SecurityFailure,
-} from "../../security/secure_connect.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
+import type { ClientSecurity, SecurityFailure } from "../../security/secure_connect.ts";
 import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
+
+export const securePeersModule = new LazyModule(() => import("./secure_peers.ts"));
 
 const MESSAGES: Readonly<Record<SecurityFailure["step"], string>> = {
   tls: "TLS handshake with a peer failed",
@@ -93,7 +91,7 @@ export class PeerSecurity {
   private async read(kind: PeerKind): Promise<ClientSecurity> {
     const { config, environment: { files, clock } } = this;
     const listener = peerListeners(config)[kind];
-    if (listener === null) return { tls: null, credentials: null };
+    if (listener === null || isPlaintext(config, kind)) return { tls: null, credentials: null };
     const { name, securityProtocol } = listener;
     const mechanism = hasSasl(securityProtocol) ? config.text(MECHANISMS[kind]) : null;
     if (kind === "controllers" && mechanism?.startsWith("SCRAM")) {
@@ -111,6 +109,7 @@ export class PeerSecurity {
       files,
       clock,
     };
+    const { readClientSecurity } = await securePeersModule.load();
     return await readClientSecurity(source, hasTls(securityProtocol), mechanism);
   }
 
@@ -135,6 +134,7 @@ export class PeerSecurity {
         report({ step: "authentication", error });
         throw error;
       });
+      const { secureConnect } = await securePeersModule.load();
       return await secureConnect(connect, security, this.environment.random, report)(options);
     };
   }

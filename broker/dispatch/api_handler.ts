@@ -3,6 +3,7 @@
  * `api_table.ts`.
  */
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";
@@ -80,9 +81,14 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
   ): Steps<Draft<Message<S>>>;
 }
 
+/** Handlers that are loaded together on first use. */
+export type HandlerModule = LazyModule<{ readonly HANDLERS: readonly ApiHandler[] }>;
+
 /** A row of the API table. */
 export interface ApiEntry {
   readonly api: Api;
+  /** If not null, it must be loaded before `handler` is read. */
+  readonly module: HandlerModule | null;
   readonly handler: ApiHandler;
   /** The range of supported versions. */
   readonly min: number;

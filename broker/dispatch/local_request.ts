@@ -19,6 +19,7 @@ export async function handleLocalRequest<Q extends Fields, S extends Fields>(
   if (entry === undefined) {
     throw new KafkaError("UNSUPPORTED_VERSION", `${api.name} is not supported`);
   }
+  if (entry.module?.isLoaded === false) await entry.module.load();
   const { handler, max: version } = entry;
   const client = Client.inProcess();
   client.isNode = true;

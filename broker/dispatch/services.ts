@@ -74,6 +74,7 @@ export interface Services {
   /** Reads and writes share-partition state through its coordinator, local or remote. */
   readonly sharePersister: ShareStatePersister;
   /** The share sessions, and the share-partitions of the partitions that this broker leads. */
+  /** Only code that depends on `shareLeaderModule` may read this. */
   readonly shareLeader: ShareLeader;
   readonly deadLetters: DeadLetterWriter;
   /** Writes transaction markers to partitions that this broker leads. */

@@ -48,8 +48,9 @@ function* unwrap(
   const { view, remaining } = reader;
   const entry = remaining < 4 ? undefined : findApi(view.getInt16(0));
   if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION");
-  const { api, handler, min, max } = entry;
-  if (handler.forwards === undefined) {
+  const { api, module, min, max } = entry;
+  // Every handler that forwards is loaded no later than this one.
+  if (module?.isLoaded === false || entry.handler.forwards === undefined) {
     throw new KafkaError("INVALID_REQUEST", `API ${api.name} is not eligible for forwarding`);
   }
   const version = view.getInt16(2);
@@ -64,7 +65,7 @@ function* unwrap(
     ? new RequestThrottle(quotas, client, clientId, envelope.requestData.length, clock)
     : null;
   return {
-    handler,
+    handler: entry.handler,
     request,
     correlationId,
     context: { services, client, clientId, version, throttle, forwardedId: correlationId },

@@ -34,6 +34,8 @@ export const start: Command = {
       );
     }
     const { runNode } = await import("../node/run_node.ts");
+    // The executable extracts an addon to a file, which could fail later if the disk fills up.
+    if (Deno.build.standalone) await import("../../lib/crypto/xxh3.ts");
     // A pipe cannot be read twice.
     const file = args.text("config");
     const canReread = file === undefined || Deno.statSync(file).isFile;

@@ -1,11 +1,9 @@
 /** The options that provide a node's configuration. */
-import { checkNodeConfig, type IgnoredKey } from "../../broker/configs/node_config.ts";
+import { checkNodeConfig } from "../../broker/configs/node_config.ts";
 import { checkDefaultStore } from "../../server/default_store.ts";
-import { checkStart } from "../../server/start_broker.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
-import { type RootLog, silentLog } from "../../lib/logging/log_output.ts";
 import { keyValue, noArguments } from "../command.ts";
 import { collectContainerConfig } from "../container/config.ts";
 import { IMAGE_CONFIG_FILE, ImageFiles, isContainer } from "../container/image.ts";
@@ -81,23 +79,8 @@ export function validateNodeConfig(
   }
 }
 
-function locateError(error: unknown, rawConfig: RawConfig): unknown {
+/** Adds the origin of the invalid value to a `ConfigError`. */
+export function locateError(error: unknown, rawConfig: RawConfig): unknown {
   const origin = error instanceof ConfigError ? rawConfig.get(error.key)?.origin : undefined;
   return origin === undefined ? error : withOrigin(origin, error as ConfigError);
-}
-
-/**
- * Runs the startup checks, which also read keys, certificates and JAAS files, and prints their
- * warnings. Returns the settings that have no effect. Throws as `validateNodeConfig` does.
- */
-export async function runStartupChecks(rawConfig: RawConfig): Promise<readonly IgnoredKey[]> {
-  validateNodeConfig(rawConfig);
-  const warn: RootLog["warn"] = (message, fields) =>
-    printError(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
-  const logger: RootLog = { ...silentLog, level: "warn", warn };
-  try {
-    return await checkStart({ config: configValues(rawConfig), logger });
-  } catch (error) {
-    throw locateError(error, rawConfig);
-  }
 }

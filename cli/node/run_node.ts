@@ -12,7 +12,7 @@ import {
   isSingleNodeDirectory,
   readExistingCluster,
 } from "../../server/local_cluster/cluster_directory.ts";
-import { startNode, type StartOptions } from "../../server/start_node.ts";
+import { launchNode, type StartOptions } from "../../server/startup/launch_node.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { CorruptLogError } from "../../storage/recovery/corruption.ts";
@@ -64,7 +64,7 @@ async function startUnlessStopped(
     onReload();
   });
   try {
-    return broker = await startNode({ ...options, signal: abort.signal });
+    return broker = await launchNode({ ...options, signal: abort.signal });
   } catch (error) {
     if (error instanceof JobAbortedError) return null;
     throw error;

@@ -10,9 +10,10 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
+import type { GroupRecord } from "../../protocol/group_records/mod.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
@@ -21,20 +22,19 @@ import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch, TransactionMarker } from "../runtime/shard.ts";
 import type { ShareStatePersister } from "../share/persister.ts";
 import { GroupSettings } from "./group_settings.ts";
-import { GroupShard } from "./group_shard.ts";
+import type { GroupShard } from "./group_shard.ts";
 import { ShareStateOperations } from "./share/state_operations.ts";
-import { offsetTombstone } from "./offsets/committed_offset.ts";
 import { toClientError } from "../runtime/client_error.ts";
 
 export { GROUP_METADATA_TOPIC };
+
+/** The group protocols are loaded once the cluster has a `__consumer_offsets` topic. */
+export const groupShardModule = new LazyModule(() => import("./shard_module.ts"));
 
 /** The `group.version` feature level that enables the consumer protocol (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;
 /** The `streams.version` feature level that enables streams groups (KIP-1071). */
 const STREAMS_PROTOCOL_LEVEL = 1;
-
-/** Deletes an offset that cannot exist. Kafka replays it without effect too. */
-const NO_OP_RECORD = offsetTombstone("", "", -1);
 
 function translateError(error: unknown): unknown {
   return error instanceof KafkaError ? toClientError(error) : error;
@@ -76,9 +76,11 @@ export class GroupCoordinator {
       ...options,
       topic: GROUP_METADATA_TOPIC,
       leaderLog: (partition) => leaderLog(replicas.find(GROUP_METADATA_TOPIC, partition)),
-      format: groupRecords,
+      get format() {
+        return groupShardModule.get().groupRecords;
+      },
       createShard: (context) =>
-        new GroupShard(
+        new (groupShardModule.get().GroupShard)(
           context,
           this.settings,
           () => this.shareRebalances++,
@@ -119,11 +121,24 @@ export class GroupCoordinator {
   }
 
   start(): void {
-    this.runtime.start();
+    if (groupShardModule.isLoaded) this.runtime.start();
+    else this.startOnceLoaded();
+  }
+
+  private startOnceLoaded(): void {
+    const { image, logger } = this.options;
+    if (!image().topicsByName.has(GROUP_METADATA_TOPIC)) return;
+    groupShardModule.load().then(() => this.runtime.start()).catch((error) =>
+      logger.error("failed to start the group coordinator", {
+        error: String(error),
+        remedy: "restart the node",
+      })
+    );
   }
 
   onImage(image: MetadataImage, changes: ImageChanges): void {
-    this.runtime.onImage(image, changes);
+    if (groupShardModule.isLoaded) this.runtime.onImage(image, changes);
+    else this.startOnceLoaded();
   }
 
   /**
@@ -147,7 +162,7 @@ export class GroupCoordinator {
    */
   async confirmLeadership(groupId: string): Promise<void> {
     try {
-      await this.runtime.confirmLeadership(groupId, NO_OP_RECORD);
+      await this.runtime.confirmLeadership(groupId, groupShardModule.get().NO_OP_RECORD);
     } catch (error) {
       throw translateError(error);
     }

@@ -43,10 +43,12 @@ export class RemoteConnection implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
+    const entry = apiEntry(api.key)!;
+    if (entry.module?.isLoaded === false) await entry.module.load();
     if (this.isReleased) throw new ConnectionError("the connection is closed");
     const { connection, services } = this.options;
     const client = this.options.client();
-    const { handler: baseHandler } = apiEntry(api.key)!;
+    const { handler: baseHandler } = entry;
     const request = withDefaults(api.request, body);
     const throttle = this.throttleOf(api, version, request as Draft<Message>, client);
     const context: RequestContext = {

@@ -1,9 +1,11 @@
 /** The HTTP routes for metrics, health checks and connected clients. */
+import { shareLeaderModule } from "../../broker/share/leader/lazy_share_leader.ts";
 import type { Pacer } from "../../lib/async/pacer.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
-import { type Chunks, Scrapes } from "./scrapes.ts";
+import type { Chunks, Scrapes } from "./scrapes.ts";
 import { parseSelection } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
@@ -18,6 +20,8 @@ import type {
   MonitoringHandler,
   MonitoringRoutes,
 } from "../http/authentication/monitoring_access.ts";
+
+export const scrapesModule = new LazyModule(() => import("./scrapes.ts"), [shareLeaderModule]);
 
 /** Rejects every method except GET and HEAD. */
 function readOnly<Rest extends unknown[]>(
@@ -53,7 +57,7 @@ async function* paced(chunks: Chunks, pacer: Pacer): AsyncGenerator<Uint8Array> 
 const RESTRICTED_WARNING_MS = 60 * 60 * 1000;
 
 export function metricsRoutes(view: NodeView): MonitoringRoutes {
-  const scrapes = new Scrapes(view);
+  let scrapes: Scrapes | undefined;
   const { clock, logger, pacer, authorizer } = view.services;
   let warnedMs = -Infinity;
   const metrics = readOnly(async (request, { url, remote }, showsNames: boolean) => {
@@ -67,6 +71,8 @@ export function metricsRoutes(view: NodeView): MonitoringRoutes {
     }
     const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");
     const format: TextFormat = isOpenMetrics ? "openmetrics" : "prometheus";
+    const { Scrapes } = await scrapesModule.load();
+    scrapes ??= new Scrapes(view);
     const chunks = await scrapes.text(format, parseSelection(url.searchParams, showsNames));
     return new Response(ReadableStream.from(paced(chunks, pacer)), {
       headers: { ...HEADERS, "content-type": CONTENT_TYPES[format] },

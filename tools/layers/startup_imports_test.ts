@@ -86,3 +86,36 @@ Deno.test("startup: a node loads the mirror's code only on demand", () => {
   }
   assert(matching(loadedBy("server/mirror_host.ts", { followsDynamic: true }), mirror).length > 0);
 });
+
+/** From source, each module costs about 0.3 ms and 40 KiB. Prefer a `LazyModule` to raising these. */
+const NODE_MODULES_MAX = 1_020;
+const NODE_BYTES_MAX = 4_250_000;
+
+const DEFAULT_START = ["main.ts", "cli/program.ts", moduleOf("start"), "cli/node/run_node.ts"];
+
+Deno.test("startup: a default start stays within its budget of modules and bytes", () => {
+  const loaded = new Set(DEFAULT_START.flatMap((entry) => [...loadedBy(entry).keys()]));
+  const modules = [...loaded].filter((path) => path.endsWith(".ts"));
+  const bytes = modules.reduce((sum, path) => sum + Deno.statSync(new URL(path, ROOT)).size, 0);
+  assert(modules.length <= NODE_MODULES_MAX, `${modules.length} modules`);
+  assert(bytes <= NODE_BYTES_MAX, `${bytes} bytes`);
+});
+
+Deno.test("startup: a default start loads no group protocol, TLS, ACL guard or metric family", () => {
+  const optional =
+    /^(?:coordinator\/group\/(?:classic|consumer|streams)|lib\/tls)\/|\/(?:guards|scrapes|share_leader)\.ts$/;
+  for (const entry of DEFAULT_START) {
+    assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
+  }
+});
+
+Deno.test("startup: an embedded or simulated node has every LazyModule in advance", () => {
+  const text = [...loadedBy("server/start_broker.ts").keys()].filter((path) => path.endsWith(".ts"))
+    .map((path) => Deno.readTextFileSync(new URL(path, ROOT))).join("");
+  const names = Array.from(
+    text.matchAll(/const (\w+)(?:: \w+)? = new LazyModule/g),
+    ([, name]) => name,
+  );
+  assert(names.length > 0);
+  assertEquals(names.filter((name) => !text.includes(`\n${name}.provide(`)), []);
+});

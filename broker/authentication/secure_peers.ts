@@ -1,0 +1,3 @@
+/** The code that a node needs only if it connects to other nodes with TLS or SASL. */
+export { readClientSecurity } from "../../security/client_security.ts";
+export { secureConnect } from "../../security/secure_connect.ts";

@@ -1,0 +1,17 @@
+/** Importing this file loads every handler and its guard. */
+import { groupShardModule } from "../../coordinator/group/group_coordinator.ts";
+import * as groupShard from "../../coordinator/group/shard_module.ts";
+import * as guards from "../authorization/guards.ts";
+import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
+import * as shareLeader from "../share/leader/share_leader.ts";
+import * as admin from "./admin_handlers.ts";
+import { adminHandlers, groupHandlers, guardsModule, shareHandlers } from "./api_table.ts";
+import * as group from "./group_handlers.ts";
+import * as share from "./share_handlers.ts";
+
+adminHandlers.provide(admin);
+groupHandlers.provide(group);
+groupShardModule.provide(groupShard);
+guardsModule.provide(guards);
+shareHandlers.provide(share);
+shareLeaderModule.provide(shareLeader);

@@ -1,0 +1,57 @@
+/** A module that is imported on first use. */
+import { sleep, systemClock } from "../async/clock.ts";
+import { DESCRIPTOR_BACKOFF_MS } from "../fs/descriptor_retry.ts";
+import { isOutOfResources } from "../fs/files.ts";
+
+/** The runtime reads one module at a time, but other threads open files meanwhile. */
+const SPARE_DESCRIPTORS_MIN = 4;
+
+function hasSpareDescriptors(): boolean {
+  using files = new DisposableStack();
+  try {
+    for (let i = 0; i < SPARE_DESCRIPTORS_MIN; i++) files.use(Deno.openSync("/dev/null"));
+    return true;
+  } catch (error) {
+    // Other errors, such as a missing device, do not affect an import.
+    return !isOutOfResources(error);
+  }
+}
+
+export class LazyModule<T> {
+  private exports: T | null = null;
+  private loading: Promise<T> | null = null;
+
+  /** The `dependencies` are loaded first, each in a separate import. */
+  constructor(
+    private readonly importModule: () => Promise<T>,
+    private readonly dependencies: readonly LazyModule<unknown>[] = [],
+  ) {}
+
+  get isLoaded(): boolean {
+    return this.exports !== null;
+  }
+
+  /** Returns the exports. Throws unless the module is loaded. */
+  get(): T {
+    if (this.exports === null) throw new Error(`module is not loaded: ${this.importModule}`);
+    return this.exports;
+  }
+
+  /** Supplies the module from a static import, so that nothing has to wait for it. */
+  provide(exports: T): void {
+    this.exports = exports;
+    this.loading = Promise.resolve(exports);
+  }
+
+  /** Imports the module once. Callers resume in the order of their calls. */
+  load(): Promise<T> {
+    return this.loading ??= this.importWhenPossible();
+  }
+
+  /** The runtime caches a failed import until the process exits, so it cannot be retried. */
+  private async importWhenPossible(): Promise<T> {
+    for (const dependency of this.dependencies) await dependency.load();
+    while (!hasSpareDescriptors()) await sleep(systemClock, DESCRIPTOR_BACKOFF_MS);
+    return this.exports = await this.importModule();
+  }
+}

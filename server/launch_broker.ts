@@ -1,0 +1,170 @@
+/** Starts a node that loads its optional modules on first use. See also `start_broker.ts`. */
+import { warnOfCleartextCredentials } from "../broker/authentication/cleartext_listeners.ts";
+import { saslModule } from "../broker/authentication/listener_mechanisms.ts";
+import { hasSasl } from "../broker/network/listeners.ts";
+import { type Clock, systemClock } from "../lib/async/clock.ts";
+import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
+import { type FileSystem, isDiskFailure, isOutOfSpace, systemFiles } from "../lib/fs/files.ts";
+import { LogAreas } from "../lib/logging/log_areas.ts";
+import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
+import { type Random, systemRandom } from "../lib/random.ts";
+import type { Connect, Listen } from "../lib/net/sockets.ts";
+import { Broker } from "./broker.ts";
+import { guardDynamicSecurity } from "./dynamic_security.ts";
+import { LOG_AREAS } from "../broker/configs/loggers.ts";
+import {
+  checkNodeConfig,
+  type IgnoredKey,
+  type NodeConfig,
+} from "../broker/configs/node_config.ts";
+import { isLoopback } from "./http/request_origin.ts";
+import { NodeEncryption } from "./node_encryption.ts";
+import { metadataDirectoryError } from "./node_failure.ts";
+import { NodeSecurity } from "./node_security.ts";
+import { createDisks } from "./node_storage.ts";
+import { openDirectories } from "./open_directories.ts";
+import { withTemporaryData } from "./temporary_data.ts";
+import type { Launcher } from "./service_process/node/launchers.ts";
+import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
+import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
+import type { Environment } from "./environment.ts";
+import { checkReadOnlyConfig } from "./read_only_checks.ts";
+
+export interface StartOptions {
+  /** Kafka broker configs. Omitted keys use their defaults. */
+  readonly config?: Readonly<Record<string, string>>;
+  /** For tests: uses a free port and a temporary directory that is deleted on close. */
+  readonly temporary?: boolean;
+  readonly logger?: RootLog;
+  readonly files?: FileSystem;
+  /**
+   * Locks a file to keep other processes out of its directory. Returns null if it is already
+   * locked.
+   */
+  readonly lock?: (path: string) => FileLock | null;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  /** Opens listeners (default: the real network). */
+  readonly listen?: Listen;
+  /** Connects to other nodes (default: the real network). */
+  readonly connect?: Connect;
+  /**
+   * The default for `takhin.http.address`, as `host:port`. If neither is set, or if this port is in
+   * use, the node runs without it.
+   */
+  readonly httpAddress?: string;
+  /** HTTP services in addition to metrics and health checks. */
+  readonly mounts?: readonly HttpService[];
+  /** Where the services run, in order of preference (default: on the node's thread). */
+  readonly launchers?: readonly Launcher[];
+  /** Opens the validator for topics that have schema validation enabled. */
+  readonly openSchemaValidator?: OpenSchemaValidator;
+  /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
+  readonly batchExecutor?: () => BatchExecutor;
+  readonly objectStore?: Environment["objectStore"];
+  /** Aborts startup during metadata catch-up or log recovery. It has no effect afterward. */
+  readonly signal?: AbortSignal;
+}
+
+const SILENT: RootLog = { ...silentLog, level: "silent" };
+
+/**
+ * Starts a node, and resolves once it serves clients. Throws `ConfigError`,
+ * `DirectoryUnusableError`, `ListenError`, or a corruption error for the metadata log; their
+ * messages include a remedy. Throws `JobAbortedError` if startup is aborted.
+ */
+export function launchBroker(options: StartOptions = {}): Promise<Broker> {
+  const { config = {}, temporary } = options;
+  const start = (configs: typeof config, onReleased?: () => void) =>
+    startNode(configs, options, onReleased);
+  return temporary ? withTemporaryData(config, start) : start(config);
+}
+
+/**
+ * Runs every startup check that writes no file and binds no port. Returns the settings that have no
+ * effect. Throws `ConfigError`.
+ */
+export async function checkStart(options: StartOptions): Promise<readonly IgnoredKey[]> {
+  const { security, ignored } = await prepareNode(options.config ?? {}, createEnvironment(options));
+  security.stop();
+  return ignored;
+}
+
+function createEnvironment(options: StartOptions, onReleased?: () => void): Environment {
+  const { logger = SILENT } = options;
+  return {
+    files: options.files ?? systemFiles,
+    clock: options.clock ?? systemClock,
+    random: options.random ?? systemRandom,
+    logger,
+    areas: new LogAreas(logger, LOG_AREAS),
+    listen: options.listen,
+    connect: options.connect,
+    httpAddress: options.httpAddress,
+    mounts: options.mounts,
+    launchers: options.launchers,
+    openSchemaValidator: options.openSchemaValidator,
+    batchExecutor: options.batchExecutor,
+    objectStore: options.objectStore,
+    onReleased,
+  };
+}
+
+/** The part of startup that `config check` shares. Throws `ConfigError`. */
+async function prepareNode(
+  configs: Readonly<Record<string, string>>,
+  environment: Environment,
+): Promise<NodeConfig & { readonly security: NodeSecurity }> {
+  const checked = checkNodeConfig(configs);
+  checkReadOnlyConfig(checked.config);
+  // Before authentication, any API may have to be rejected immediately, which needs its handler.
+  const usesSasl = checked.specs.some(({ securityProtocol }) => hasSasl(securityProtocol));
+  if (usesSasl && !saslModule.isLoaded) await import("./startup/preload.ts");
+  const exposed = checked.specs.filter(({ host }) => !isLoopback(host));
+  warnOfCleartextCredentials(checked.config, exposed, environment.logger);
+  // The constructor reads and validates the encryption keys.
+  new NodeEncryption(checked.config, environment);
+  return {
+    ...checked,
+    security: await NodeSecurity.open(checked.config, checked.specs, environment),
+  };
+}
+
+async function startNode(
+  configs: Readonly<Record<string, string>>,
+  options: StartOptions,
+  onReleased?: () => void,
+): Promise<Broker> {
+  const environment = createEnvironment(options, onReleased);
+  const { config, settings, specs, ignored, security } = await prepareNode(configs, environment);
+  for (const { key, reason, isNotable } of ignored) {
+    if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
+  }
+  guardDynamicSecurity(config, specs, environment);
+  const { clock, random } = environment;
+  const disks = createDisks(config, environment, options.temporary === true);
+  const directories = openDirectories(settings, {
+    files: disks.files,
+    random,
+    lock: options.lock ?? lockFile,
+    nowMs: clock.now(),
+    release: config.string("takhin.initial.release.version"),
+    initialRecords: () => security.initialRecords(),
+  });
+  let broker: Broker | null = null;
+  try {
+    security.authorization.audit.requireWritable();
+    disks.start(directories.logDirectories, directories.metadataDirectory);
+    broker = new Broker(config, specs, directories, environment, security, disks);
+    await broker.start(options.signal);
+    return broker;
+  } catch (error) {
+    broker?.abandon();
+    disks.stop();
+    directories.release();
+    throw broker?.failure ??
+      (isDiskFailure(error) || isOutOfSpace(error)
+        ? metadataDirectoryError(directories, error)
+        : error);
+  }
+}

@@ -1,0 +1,21 @@
+/** Importing this file loads every `LazyModule` of a node. */
+import { saslModule } from "../../broker/authentication/listener_mechanisms.ts";
+import * as tls from "../../broker/authentication/listener_tls.ts";
+import { securePeersModule } from "../../broker/authentication/peer_security.ts";
+import * as securePeers from "../../broker/authentication/secure_peers.ts";
+import "../../broker/dispatch/preload_handlers.ts";
+import * as shareAdmin from "../../client/admin/share_groups.ts";
+import * as sasl from "../../security/sasl/mechanisms.ts";
+import * as inProcessCleaning from "../../storage/cleaner/cleaning_in_process.ts";
+import { scrapesModule } from "../monitoring/routes.ts";
+import * as scrapes from "../monitoring/scrapes.ts";
+import { tlsModule } from "../node_security.ts";
+import { shareAdminModule } from "../node_services.ts";
+import { inProcessCleaningModule } from "../node_storage.ts";
+
+inProcessCleaningModule.provide(inProcessCleaning);
+saslModule.provide(sasl);
+scrapesModule.provide(scrapes);
+securePeersModule.provide(securePeers);
+shareAdminModule.provide(shareAdmin);
+tlsModule.provide(tls);

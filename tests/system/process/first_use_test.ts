@@ -1,0 +1,54 @@
+/** Only `takhin start` loads modules on first use, so these tests need a process. */
+import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { runText } from "../../support/processes/run.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { WireClient } from "../../support/wire_client.ts";
+
+Deno.test("first use: pipelined requests for unloaded handlers get their responses in order", async () => {
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
+  // The omitted APIs close the connection or change the quorum if all fields have their defaults.
+  const entries = API_TABLE.filter(({ api, module }) =>
+    api.name === "Metadata" ||
+    (module !== null && api.listeners.includes("broker") &&
+      !/DescribeAcls|Voter|Unregister/.test(api.name))
+  );
+  await Promise.all([entries, entries.toReversed()].map(async (order) => {
+    using wire = await WireClient.connect(node.port);
+    const ids: number[] = [];
+    for (const { api, max } of order) ids.push(await wire.send(api, max, {}));
+    for (const [i, { api, max }] of order.entries()) {
+      assertEquals((await wire.receive(api, max)).correlationId, ids[i], api.name);
+    }
+  }));
+  assertEquals(await node.stop(), 0);
+  assertEquals(node.log.filter(({ level }) => level === "error"), []);
+});
+
+const LIB = new URL("../../../lib/", import.meta.url);
+
+const AT_DESCRIPTOR_LIMIT = `
+  import { LazyModule } from "${LIB}os/lazy_module.ts";
+  const files = [];
+  try {
+    while (true) files.push(Deno.openSync("/dev/null"));
+  } catch (error) {
+    console.log(error.message);
+  }
+  setTimeout(() => files.forEach((file) => file.close()), 50);
+  const path = "${LIB}crypto/java_hash.ts";
+  console.log(typeof (await new LazyModule(() => import(path)).load()).hashOf);
+`;
+
+Deno.test("first use: an import at the file descriptor limit waits for free descriptors", async () => {
+  const limited = ["sh", "-c", 'ulimit -n 128 && exec "$@"', "sh"];
+  const { stdout, stderr } = await runText([
+    ...limited,
+    Deno.execPath(),
+    "eval",
+    AT_DESCRIPTOR_LIMIT,
+  ], { timeoutMs: 60_000 });
+  assert(/^Too many open files.*\nfunction/.test(stdout), stdout + stderr);
+});
