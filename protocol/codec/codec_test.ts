@@ -153,6 +153,17 @@ Deno.test("codec: an unsafe int64 decodes as infinity, which encodes as the extr
   assertEquals(write(Number.MIN_SAFE_INTEGER), "ffe0000000000001");
 });
 
+Deno.test("codec: an int64 near a power of two has the same bytes as its bigint", () => {
+  for (let bits = 0; bits < 53; bits++) {
+    for (const value of [-1, 0, 1].flatMap((delta) => [delta + 2 ** bits, delta - 2 ** bits])) {
+      const writer = new Writer();
+      writer.int64(value);
+      assertEquals(new Reader(writer.finish()).wideInt64(), BigInt(value));
+      assertEquals(new Reader(writer.finish()).int64(), value);
+    }
+  }
+});
+
 Deno.test("codec: rejects a value for a field that the version lacks, unless the field is ignorable", () => {
   assertThrows(
     () => encodeBytes(OffsetFetchRequest, 8, { groupId: "old place" }),

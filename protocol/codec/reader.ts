@@ -146,7 +146,10 @@ export class Reader {
   int64(): number {
     const at = this.advance(8);
     const high = this.view.getInt32(at);
-    const low = this.view.getUint32(at + 4);
+    const signedLow = this.view.getInt32(at + 4);
+    // V8 allocates the result of floating-point arithmetic, even if it is a small integer.
+    if (high === signedLow >> 31) return signedLow;
+    const low = signedLow >>> 0;
     if (high >= SAFE_HIGH) return Infinity;
     if (high < -SAFE_HIGH || (high === -SAFE_HIGH && low === 0)) return -Infinity;
     return high * TWO_32 + low;

@@ -144,7 +144,10 @@ export class Writer {
   /** Infinity and -Infinity are encoded as the largest and smallest int64. */
   int64(value: number): void {
     const at = this.reserve(8);
-    if (value === Infinity) {
+    if ((value | 0) === value) {
+      this.view.setInt32(at, value >> 31);
+      this.view.setInt32(at + 4, value);
+    } else if (value === Infinity) {
       this.view.setInt32(at, 0x7fffffff);
       this.view.setInt32(at + 4, -1);
     } else if (value === -Infinity) {
@@ -271,7 +274,7 @@ export class Writer {
 
   private blob(value: Uint8Array, compact: boolean): void {
     this.writeLength(value.length, compact);
-    this.raw(value);
+    if (value.length > 0) this.raw(value);
   }
 
   byteArray(value: Uint8Array | null, field: string): void {
