@@ -92,6 +92,9 @@ export class Segment {
   size = 0;
   writtenSize = 0;
   private first: FirstBatch | null = null;
+  /** The base offset and position of the last appended batch. The position is -1 if it is unknown. */
+  private lastBatchOffset = 0;
+  private lastBatchPosition = -1;
   /** Whether the segment is permanently closed. Remaining reads return no bytes. */
   private closed = false;
   /** Whether the log file is padded with zeros after the appended bytes. */
@@ -254,6 +257,17 @@ export class Segment {
     if (position === 0) this.first = firstBatchOf(batch);
     this.integrity.digest = addToDigest(this.integrity.digest, batch);
     this.indexes.indexBatch(batch, position);
+    this.lastBatchOffset = batch.baseOffset;
+    this.lastBatchPosition = position;
+  }
+
+  /**
+   * Returns the position from which to scan for `offset`. A consumer that is caught up needs only the
+   * last batch, which saves it the headers of up to `index.interval.bytes`.
+   */
+  scanStart(offset: number): number {
+    const isLast = offset >= this.lastBatchOffset && this.isInTail(this.lastBatchPosition);
+    return isLast ? this.lastBatchPosition : this.indexes.lookup(offset).position;
   }
 
   /**
@@ -545,6 +559,7 @@ export class Segment {
   }
 
   private dropChunks(): void {
+    this.lastBatchPosition = -1;
     for (const chunk of [...this.chunks]) this.options.tail.release(chunk);
   }
 

@@ -94,7 +94,7 @@ function invalidLength(segment: Segment, position: number): CorruptBatchError {
  */
 export function translateOffset(segment: Segment, offset: number): BatchPosition | null {
   if (segment.integrity.damage.length > 0) return translateAroundDamage(segment, offset);
-  const { position } = segment.indexes.lookup(offset);
+  const position = segment.scanStart(offset);
   const found = findBatch(segment, offset, position);
   if (position > 0 && found?.position === position && found.baseOffset > offset) {
     throw segment.suspect(`The index of ${segment.logPath} points past offset ${offset}`);

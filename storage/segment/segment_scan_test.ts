@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { Segment } from "./segment.ts";
@@ -71,6 +72,26 @@ function bytesOf(...parts: Uint8Array[]): BatchBytes {
 
 const positions = (bytes: BatchBytes, from = 0) =>
   [...scanBatches(bytes, from)].map(({ position }) => position);
+
+Deno.test("translateOffset() skips to the last batch, and agrees with a scan after truncations", () => {
+  const random = new SeededRandom(1);
+  const segment = createSegment(500);
+  let end = BASE;
+  for (let step = 0; step < 200; step++) {
+    if (end > BASE && random.below(8) === 0) {
+      end = BASE + random.below(end - BASE);
+      segment.truncate(findBatch(segment, end, 0)?.position ?? segment.size, end);
+    } else {
+      const position = segment.size;
+      end += 1 + random.below(2);
+      append(segment, end - 1, batchOfSize(70 + random.below(50)));
+      assertEquals(segment.scanStart(end - 1), position);
+    }
+    for (let offset = BASE; offset <= end; offset++) {
+      assertEquals(translateOffset(segment, offset), findBatch(segment, offset, 0));
+    }
+  }
+});
 
 Deno.test("scanBatches() yields complete batches of any size from a position", () => {
   const sizes = [100, 900_000, 500_000, 3_000_000, 80];
