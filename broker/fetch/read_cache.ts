@@ -13,9 +13,6 @@ import { FetchPartition } from "./fetch_partition.ts";
 import { type FetchResult, isSessionless, TOPIC_IDS_VERSION } from "./fetch_sessions.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
-/** A fetch of fewer partitions saves too little. */
-const REQUEST_PARTITIONS_MIN = 4;
-
 /** The limit for all connections together. A partition takes about 600 bytes. */
 const CACHED_PARTITIONS_MAX = 50_000;
 
@@ -162,7 +159,6 @@ export class ReadCaches {
     if (!isSessionless(request) || context.isLarge) return null;
     let count = 0;
     for (const { partitions } of request.topics) count += partitions.length;
-    if (count < REQUEST_PARTITIONS_MIN) return null;
     let cache = this.byClient.get(context.client);
     if (cache === undefined) this.byClient.set(context.client, cache = new ReadCache());
     if (cache.isAcquired) return null;

@@ -216,7 +216,7 @@ Deno.test("read cache: generated fetches get the same response at the same time 
 });
 
 Deno.test("read cache: a fetch reads, watches and builds only the partition that changed", async () => {
-  for (const count of [4, 200]) {
+  for (const count of [3, 200]) {
     const cluster = await Fixture.create(count);
     const before = new Set(entriesOf(await cluster.fetch(cluster.rotated(count))));
     const calls = { read: 0, watch: 0 };
@@ -285,7 +285,7 @@ Deno.test("read cache: the total size is limited, and only unused caches are evi
   assertEquals(caches.size, 10);
   for (let i = 0; i < 2; i++) {
     cluster.clock.advance(EVICTION_INTERVAL_MS);
-    await cluster.fetch(cluster.rotated(1), REFERENCE);
+    await cluster.fetch({ ...cluster.rotated(1), ...UNCACHED }, REFERENCE);
   }
   assertEquals([caches.size, cluster.replica(0)["watchers"]!.size], [4, 1]);
   cluster.replica(0).append(textBatch(["a"]), "client", 1);
