@@ -3,11 +3,10 @@
  * (ADR 14). Each connection retains its empty reads, and repeats them until the partition or the request differs.
  * The cache never changes a response, so a fetch can always do without it.
  */
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
-import { Access } from "../authorization/access.ts";
-import type { RequestContext } from "../dispatch/api_handler.ts";
+import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import type { Client } from "../network/client.ts";
 import { FetchPartition } from "./fetch_partition.ts";
 import { type FetchResult, isSessionless, TOPIC_IDS_VERSION } from "./fetch_sessions.ts";
@@ -21,6 +20,14 @@ const OVERSIZE_FACTOR_MAX = 4;
 
 /** A cache that was not used during an entire interval is evicted. */
 export const EVICTION_INTERVAL_MS = 10_000;
+
+/** What the partitions of a request are resolved and authorized with. */
+export interface CacheContext {
+  readonly client: Client;
+  readonly version: number;
+  readonly image: MetadataImage;
+  readonly mayRead: (topic: string) => boolean;
+}
 
 /** The fetch that waits for the partitions of a cache. */
 export interface CacheWaiter {
@@ -90,22 +97,20 @@ export class ReadCache {
    * Sets `partitions` from a request with `count` entries. Returns false if one of them is unknown or denied, or if
    * the cache would exceed `sizeMax`.
    */
-  update(request: FetchRequest, count: number, sizeMax: number, context: RequestContext): boolean {
-    const { version, services: { image } } = context;
+  update(request: FetchRequest, count: number, sizeMax: number, context: CacheContext): boolean {
+    const { version, image, mayRead } = context;
     const isCompatible = version === this.version && request.isolationLevel === this.isolationLevel;
     if (!isCompatible || this.size > count * OVERSIZE_FACTOR_MAX) this.clear();
     this.version = version;
     this.isolationLevel = request.isolationLevel;
     const requestCount = ++this.requestCount;
-    const access = Access.of(Fetch.name, context);
     let length = 0;
     for (const { topic: name, topicId, partitions } of request.topics) {
       if (partitions.length === 0) continue;
       const topic = version >= TOPIC_IDS_VERSION
         ? image.topicsById.get(topicId)
         : image.topicsByName.get(name);
-      if (topic === undefined) return false;
-      if (access?.permitsQuietly("READ", "TOPIC", topic.name) === false) return false;
+      if (topic === undefined || !mayRead(topic.name)) return false;
       let known = this.topics.get(topic.id);
       for (let i = 0; i < partitions.length; i++) {
         const requested = partitions[i];
@@ -154,9 +159,9 @@ export class ReadCaches {
   constructor(private readonly clock: Clock, private readonly sizeMax = CACHED_PARTITIONS_MAX) {}
 
   /** Returns the cache for a consumer's fetch, which the caller must release, or null if the fetch cannot use one. */
-  acquire(request: FetchRequest, context: RequestContext): ReadCache | null {
+  acquire(request: FetchRequest, context: CacheContext): ReadCache | null {
     if (this.size > 0) this.evictUnused();
-    if (!isSessionless(request) || context.isLarge) return null;
+    if (!isSessionless(request)) return null;
     let count = 0;
     for (const { partitions } of request.topics) count += partitions.length;
     let cache = this.byClient.get(context.client);

@@ -8,6 +8,7 @@ import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest, type FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import type { Message } from "../../protocol/schema/schema.ts";
+import { Access } from "../authorization/access.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
   type ClassifiedPartitions,
@@ -316,6 +317,16 @@ function resolveSession(
   );
 }
 
+/** Returns the read cache for a consumer's fetch, or null if it cannot use one. */
+function acquireCache(request: FetchRequest, context: RequestContext): ReadCache | null {
+  // The cache does not yield, and the preferred replica can change without a notification.
+  if (context.isLarge || createReplicaSelector(request, context) !== null) return null;
+  const { services: { waitingFetches, image }, client, version } = context;
+  const access = Access.of(Fetch.name, context);
+  const mayRead = (topic: string) => access?.permitsQuietly("READ", "TOPIC", topic) ?? true;
+  return waitingFetches.caches.acquire(request, { client, version, image, mayRead });
+}
+
 /** Serves a consumer or a follower. */
 async function fetchRecords(
   request: FetchRequest,
@@ -325,11 +336,7 @@ async function fetchRecords(
   const { services, version, client, throttle } = context;
   const replicaId = replicaIdOf(request, version);
   const isReplica = replicaId >= 0;
-  // The preferred replica can change without a notification.
-  const cache =
-    replicaId === CONSUMER_REPLICA_ID && createReplicaSelector(request, context) === null
-      ? services.waitingFetches.caches.acquire(request, context)
-      : null;
+  const cache = replicaId === CONSUMER_REPLICA_ID ? acquireCache(request, context) : null;
   try {
     const pendingSession = cache === null
       ? resolveSession(request, context, isFollower)
