@@ -51,6 +51,8 @@ export class LazyModule<T> {
   /** The runtime caches a failed import until the process exits, so it cannot be retried. */
   private async importWhenPossible(): Promise<T> {
     for (const dependency of this.dependencies) await dependency.load();
+    // Consecutive imports would block the event loop as if they were one.
+    await sleep(systemClock, 1);
     while (!hasSpareDescriptors()) await sleep(systemClock, DESCRIPTOR_BACKOFF_MS);
     return this.exports = await this.importModule();
   }
