@@ -88,11 +88,13 @@ export function offloadBatches(
   requested: readonly PartitionRecords[],
   context: RequestContext,
 ): boolean {
-  const { client, services: { batchPool } } = context;
+  const { client, services: { batchPool, replicas } } = context;
   // If a partition is listed twice, only its last entry is appended.
   let chosen: Map<Partition, PartitionRecords> | undefined;
   let totalWork = 0;
   for (const each of requested) {
+    // This loop does not yield, so new logs are left for the append to create.
+    if (replicas.isPending(each.topic!, each.index)) continue;
     const partition = destinationOf(each, context);
     if (partition === null) continue;
     const work = estimateWork(new BatchView(each.records), partition, batchPool);

@@ -12,6 +12,8 @@ import type { ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
+import { inSteps } from "../dispatch/incremental.ts";
+import { forEachInSteps } from "../../lib/async/pacer.ts";
 import {
   bumpsEpoch,
   type TransactionSupport,
@@ -63,6 +65,14 @@ export async function verifyTransactions(
   const support = transactionSupportFor(context.version);
   const { services } = context;
   const verified = new Map<PartitionRecords, Verification>();
+  const { replicas } = services;
+  if (requested.some(({ topic, index }) => replicas.isPending(topic!, index))) {
+    // The loop below does not yield, so it must not create the logs.
+    await inSteps(
+      context,
+      forEachInSteps(requested, (each) => replicas.find(each.topic!, each.index)),
+    );
+  }
   await verifyInRounds(support, services, async () => {
     const pending = new Map<PartitionRecords, VerificationGuard>();
     for (const each of requested) {
