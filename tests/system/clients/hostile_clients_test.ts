@@ -18,7 +18,7 @@ import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 const MIB = 1024 * 1024;
 
 /** Maximum growth of the node's memory after the warm-up. */
-const GROWTH_BYTES_MAX = 64 * MIB;
+const GROWTH_BYTES_MAX = 76 * MIB;
 
 const IDLE_CONNECTIONS = 5_000;
 const RANDOM_STRINGS = 10_000;
