@@ -40,7 +40,10 @@ def produce(config, topic, first):
 
 
 def consume(config, topic, group):
-    consumer = Consumer({**config, "group.id": group, "auto.offset.reset": "earliest"})
+    # With the automatic store, close() commits past undelivered records if a transaction marker follows them.
+    consumer = Consumer(
+        {**config, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.offset.store": False}
+    )
     consumer.subscribe([topic])
     while not stopping.is_set():
         message = consumer.poll(INTERVAL_SECONDS)
@@ -49,6 +52,7 @@ def consume(config, topic, group):
         if message.error():
             raise KafkaException(message.error())
         print(f"{message.key().decode()}\t{message.value().decode()}", flush=True)
+        consumer.store_offsets(message)
     consumer.close()
 
 
