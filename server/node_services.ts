@@ -3,7 +3,7 @@ import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
@@ -49,7 +49,7 @@ export interface NodeComponents {
   readonly clusterId: string;
   readonly config: BrokerConfig;
   readonly environment: Environment;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly cipher: BatchCipher;
   readonly replicas: ReplicaManager;
@@ -70,7 +70,7 @@ export interface NodeComponents {
 }
 
 export function nodeServices(parts: NodeComponents): NodeServices {
-  const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
+  const { nodeId, clusterId, config, scheduler, logs, replicas, waitingFetches, quotas, counts } =
     parts;
   const { channel: controllerChannel, heartbeatManager, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
@@ -79,7 +79,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
   const logger = areas.of("request");
   const open = () => openSchemaValidator?.(parts.serviceRunner()) ?? null;
   const batchPool = createBatchPool(parts);
-  const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
+  const validatedTopics = new ValidatedTopics({ config, clock, scheduler, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   const services: NodeServices = {
     reports: nodeReports(parts, () => services),
@@ -87,7 +87,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     clusterId,
     config,
     clock,
-    pacer,
+    scheduler,
     logger,
     logAreas: areas,
     get image() {
@@ -162,8 +162,14 @@ function createShareServices(
   batchPool: BatchPool,
   services: () => Services,
 ): Pick<NodeServices, "shareCoordinator" | "sharePersister" | "lazyShareLeader" | "deadLetters"> {
-  const { config, pacer, replicas, cipher, metadata: { loader }, environment: { clock, areas } } =
-    parts;
+  const {
+    config,
+    scheduler,
+    replicas,
+    cipher,
+    metadata: { loader },
+    environment: { clock, areas },
+  } = parts;
   const { shareCoordinator, sharePersister } = parts.coordinators;
   const logger = areas.of("group");
   const produce = deadLetterProducer(parts.serviceHost);
@@ -176,14 +182,14 @@ function createShareServices(
   const lazyShareLeader = new LazyShareLeader({
     config,
     clock,
-    pacer,
+    scheduler,
     logger,
     image: () => loader.image,
     replicas,
     cipher,
     persister: sharePersister,
     deadLetters,
-    newSearch: () => nonblockingSearch({ batchPool, pacer }),
+    newSearch: () => nonblockingSearch({ batchPool, scheduler }),
   });
   loader.onImage((image, changes) => lazyShareLeader.onImage(image, changes));
   return { shareCoordinator, sharePersister, lazyShareLeader, deadLetters };

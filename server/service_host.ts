@@ -12,7 +12,8 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import { javaAddress } from "../lib/net/ip_address.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AclOperation, ResourceType } from "../security/acl.ts";
 import type { ClientPermissions } from "../security/authorizer.ts";
@@ -94,8 +95,8 @@ export class NodeServiceHost implements ServiceHost {
     return this.options.services.clock;
   }
 
-  get pacer(): Pacer {
-    return this.options.services.pacer;
+  get scheduler(): Scheduler {
+    return this.options.services.scheduler;
   }
 
   get logger(): LogOutput {
@@ -111,7 +112,7 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   async isolatedLeaders(): Promise<IsolatedLeaders> {
-    return await this.pacer.run(this.findIsolatedLeaders());
+    return await this.scheduler.run(this.findIsolatedLeaders());
   }
 
   private *findIsolatedLeaders(): Steps<IsolatedLeaders> {
@@ -191,7 +192,7 @@ export class NodeServiceHost implements ServiceHost {
   /** Returns a connection for a client in a child process. It connects on the first request. */
   frameConnection(address: Address, identity: Identity): FrameConnection {
     const open = () => this.open(address, identity);
-    return new FrameConnection({ open, guard: this.guardOf(identity), pacer: this.pacer });
+    return new FrameConnection({ open, guard: this.guardOf(identity), scheduler: this.scheduler });
   }
 
   share(shared: { close(): void }): void {

@@ -5,7 +5,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/logging/log_limits.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";

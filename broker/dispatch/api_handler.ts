@@ -2,7 +2,7 @@
  * The interface of API handlers. Each API has one file in `handlers/` and is listed in
  * `api_table.ts`.
  */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { decode, decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -64,7 +64,7 @@ function brokenServices(logger: LogRecorder, error: unknown): Services {
     quotas: { areEnabled: false },
     authorizer: null,
     counts: new NodeCounters(),
-    pacer: new Pacer(systemClock, (run) => void setTimeout(run)),
+    scheduler: new Scheduler(systemClock, (run) => void setTimeout(run)),
   };
   return new Proxy({} as Services, {
     get(_target, name) {

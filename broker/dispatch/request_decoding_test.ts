@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { runToCompletion, STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { encodeFrame } from "../../peers/frames.ts";
 import { decode, decodeInSteps, encodeBytes, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";

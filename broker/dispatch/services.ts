@@ -13,7 +13,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogAreas } from "../../lib/logging/log_areas.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
@@ -51,7 +51,7 @@ export interface Services {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   /** Runs long operations incrementally. */
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** Spreads large Metadata responses over several event loop iterations. */
   readonly metadataBursts: BurstLimiter;
   readonly logger: LogOutput;

@@ -3,7 +3,7 @@ import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
 import { MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeConfigs,

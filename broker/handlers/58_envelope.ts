@@ -1,6 +1,6 @@
 /** API 58, Envelope: wraps a request that a broker forwards to the active controller (KIP-590). */
 import { addressText } from "../../lib/net/ip_address.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";

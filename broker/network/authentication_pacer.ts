@@ -1,6 +1,6 @@
 /** Limits how long the requests of unauthenticated connections, all together, may block the event loop. */
 import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { CloseConnectionError, type Outcome, type RequestProcessor } from "./connection.ts";
 
 /** No SASL mechanism needs nearly as many, including ApiVersions and SaslHandshake. */

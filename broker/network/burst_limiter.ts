@@ -1,6 +1,6 @@
 /** Spreads work that many connections start at the same time over several event loop iterations. */
 import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 
 /** How many delayed callers continue per iteration. */
 const BATCH_SIZE = 8;

@@ -6,16 +6,16 @@ import { BurstLimiter } from "./burst_limiter.ts";
 import { Client } from "./client.ts";
 import { UnauthenticatedConnections } from "./unauthenticated.ts";
 
-Deno.test("authentication pacer: slow requests yield to the event loop, and only unauthenticated ones wait", async () => {
+Deno.test("authentication scheduler: slow requests yield to the event loop, and only unauthenticated ones wait", async () => {
   const clock = new ManualClock();
-  const pacer = new AuthenticationPacer(clock);
+  const scheduler = new AuthenticationPacer(clock);
   const unauthenticated = new UnauthenticatedConnections(100, clock, new LogRecorder());
   const handled: number[] = [];
   const frame = new Uint8Array(1);
   const outcomes = [0, 1, 2, 3, 4].map((id) => {
     const client = new Client("127.0.0.1", 1, "SASL", "broker");
     if (id < 4) client.pendingAuthentication = unauthenticated.add("", "", () => {});
-    const process = pacer.wrap((bytes, start) => {
+    const process = scheduler.wrap((bytes, start) => {
       handled.push(bytes[start]);
       clock.jump(3);
       return null;

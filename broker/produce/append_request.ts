@@ -8,7 +8,7 @@ import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_im
 import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import { CONNECT_CONFIGS_TOPIC, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";

@@ -35,7 +35,10 @@ async function replayAll(
   topic: string | undefined,
   dryRun: boolean,
 ): Promise<Totals> {
-  const yielder = new EventLoopYielder({ clock: client.clock, pacer: { yield: async () => {} } });
+  const yielder = new EventLoopYielder({
+    clock: client.clock,
+    scheduler: { yield: async () => {} },
+  });
   const options = { client, groupId, dryRun, request: { topic }, yielder, problemsMax: Infinity };
   const totals: Totals = {
     deadLetterTopic: "",

@@ -6,7 +6,7 @@ import { ResumeError } from "../../client/record_files/import/resume_token.ts";
 import { RecordFileError } from "../../client/record_files/types.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { afterIoPoll, systemClock } from "../../lib/async/clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { resolveEncoding, TextEncodingError } from "../../lib/text/text_encoding.ts";
 import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import {
@@ -137,8 +137,8 @@ export async function runPass(
   input: InputFile,
 ): Promise<Pass> {
   const clock = systemClock;
-  const pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
-  const yielder = new EventLoopYielder({ clock, pacer }, SLICE_MS_MAX);
+  const scheduler = new Scheduler(clock, (run) => afterIoPoll(clock, run));
+  const yielder = new EventLoopYielder({ clock, scheduler }, SLICE_MS_MAX);
   const progress = new Progress((elapsedMs) => {
     const { records, written, bytesRead: bytes } = job.report;
     const count = options.dryRun

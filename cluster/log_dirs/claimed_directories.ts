@@ -8,7 +8,7 @@
  * partition the assigned one wins.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 import { readInventory } from "../../storage/integrity/inventory.ts";

@@ -213,8 +213,8 @@ class SourceRunner {
     ending: AbortSignal,
   ): Promise<void> {
     const { control } = this;
-    const pacer = { yield: () => new Promise<void>(afterForcedIoPoll) };
-    const yielder = new EventLoopYielder({ clock: control.clock, pacer }, SLICE_MS_MAX);
+    const scheduler = { yield: () => new Promise<void>(afterForcedIoPoll) };
+    const yielder = new EventLoopYielder({ clock: control.clock, scheduler }, SLICE_MS_MAX);
     const mustWait = () => control.isPaused || writer.isFull;
     for (;;) {
       ending.throwIfAborted();

@@ -9,7 +9,8 @@ import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -49,7 +50,7 @@ export interface GroupCoordinatorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly sharePersister: ShareStatePersister;
   /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;

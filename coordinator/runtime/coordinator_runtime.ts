@@ -5,7 +5,7 @@
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";

@@ -3,14 +3,14 @@
  * generator.
  */
 import type { Clock } from "./clock.ts";
-import type { Pacer } from "./pacer.ts";
+import type { Scheduler } from "./scheduler.ts";
 
 /** The default for how long the work may hold the event loop. */
 const SLICE_MS_MAX = 3;
 
 export interface EventLoop {
   readonly clock: Clock;
-  readonly pacer: Pick<Pacer, "yield">;
+  readonly scheduler: Pick<Scheduler, "yield">;
 }
 
 export class EventLoopYielder {
@@ -25,9 +25,9 @@ export class EventLoopYielder {
    * used up.
    */
   yieldIfDue(): Promise<void> | undefined {
-    const { clock, pacer } = this.loop;
+    const { clock, scheduler } = this.loop;
     if (clock.monotonic() - this.sliceStartMs < this.sliceMsMax) return undefined;
-    return pacer.yield().then(() => {
+    return scheduler.yield().then(() => {
       this.sliceStartMs = clock.monotonic();
     });
   }

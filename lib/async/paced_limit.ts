@@ -1,15 +1,15 @@
 /**
- * Limits the number of concurrent operations. Unlike with `ConcurrencyLimit`, waiting ones start only in
- * the pacer's steps, so at most `max` of them start in one event loop iteration.
+ * Limits the number of concurrent operations. Unlike with `Semaphore`, waiting ones start only in
+ * the scheduler's steps, so at most `max` of them start in one event loop iteration.
  */
-import type { Pacer } from "./pacer.ts";
+import type { Scheduler } from "./scheduler.ts";
 
 export class PacedLimit {
   private readonly waiting = new Set<() => void>();
   private running = 0;
   private isStarting = false;
 
-  constructor(private readonly max: number, private readonly pacer: Pacer) {}
+  constructor(private readonly max: number, private readonly scheduler: Scheduler) {}
 
   async whenFree<T>(operation: () => Promise<T>): Promise<T> {
     if (this.running < this.max && this.waiting.size === 0) this.running++;
@@ -25,7 +25,7 @@ export class PacedLimit {
   /** Operations that complete without I/O would otherwise all run in one chain of microtasks. */
   private async startWaiting(): Promise<void> {
     this.isStarting = true;
-    await this.pacer.yield();
+    await this.scheduler.yield();
     this.isStarting = false;
     for (const start of this.waiting) {
       if (this.running >= this.max) return;

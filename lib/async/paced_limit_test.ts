@@ -1,11 +1,11 @@
-import { Pacer } from "./pacer.ts";
+import { Scheduler } from "./scheduler.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import { PacedLimit } from "./paced_limit.ts";
 
 Deno.test("PacedLimit: waiting operations start in order, in later event loop iterations", async () => {
   const deferred: (() => void)[] = [];
-  const limit = new PacedLimit(2, new Pacer(new ManualClock(), (run) => deferred.push(run)));
+  const limit = new PacedLimit(2, new Scheduler(new ManualClock(), (run) => deferred.push(run)));
   const started: number[] = [];
   const done = [0, 1, 2, 3, 4].map((i) => limit.whenFree(() => Promise.resolve(started.push(i))));
   for (const count of [2, 4, 5]) {

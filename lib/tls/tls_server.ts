@@ -5,7 +5,7 @@
 import { afterIoPoll, type Clock, inNextIteration } from "../async/clock.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
 import { opensslTls } from "./openssl_tls.ts";
-import { STEP_MS_MAX } from "../async/pacer.ts";
+import { STEP_MS_MAX } from "../async/scheduler.ts";
 import { RuntimeTls } from "./runtime_tls.ts";
 import type { Socket } from "../net/sockets.ts";
 import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";

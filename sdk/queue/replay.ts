@@ -18,7 +18,7 @@ export async function replayDeadLetters(
   if (range === undefined) return result;
   const yielder = new EventLoopYielder({
     clock: client.clock,
-    pacer: { yield: () => setImmediate() },
+    scheduler: { yield: () => setImmediate() },
   });
   const request = { topic: range.topic };
   for await (const step of replaySteps({ client, groupId, request, dryRun, yielder })) {

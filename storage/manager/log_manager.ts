@@ -8,7 +8,7 @@ import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts"
 import { caseVariantOf } from "../../lib/fs/letter_case.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CheckpointedTruncation } from "./checkpointed_truncation.ts";
@@ -76,7 +76,7 @@ export class LogManager {
   /** The future logs of replicas that are moving to another directory (KIP-113). */
   readonly futures: FutureLogs;
   readonly io: DirectoryIo;
-  private readonly pacer: Pacer;
+  private readonly scheduler: Scheduler;
   private readonly failures: DirectoryFailures;
   readonly truncation: CheckpointedTruncation;
   /** Notified of each log that `open` returns. */
@@ -97,12 +97,12 @@ export class LogManager {
       options.logger,
       (log, endOffset) => this.flushed.emit(log, endOffset),
     );
-    const pacer = this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
+    const scheduler = this.scheduler = new Scheduler(clock, (run) => afterIoPoll(clock, run));
     const { files } = this.environment;
     const io = this.io = new DirectoryIo({
       ...options,
       files,
-      pacer,
+      scheduler,
       onFailure: takeOffline,
       onRetry: handleError,
     });
@@ -140,7 +140,7 @@ export class LogManager {
     this.work = new LogMaintenance(options, {
       clock,
       logger: options.logger,
-      pacer,
+      scheduler,
       logs: () => this.logs.values(),
       logsAndFutures: () => this.withFutures(),
       checkpoint: (kind) => io.checkpoint(kind),
@@ -176,11 +176,11 @@ export class LogManager {
   }
 
   private createCleaner(cleaner: CleanerOptions): LogCleaner {
-    const { options, pacer, io } = this;
+    const { options, scheduler, io } = this;
     return new LogCleaner(cleaner, {
       clock: options.clock,
       logger: cleaner.logger ?? options.logger,
-      pacer,
+      scheduler,
       logs: () => this.cleanable(),
       directoryOf: (log) => this.futures.of(log.partition) ? undefined : this.directoryOf.get(log),
       checkpointsOf: io.checkpointsOf,
@@ -460,7 +460,7 @@ export class LogManager {
     this.flusher.flush();
     for (const directory of this.directories) this.io.writebackOf(directory).stop();
     const incomplete = new Set(this.unopened.values());
-    const closing = new LogClosing(this.options.files, this.options.logger, this.pacer);
+    const closing = new LogClosing(this.options.files, this.options.logger, this.scheduler);
     await Promise.all(this.options.directories.map(async (directory) => {
       if (await closing.close(directory) && !incomplete.has(directory)) {
         await this.io.markClean(directory, brokerEpoch);

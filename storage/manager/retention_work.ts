@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { ExpiredSegments, RetentionReason } from "../log/retention.ts";
 import { type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";

@@ -1,5 +1,5 @@
 /** Scans the batches of a segment, reading either only the headers or entire batches. */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,

@@ -22,7 +22,7 @@ import { SharePartition } from "../../../coordinator/share/partition/share_parti
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
 import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
 import { sleep, type Timer } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { LogSlice } from "../../../storage/log/log_slice.ts";
 import type { ShareEnvironment } from "./environment.ts";

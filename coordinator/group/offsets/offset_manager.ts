@@ -5,7 +5,7 @@
  * Requests arrive with their topics already resolved (see `topics.ts`). Offsets from
  * TxnOffsetCommit (28) are pending until their transaction ends.
  */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {

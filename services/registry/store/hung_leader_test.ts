@@ -5,7 +5,7 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { afterIoPoll } from "../../../lib/async/clock.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { Registration } from "../core/registering.ts";
 import { Registry, sharedRegistry } from "../registry.ts";
 import { parserOf, withParsers } from "../schemas/parsers.ts";
@@ -42,7 +42,7 @@ function externalRegistry({ sim, network }: ScriptedCluster, nodeId: number): Re
     clock,
     logger: silentLog,
     replicationFactor: -1,
-    pacer: new Pacer(clock, (run) => afterIoPoll(clock, run)),
+    scheduler: new Scheduler(clock, (run) => afterIoPoll(clock, run)),
   });
 }
 

@@ -1,11 +1,11 @@
 import { afterIoPoll, type Clock } from "./clock.ts";
-import { STEP_MS_MAX } from "./pacer.ts";
+import { STEP_MS_MAX } from "./scheduler.ts";
 
 /**
  * Runs at most a fixed number of asynchronous tasks concurrently. The others wait in one FIFO queue
  * per owner, and the owners take turns.
  */
-export class ConcurrencyLimit {
+export class Semaphore {
   private running = 0;
   /** In the order of their turns. Each is a set, whose first element is cheap to remove. */
   private readonly waiting = new Map<object | undefined, Set<() => void>>();

@@ -1,11 +1,11 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
 import { inNextIteration } from "./clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
-import { ConcurrencyLimit } from "./concurrency_limit.ts";
-import { STEP_MS_MAX } from "./pacer.ts";
+import { Semaphore } from "./semaphore.ts";
+import { STEP_MS_MAX } from "./scheduler.ts";
 
-Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, including by a failure", async () => {
-  const limit = new ConcurrencyLimit(2, new ManualClock());
+Deno.test("Semaphore: tasks start in order as slots are freed, including by a failure", async () => {
+  const limit = new Semaphore(2, new ManualClock());
   const started: number[] = [];
   const tasks = Array.from({ length: 4 }, () => Promise.withResolvers<number>());
   const results = tasks.map(({ promise }, i) =>
@@ -23,9 +23,9 @@ Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, including 
   assertEquals(await Promise.all([results[0], results[2], results[3]]), [0, 2, 3]);
 });
 
-Deno.test("ConcurrencyLimit: a backlog yields the event loop when its time slice ends", async () => {
+Deno.test("Semaphore: a backlog yields the event loop when its time slice ends", async () => {
   const clock = new ManualClock();
-  const limit = new ConcurrencyLimit(1, clock);
+  const limit = new Semaphore(1, clock);
   let started = 0;
   for (let i = 0; i < 3; i++) {
     limit.run(() => {
