@@ -1,4 +1,5 @@
 /** Tests for syncing files, directories and whole file systems. */
+import { INITIALIZE_SIGNALS } from "../../tests/support/processes/descriptors.ts";
 import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { canSyncRange } from "./sync_range.ts";
@@ -126,6 +127,7 @@ Deno.test("reportsSyncErrors() is true from Linux 5.8", () => {
 
 /** A script that exhausts its file descriptors, then writes to a file during a sync. */
 const WITHOUT_DESCRIPTORS = `
+  ${INITIALIZE_SIGNALS}
   const { systemFiles } = await import(Deno.args[0]);
   const open = [systemFiles.openWrite(Deno.args[1])];
   open[0].writeAt(new Uint8Array(1), 0);

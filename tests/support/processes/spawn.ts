@@ -37,7 +37,8 @@ export function spawn(
       ...options,
       args,
       cwd,
-      env: { ...Object.fromEntries(inherited), ...env },
+      // Deno's update check starts after a delay, opens files, and can write to standard error.
+      env: { ...Object.fromEntries(inherited), DENO_NO_UPDATE_CHECK: "1", ...env },
       clearEnv: true,
     }).spawn();
   } catch (cause) {

@@ -2,6 +2,7 @@
 import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/processes/node_process.ts";
+import { INITIALIZE_SIGNALS } from "../../support/processes/descriptors.ts";
 import { runText } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { WireClient } from "../../support/wire_client.ts";
@@ -31,6 +32,7 @@ const LIB = new URL("../../../lib/", import.meta.url);
 
 const AT_DESCRIPTOR_LIMIT = `
   import { LazyModule } from "${LIB}os/lazy_module.ts";
+  ${INITIALIZE_SIGNALS}
   const files = [];
   try {
     while (true) files.push(Deno.openSync("/dev/null"));
