@@ -22,7 +22,7 @@ const TRANSACTION_KEY_TYPE = 1;
 const TRANSACTION_TIMEOUT_MS = 5000;
 const PRODUCE_TIMEOUT_MS = 500;
 
-/** A coordinator that has lost its log may never complete the previous transaction. */
+/** As in Kafka, a transaction never completes if a partition has a producer epoch that the coordinator has lost. */
 const INIT_ATTEMPTS_MAX = 30;
 
 const encoder = new TextEncoder();
