@@ -408,7 +408,8 @@ export class PartitionCopy {
     if (problem !== null || nowMs - this.progressAtMs < STALL_MS) return problem;
     const cause = this.isWaiting || !this.mayWrite
       ? "check this cluster's disks, followers and object store"
-      : "check the source's leader, quotas and remote storage";
+      : "check the source's leader, quotas and remote storage, or produce a record there if " +
+        "its log ends in an offset gap";
     return `the copy has not advanced for ${STALL_MS / 1000} s; ${cause}`;
   }
 

@@ -61,7 +61,7 @@ copyTest("empty responses are reported as a stall, and never taken for a gap", {
   const { read } = pair.sourceLog;
   pair.sourceLog.read = () => null;
   await pair.write(...batches("bc"));
-  await pair.until(() => pair.report!.problem?.includes("has not advanced"));
+  await pair.until(() => pair.report!.problem?.match(/has not advanced.*offset gap/));
   pair.sourceLog.read = read;
   replicaOn(pair.source)!.notify();
   await pair.caughtUp();
