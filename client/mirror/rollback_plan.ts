@@ -7,9 +7,9 @@ import type { ClusterClient } from "../cluster.ts";
 import { readActiveGroups } from "./active_members.ts";
 import { historyProblem, isDeletionHarmless } from "./copy_back/history.ts";
 import { LIMIT_KEYS, requireAcceptable } from "./copy_back/source_limits.ts";
-import { SourceTail } from "./copy_back/source_tail.ts";
 import { StreamsTopics } from "./copy_back/streams_topics.ts";
-import { CopyBackError, type PartitionSide, type Tail, walkTail } from "./copy_back/tail.ts";
+import { surveyTail } from "./copy_back/survey_tail.ts";
+import { CopyBackError, type PartitionSide, type Tail } from "./copy_back/tail.ts";
 import { offsetsOf } from "./copy_back/translate_commit.ts";
 import {
   type Finding,
@@ -19,7 +19,7 @@ import {
   type Topics,
 } from "./cutover.ts";
 import { CONCURRENT_KEY_COMPARISONS } from "./logs/compare.ts";
-import { type DescribedLogs, describeLogs, isClusterError } from "./logs/layout.ts";
+import { type DescribedLogs, describeLogs, isClusterError, isCompacted } from "./logs/layout.ts";
 import { forEachConcurrently, LogReader } from "./logs/log_reader.ts";
 import {
   type Findings,
@@ -82,8 +82,7 @@ function topicProblem(topic: MirrorTopic, local?: DescribedLogs, remote?: Descri
   return null;
 }
 
-function sidesOf(client: ClusterClient, logs: ReadonlyMap<string, DescribedLogs>) {
-  const reader = new LogReader(client, logs);
+function sidesOf(reader: LogReader, logs: ReadonlyMap<string, DescribedLogs>) {
   return (topic: string, partition: number): PartitionSide => {
     const { topicId, configs, partitions } = logs.get(topic)!;
     return { ...partitions[partition], topicId, configs, log: reader.log(topic, partition) };
@@ -96,7 +95,11 @@ class Planner implements Findings {
   /** By `partitionName`. */
   readonly surveyed = new Map<string, SurveyedTail>();
 
-  constructor(private readonly source: ClusterClient, private readonly topics: Topics) {}
+  constructor(
+    private readonly reader: LogReader,
+    private readonly source: ClusterClient,
+    private readonly topics: Topics,
+  ) {}
 
   /** Once a topic is read-only, refusing because of a loss would only strand its other records. */
   private reportLoss(tail: Tail, message: string): void {
@@ -122,23 +125,18 @@ class Planner implements Findings {
     ends: readonly number[],
   ): Promise<void> {
     this.checkDeletion(tail, committed);
-    const copied = new SourceTail(tail);
-    const summary = await walkTail(
+    const { local, source } = tail;
+    const { uncompared, ...survey } = await surveyTail(
       tail,
+      isCompacted(local.configs) ? await this.reader.replicaLogs(tail) : [local.log],
       committed.flatMap(offsetsOf).concat(ends),
-      async (chunk) => {
-        requireAcceptable(
-          tail.source.configs,
-          await copied.missingOf(chunk),
-          this.source.clock.now(),
-        );
-      },
+      (missing) => requireAcceptable(source.configs, missing, this.source.clock.now()),
     );
     const isRolledBack = this.topics.get(tail.topic)!.state === "rolled-back";
     const name = partitionName(tail.topic, tail.partition);
-    this.surveyed.set(name, { ...tail, ...summary, isRolledBack });
-    if (copied.uncompared === 0) return;
-    const message = `has ${pluralize(copied.uncompared, "record")} whose offsets the source has ` +
+    this.surveyed.set(name, { ...survey, isRolledBack });
+    if (uncompared === 0) return;
+    const message = `has ${pluralize(uncompared, "record")} whose offsets the source has ` +
       "already deleted or compacted, so they were not compared";
     this.warnings.push(partitionFinding(tail, message));
   }
@@ -188,7 +186,9 @@ export async function planRollback(
     (topic, name) => topicProblem(topic, local.get(name), remote.get(name)),
   );
   if (refusals.length > 0) return { tails: [], commits: [], blockers: refusals, warnings: [] };
-  const [localSide, sourceSide] = [sidesOf(client, local), sidesOf(source, remote)];
+  const reader = new LogReader(client, local);
+  const localSide = sidesOf(reader, local);
+  const sourceSide = sidesOf(new LogReader(source, remote), remote);
   const all = [...topics].flatMap(([topic, { promotionOffsets }]) =>
     local.get(topic)!.partitions.map((_, partition): Tail => ({
       topic,
@@ -201,7 +201,7 @@ export async function planRollback(
   const offsets = await client.withRetries(() => readGroupOffsets(client, all));
   const nameOf = ({ topic, partition }: Tail | GroupOffset) => partitionName(topic, partition);
   const committed = Map.groupBy(offsets, nameOf);
-  const planner = new Planner(source, topics);
+  const planner = new Planner(reader, source, topics);
   const { blockers, warnings, surveyed } = planner;
   const streams = new StreamsTopics(all, offsets);
   blockers.push(...await client.withRetries(() => streams.blockers(client)));

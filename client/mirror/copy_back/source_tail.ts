@@ -27,14 +27,28 @@ const ALREADY_WRITTEN: readonly number[] = [
   ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
 ];
 
-/** Replicas compact independently, so another leader can map the same records to other source offsets. */
-const OTHER_REPLICA_HINT = "; if its leader here has changed since the rollback started, " +
-  "first make the earlier one the leader and rerun the command, because replicas compact differently";
+/** An earlier or concurrent run has copied other records, because replicas compact independently. */
+export class OtherReplicaError extends CopyBackError {
+  override name = "OtherReplicaError";
 
-function divergedError(offset: number, hint = ""): CopyBackError {
+  constructor(offset: number) {
+    super(
+      `was copied from a replica with other records (at offset ${offset} in the source); start ` +
+        "the broker that led it when the rollback started, and rerun the command once it is in " +
+        "the ISR, or copy the records with `takhin export` and `takhin import`",
+    );
+  }
+}
+
+/** A topic ID is rolled back only once, so an earlier migration left no state for this producer ID. */
+export function rollbackProducerId(topicId: string): number {
+  return PRODUCER_ID_MIN + createHash("sha256").update(topicId).digest().readUIntBE(0, 6);
+}
+
+function divergedError(offset: number): CopyBackError {
   return new CopyBackError(
     `has another producer's record at offset ${offset} in the source; the records here are ` +
-      "intact, so copy the missing ones with `takhin export` and `takhin import`" + hint,
+      "intact, so copy the missing ones with `takhin export` and `takhin import`",
   );
 }
 
@@ -48,6 +62,7 @@ function skip(chunk: Chunk, count: number): Chunk {
 
 interface StoredRecord {
   readonly record: Record;
+  readonly producerId: number;
   readonly isTransactional: boolean;
   readonly isLogAppendTime: boolean;
 }
@@ -67,9 +82,9 @@ export class SourceTail {
 
   private async *read(from: number, to: number): AsyncGenerator<StoredRecord, undefined> {
     for await (const { batch } of scanBatches(this.tail.source.log, from, to, "uncommitted")) {
-      const { isTransactional, isLogAppendTime } = batch;
+      const { producerId, isTransactional, isLogAppendTime } = batch;
       for (const record of recordsIn(batch, from, to)) {
-        yield { record, isTransactional, isLogAppendTime };
+        yield { record, producerId, isTransactional, isLogAppendTime };
       }
     }
   }
@@ -90,18 +105,31 @@ export class SourceTail {
       const isCopy = !theirs.isTransactional && hasSameContent(ours, theirs.record) &&
         (theirs.isLogAppendTime || ours.timestamp === theirs.record.timestamp);
       if (isCopy) continue;
-      throw divergedError(offset, isCompacted(this.tail.local.configs) ? OTHER_REPLICA_HINT : "");
+      throw this.isFromRollback(theirs) ? new OtherReplicaError(offset) : divergedError(offset);
     }
     return skip(chunk, count);
   }
 
-  /** Each round either completes the chunk, or finds that another run has written more of it. */
+  /** Call it after the last chunk. The source's own compaction can hide all other evidence of a longer copy. */
+  async requireNoFurtherCopy(): Promise<void> {
+    const next = this.lookahead ??= (await this.stored.next()).value;
+    if (next && this.isFromRollback(next)) throw new OtherReplicaError(next.record.offset);
+  }
+
+  private isFromRollback({ producerId }: StoredRecord): boolean {
+    return producerId === rollbackProducerId(this.tail.local.topicId);
+  }
+
+  /** Each round either writes the chunk, or finds that another run has written more of it. */
   async append(source: ClusterClient, requests: ProduceRequests, chunk: Chunk): Promise<void> {
     for (;;) {
       chunk = await this.missingOf(chunk);
       if (chunk.records.length === 0) return;
       try {
-        return await this.write(source, requests, chunk);
+        await this.write(source, requests, chunk);
+        if (!isCompacted(this.tail.local.configs)) return;
+        // The source acknowledges a duplicate by its sequence numbers, even if a run on another replica sent other records.
+        this.compareNext(chunk.sourceOffset, chunk.sourceOffset + chunk.records.length);
       } catch (error) {
         if (!(error instanceof KafkaError && ALREADY_WRITTEN.includes(error.code))) throw error;
         await source.withRetries(() => this.followOtherRun(source, chunk.sourceOffset, error));
@@ -113,6 +141,10 @@ export class SourceTail {
     const end = await listOffset(source, this.tail.topic, this.tail.partition, LATEST);
     // The other run's batch may not be replicated yet.
     if (end <= from) throw new KafkaError("OFFSET_NOT_AVAILABLE", cause.message);
+    this.compareNext(from, end);
+  }
+
+  private compareNext(from: number, end: number): void {
     this.end = end;
     this.stored = this.read(from, end);
     this.lookahead = undefined;
@@ -120,9 +152,7 @@ export class SourceTail {
 
   private write(cluster: ClusterClient, requests: ProduceRequests, chunk: Chunk): Promise<void> {
     const { topic, partition, promotionOffset, local, source } = this.tail;
-    // A topic ID is rolled back only once, so an earlier migration left no state for this producer ID.
-    const hash = createHash("sha256").update(local.topicId).digest().readUIntBE(0, 6);
-    const identity = new ProducerIdentity(PRODUCER_ID_MIN + hash, 0);
+    const identity = new ProducerIdentity(rollbackProducerId(local.topicId), 0);
     let offset = chunk.sourceOffset;
     identity.advanceSequence(topic, partition, (offset - promotionOffset) % SEQUENCE_END);
     const writer = new BatchWriter({

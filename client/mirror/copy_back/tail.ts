@@ -82,7 +82,7 @@ export async function walkTail(
 }
 
 /**
- * Visits the records again, and throws `CopyBackError` unless the summary still holds. A new leader may have compacted
+ * Visits the records again, and throws `CopyBackError` unless the summary still holds. A restarted replica may have
  * other records, so an equal count does not prove that.
  */
 export async function rewalkTail(

@@ -13,6 +13,8 @@ export interface TopicLayout {
   readonly topicId: string;
   /** By partition; null if it has no leader. */
   readonly leaders: readonly (Node | null)[];
+  /** By partition; the in-sync replicas whose brokers are online. */
+  readonly isrs: readonly (readonly Node[])[];
 }
 
 export type Layout = ReadonlyMap<string, TopicLayout>;
@@ -46,9 +48,10 @@ export async function readLayout(client: ClusterClient, names: readonly string[]
   for (const { name, errorCode, topicId, partitions } of topics) {
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
     requireNoError(errorCode, `topic ${name}: ${errorMessage(errorCode)}`);
-    const leaders = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex)
-      .map(({ leaderId }) => nodes.get(leaderId) ?? null);
-    layout.set(name!, { topicId, leaders });
+    const sorted = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
+    const isrs = sorted.map(({ isrNodes }) => isrNodes.flatMap((id) => nodes.get(id) ?? []));
+    const leaders = sorted.map(({ leaderId }) => nodes.get(leaderId) ?? null);
+    layout.set(name!, { topicId, leaders, isrs });
   }
   return layout;
 }

@@ -9,6 +9,7 @@ import {
   type Isolation,
   sendFetch,
   toFetchedBatches,
+  type TopicPartition,
 } from "../../consumer/fetch.ts";
 import { BULK_WAIT_MS_MAX } from "../../consumer/remote_fetch.ts";
 import { type Layout, partitionError, readLayout } from "./layout.ts";
@@ -20,6 +21,11 @@ const BACKOFF_MS = 50;
 
 /** Each partition in progress can retain one response from each cluster. */
 const CONCURRENT_PARTITIONS = 32;
+
+interface ReplicaPosition extends FetchPosition {
+  /** The broker to read from (default: the current leader). */
+  readonly replicaId?: number;
+}
 
 interface QueuedFetch extends FetchPosition {
   readonly result: PromiseWithResolvers<FetchedBatches>;
@@ -43,7 +49,7 @@ export async function forEachConcurrently<T>(
 
 export class LogReader {
   private layout: Promise<Layout> | null = null;
-  /** By leader and isolation level. A queue exists while it is being drained. */
+  /** By broker and isolation level. A queue exists while it is being drained. */
   private readonly queues = new Map<string, QueuedFetch[]>();
 
   /** Reads fail if a topic no longer has the ID in `topics`. */
@@ -56,8 +62,18 @@ export class LogReader {
     return (offset, isolation) => this.fetch({ topic, partition, offset }, isolation);
   }
 
+  /** Returns a log for each in-sync replica, the leader's first. They keep their replica after an election. */
+  async replicaLogs({ topic, partition }: TopicPartition): Promise<Log[]> {
+    const nodes = await this.client.withRetries(() =>
+      this.withReplicas({ topic, partition }, (leader, isr) => new Set([leader, ...isr]))
+    );
+    return Array.from(nodes, ({ id: replicaId }): Log => {
+      return (offset, isolation) => this.fetch({ topic, partition, offset, replicaId }, isolation);
+    });
+  }
+
   /** An empty response below the end is not a gap, because tiered and throttled brokers send those. */
-  private async fetch(position: FetchPosition, isolation: Isolation): Promise<FetchedBatches> {
+  private async fetch(position: ReplicaPosition, isolation: Isolation): Promise<FetchedBatches> {
     const { client, client: { clock } } = this;
     const { topic, partition, offset } = position;
     const deadlineMs = clock.monotonic() + BULK_WAIT_MS_MAX;
@@ -76,20 +92,33 @@ export class LogReader {
     );
   }
 
-  private async fetchOnce(position: FetchPosition, isolation: Isolation): Promise<FetchedBatches> {
+  private fetchOnce(position: ReplicaPosition, isolation: Isolation): Promise<FetchedBatches> {
+    return this.withReplicas(position, (leader, isr) => {
+      const { replicaId } = position;
+      const node = replicaId === undefined ? leader : isr.find(({ id }) => id === replicaId);
+      if (node === undefined) throw partitionError(ErrorCode.REPLICA_NOT_AVAILABLE, position);
+      const queued = { ...position, result: Promise.withResolvers<FetchedBatches>() };
+      const key = `${node.id}:${isolation}`;
+      if (this.queues.has(key)) this.queues.get(key)!.push(queued);
+      else void this.drain(key, [queued], node, isolation);
+      return queued.result.promise;
+    });
+  }
+
+  /** A retriable error discards the cached layout. */
+  private async withReplicas<T>(
+    target: TopicPartition,
+    use: (leader: Node, isr: readonly Node[]) => T | Promise<T>,
+  ): Promise<T> {
     const layout = this.layout ??= readLayout(this.client, [...this.topics.keys()]);
     try {
-      const topic = (await layout).get(position.topic);
-      if (topic?.topicId !== this.topics.get(position.topic)!.topicId) {
-        throw partitionError(ErrorCode.UNKNOWN_TOPIC_ID, position);
+      const topic = (await layout).get(target.topic);
+      if (topic?.topicId !== this.topics.get(target.topic)!.topicId) {
+        throw partitionError(ErrorCode.UNKNOWN_TOPIC_ID, target);
       }
-      const leader = topic.leaders[position.partition];
-      if (!leader) throw partitionError(ErrorCode.LEADER_NOT_AVAILABLE, position);
-      const queued = { ...position, result: Promise.withResolvers<FetchedBatches>() };
-      const key = `${leader.id}:${isolation}`;
-      if (this.queues.has(key)) this.queues.get(key)!.push(queued);
-      else void this.drain(key, [queued], leader, isolation);
-      return await queued.result.promise;
+      const leader = topic.leaders[target.partition];
+      if (!leader) throw partitionError(ErrorCode.LEADER_NOT_AVAILABLE, target);
+      return await use(leader, topic.isrs[target.partition]);
     } catch (error) {
       if (isRetriableError(error) && this.layout === layout) this.layout = null;
       throw error;
