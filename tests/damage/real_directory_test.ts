@@ -12,6 +12,24 @@ import { BROKER_CONFIG, createTopics, ROUNDS, writeRound } from "./workload.ts";
 /** The simulator has no file locks. This file is empty, and each start creates it. */
 const LOCK = "node/.lock";
 
+/**
+ * A shutdown can interrupt compaction, a deletion or an atomic write. Their files are covered by the
+ * crash tests of the storage model.
+ */
+const IN_PROGRESS = /(?<!\.takhin)\.(cleaned|swap|deleted|part|tmp)$/;
+
+/** A cached copy of a remote segment can be evicted at any time. */
+const CACHE = "remote-log-index-cache/";
+
+const isStable = (kind: string): boolean => !IN_PROGRESS.test(kind) && !kind.startsWith(CACHE);
+
+function assertSameKinds(real: readonly string[], simulated: readonly string[]): void {
+  assertEquals({
+    onlyReal: real.filter((kind) => !simulated.includes(kind)),
+    onlySimulated: simulated.filter((kind) => !real.includes(kind)),
+  }, { onlyReal: [], onlySimulated: [] });
+}
+
 /** Timing decides how many files a series has, so the position is omitted. */
 function kindsOf(targets: readonly Target[]): string[] {
   const kinds = targets.map(({ scope, kind }) =>
@@ -35,8 +53,8 @@ Deno.test("damage matrix: it has the kinds of file that a real process writes", 
   const real = () => kindsOf(listTargets(systemFiles, dataDirectory, 1));
   await untilPasses("the same kinds of file", async () => {
     await probesOf(client, written, "tiered")[0]();
-    assertEquals(real(), running);
+    assertSameKinds(real(), running);
   });
   assertEquals(await node.stop(), 0);
-  assertEquals(real(), stopped);
+  assertSameKinds(real().filter(isStable), stopped.filter(isStable));
 });
