@@ -12,10 +12,10 @@ import { remoteStoreOf } from "../config/remote_store.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import { GROUP_METADATA_TOPIC } from "../config/internal_topics.ts";
 import { membershipOf } from "../config/membership.ts";
-import { afterIoPoll, inNextIteration } from "../lib/async/clock.ts";
+import { inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
-import { Scheduler } from "../lib/async/scheduler.ts";
+import { type Scheduler, schedulerOf } from "../lib/async/scheduler.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
@@ -106,7 +106,7 @@ export class Broker {
   ) {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
-    this.scheduler = new Scheduler(clock, (run) => afterIoPoll(clock, run));
+    this.scheduler = schedulerOf(clock);
     this.dataClock = new CorroboratedClock(clock);
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
@@ -238,7 +238,6 @@ export class Broker {
       clock,
       logger: areas.of("storage"),
       scheduler: this.scheduler,
-      defer: (run) => afterIoPoll(clock, run),
       assign: (assignments) => lifecycle.assign(assignments),
       brokerEpoch: () => lifecycle.brokerEpoch,
       isInSession: () => lifecycle.isInSession,

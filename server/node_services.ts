@@ -7,7 +7,6 @@ import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
-import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
@@ -122,7 +121,6 @@ export function nodeServices(parts: NodeComponents): NodeServices {
         parts.brokers,
       ),
     producerIds,
-    metadataBursts: new BurstLimiter(clock),
     autoTopics: new AutoTopicCreator({ controllerChannel, config, clock, logger }),
     validatedTopics,
     batchPool,

@@ -112,7 +112,9 @@ function processRequest(
   };
   return holdingFrame(
     client,
-    enqueue(queues, client, () => scheduler.runLater(steps, measure)).catch(rethrowDecodeError),
+    enqueue(queues, client, () => scheduler.runLater(steps, "request", measure)).catch(
+      rethrowDecodeError,
+    ),
     (large) => dispatch(entry, large, requestBytes, client, services, decodingMs),
   );
 }

@@ -21,7 +21,7 @@ export function inSteps<R>(
   // Later steps count toward the quota too.
   return throttle === null
     ? scheduler.run(steps)
-    : scheduler.run(steps, (step) => throttle.measure(step));
+    : scheduler.run(steps, "request", (step) => throttle.measure(step));
 }
 
 /** Like `inSteps`, for requests that arrive in large bursts. See `Scheduler.runShared`. */

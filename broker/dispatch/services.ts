@@ -27,7 +27,6 @@ import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { LogPosition, OffsetsByTopic, PartitionsByTopic } from "../fetch/remote_offsets.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
 import type { ShareLeader } from "../share/leader/share_leader.ts";
-import type { BurstLimiter } from "../network/burst_limiter.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
 import type { AuditLog } from "../audit/audit_log.ts";
@@ -52,8 +51,6 @@ export interface Services {
   readonly clock: Clock;
   /** Runs long operations incrementally. */
   readonly scheduler: Scheduler;
-  /** Spreads large Metadata responses over several event loop iterations. */
-  readonly metadataBursts: BurstLimiter;
   readonly logger: LogOutput;
   readonly logAreas: LogAreas<LogArea>;
   /** The committed metadata that this node has applied. */

@@ -286,8 +286,8 @@ export const metadata = apiHandler({
       return built instanceof Promise ? built.then(complete) : complete(built);
     };
     // In a rebalance, all members ask at once, and each response alone is too short to be interrupted.
-    const delay = hasLargeResponse(request, context) ? services.metadataBursts.wait() : null;
-    if (delay === null) return respond();
+    const delay = hasLargeResponse(request, context) ? services.scheduler.yieldIfDue() : undefined;
+    if (delay === undefined) return respond();
     return delay.then(() => throttle === null ? respond() : throttle.measure(respond));
   },
   failed({ code }, request) {

@@ -240,6 +240,8 @@ Deno.test("Metadata: in a burst, large responses wait for the next iteration and
       allowAutoTopicCreation: false,
     });
   const held: (() => void)[] = clock.held = [];
+  // A timer that was set earlier must not end the iteration.
+  await new Promise<void>((resolve) => systemClock.schedule(0, resolve));
   await request(first, 100);
   clock.extraMs += STEP_MS_MAX;
   const order: number[] = [];

@@ -18,7 +18,6 @@ import type {
 import { coordinatorKey } from "../../coordinator/share/state/keys.ts";
 import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { PacedLimit } from "../../lib/async/paced_limit.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { forEachInSteps } from "../../lib/async/steps.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
@@ -105,7 +104,6 @@ function combine(writes: readonly Operation[]): StateUpdate {
 
 export class RoutingPersister implements ShareStatePersister {
   private readonly remote: RemoteCoordinators;
-  private readonly starts: PacedLimit;
   private readonly queues = new Map<string, KeyQueue>();
   /** The queues that wait for a retry, with its time. */
   private readonly backingOff = new Map<KeyQueue, number>();
@@ -115,7 +113,6 @@ export class RoutingPersister implements ShareStatePersister {
 
   constructor(private readonly options: RoutingPersisterOptions) {
     this.remote = new RemoteCoordinators(options);
-    this.starts = new PacedLimit(STARTS_MAX, options.scheduler);
   }
 
   initialize(
@@ -159,7 +156,7 @@ export class RoutingPersister implements ShareStatePersister {
     // The check's error is passed as a result, because a coordinator error would be retried.
     const failure = await this.submit(key, async (to) => {
       // The call follows the check asynchronously, so the caller's pacing does not apply to it.
-      await this.starts.whenFree(() => this.options.scheduler.yield());
+      await this.options.scheduler.admit("request", this, 1 / STARTS_MAX);
       return await check().then(() => call(to).then(() => null), (error: unknown) => ({ error }));
     });
     if (failure !== null) throw failure.error;

@@ -105,7 +105,7 @@ export class SnapshotGenerator {
     try {
       writer = raft.createSnapshot(id, timestampMs);
       if (writer === null) return;
-      const complete = await scheduler.run(this.writeRecords(writer, image));
+      const complete = await scheduler.run(this.writeRecords(writer, image), "background");
       if (!complete) return;
       await writer.freeze();
       logger.info("metadata snapshot written", { ...id, reason });

@@ -4,7 +4,7 @@ import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
-import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -64,8 +64,8 @@ export class ReplicaRepairs {
   private isRunning = false;
 
   constructor(private readonly options: ReplicaRepairsOptions) {
-    this.verifications = new Semaphore(CONCURRENT_REPAIRS_MAX, options.clock);
-    this.replacements = new Semaphore(CONCURRENT_REPAIRS_MAX, options.clock);
+    this.verifications = new Semaphore(CONCURRENT_REPAIRS_MAX, schedulerOf(options.clock));
+    this.replacements = new Semaphore(CONCURRENT_REPAIRS_MAX, schedulerOf(options.clock));
   }
 
   start(): void {

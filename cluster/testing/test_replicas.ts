@@ -51,7 +51,6 @@ export class TestReplicas {
       clock: this.logs.clock,
       logger: { debug: logMessage, info: logMessage, warn: logMessage, error: logMessage },
       scheduler: new Scheduler(this.logs.clock, defer),
-      defer,
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,

@@ -7,6 +7,8 @@ export interface Timer {
 }
 
 export interface Clock {
+  /** Set if this clock only corrects the Unix time of another, whose timers it uses. */
+  readonly system?: Clock;
   /** Unix time in milliseconds. */
   now(): number;
   /** See `expiryTime`. */

@@ -1,147 +1,239 @@
-import { assert, assertEquals, assertRejects, assertThrows } from "../testing/assert.ts";
-import { ManualClock } from "../testing/manual_clock.ts";
+import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
-import { Scheduler, STEP_MS_MAX } from "./scheduler.ts";
-import { mapInSteps, runToCompletion, sortInSteps, type Steps } from "./steps.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
+import { type Clock, inNextIteration } from "./clock.ts";
+import {
+  ASYNC_MS_MAX,
+  INLINE_MS_MAX,
+  type Priority,
+  Scheduler,
+  schedulerOf,
+  SLICE_MS,
+  STEP_MS_MAX,
+  YIELDS_MAX,
+} from "./scheduler.ts";
+import { runToCompletion, type Steps } from "./steps.ts";
+
+const PRIORITIES = Object.keys(SLICE_MS) as Priority[];
+const ITEM_MS = 0.125;
+const OVERRUN_MS = YIELDS_MAX * ITEM_MS;
+
+const settle = () => new Promise<void>(inNextIteration);
 
 /** A fake event loop. Work advances its clock, and the test runs its iterations. */
 class Loop {
-  readonly clock = new ManualClock();
-  private readonly pending: (() => void)[] = [];
-  readonly scheduler = new Scheduler(this.clock, (run) => this.pending.push(run));
+  readonly clock = new ManualClock(0);
+  readonly polls: (() => void)[] = [];
+  readonly scheduler = new Scheduler(this.clock, (run) => this.polls.push(run));
+  /** The ID of each item of work, per iteration. */
+  readonly iterations: number[][] = [[]];
 
-  /** Runs one iteration. Returns its duration in milliseconds, or null if nothing was pending. */
-  iterate(): number | null {
-    const run = this.pending.shift();
-    const startMs = this.clock.monotonic();
-    run?.();
-    return run === undefined ? null : this.clock.monotonic() - startMs;
-  }
-
-  /** Work in which each item takes one millisecond. */
-  *work(items: number, done: string[] = [], name = ""): Steps<number> {
+  *work(items: number, id = 0, fails = false): Steps<number> {
     for (let i = 0; i < items; i++) {
-      this.clock.advance(1);
-      done.push(name);
+      this.clock.jump(ITEM_MS);
+      this.iterations.at(-1)!.push(id);
       yield;
     }
+    if (fails) throw new RangeError("failed");
     return items;
+  }
+
+  async iterate(): Promise<void> {
+    await settle();
+    this.iterations.push([]);
+    for (const run of this.polls.splice(0)) run();
+    await settle();
+  }
+
+  async finish(): Promise<void> {
+    do await this.iterate(); while (this.polls.length > 0);
+  }
+
+  get longestMs(): number {
+    return Math.max(...this.iterations.map(({ length }) => length * ITEM_MS));
   }
 }
 
-Deno.test("Scheduler: work that fits in one step completes synchronously", () => {
-  const loop = new Loop();
-  assertEquals(loop.scheduler.run(loop.work(3)), 3);
-  assertEquals(loop.iterate(), null);
-});
+interface Task {
+  readonly kind: "runLater" | "post" | "canceled" | "yield" | "admit";
+  readonly priority: Priority;
+  readonly size: number;
+  readonly fails: boolean;
+  /** Whether an iteration ends before the task is submitted. */
+  readonly isLate: boolean;
+}
 
-Deno.test("Scheduler: long work is spread over iterations of about one step each", async () => {
-  const loop = new Loop();
-  const result = loop.scheduler.run(loop.work(100));
-  assert(result instanceof Promise);
-  const durations: number[] = [];
-  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
-  assertEquals(await result, 100);
-  assert(durations.length > 10, `${durations}`);
-  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
-});
+const TASKS = fc.array(
+  fc.record<Task>({
+    kind: fc.constantFrom("runLater", "post", "canceled", "yield", "admit"),
+    priority: fc.constantFrom(...PRIORITIES),
+    size: fc.integer({ min: 1, max: YIELDS_MAX }),
+    fails: fc.boolean(),
+    isLate: fc.nat(30).map((value) => value === 15),
+  }),
+  { maxLength: 150, size: "max" },
+);
 
-Deno.test("Scheduler: concurrent tasks alternate and share one time slice", async () => {
-  const loop = new Loop();
-  const done: string[] = [];
-  const tasks = ["a", "b", "c"].map((name) => loop.scheduler.run(loop.work(50, done, name)));
-  const durations: number[] = [];
-  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
-  assertEquals(await Promise.all(tasks), [50, 50, 50]);
-  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
-  assert(
-    done.indexOf("c") < done.lastIndexOf("a") && done.lastIndexOf("a") > 100,
-    "the tasks did not interleave",
-  );
-});
+const itemsOf = ({ kind, size }: Task): number =>
+  kind === "canceled" ? 0 : kind === "runLater" ? size * size : size;
 
-Deno.test("Scheduler: runLater() defers the first step too", async () => {
-  const loop = new Loop();
-  const startMs = loop.clock.monotonic();
-  const results = Array.from({ length: 50 }, () => loop.scheduler.runLater(loop.work(10)));
-  assertEquals(loop.clock.monotonic(), startMs);
-  const durations: number[] = [];
-  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
-  assertEquals(await Promise.all(results), results.map(() => 10));
-  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
-});
-
-Deno.test("Scheduler: a failing task throws or rejects without blocking other tasks", async () => {
-  const loop = new Loop();
-  function* failing(after: number): Steps<void> {
-    yield* loop.work(after);
-    throw new TypeError("no");
+async function submit(loop: Loop, task: Task, id: number): Promise<unknown> {
+  const { scheduler } = loop;
+  const { kind, priority } = task;
+  if (kind === "canceled") {
+    return scheduler.post(priority, () => runToCompletion(loop.work(1, id))).cancel();
   }
-  assertThrows(() => loop.scheduler.run(failing(1)), TypeError);
-  const late = loop.scheduler.run(failing(30)) as Promise<void>;
-  const other = loop.scheduler.run(loop.work(30));
-  const rejected = assertRejects(() => late, TypeError);
-  while (loop.iterate() !== null);
-  await rejected;
-  assertEquals(await other, 30);
+  const steps = loop.work(itemsOf(task), id, task.fails);
+  if (kind === "runLater") return await scheduler.runLater(steps, priority);
+  if (kind === "post") {
+    return await new Promise((resolve) =>
+      scheduler.post(priority, () => resolve(Promise.try(() => runToCompletion(steps))))
+    );
+  }
+  await (kind === "yield" ? scheduler.yield(priority) : scheduler.admit(priority, loop));
+  for (let i = 0; i < task.size; i++) await undefined;
+  return runToCompletion(steps);
+}
+
+interface History {
+  readonly tasks: readonly Task[];
+  readonly iterations: readonly number[][];
+  /** The iteration in which each task was submitted. */
+  readonly submitted: readonly number[];
+  readonly outcomes: readonly unknown[];
+}
+
+async function historyOf(tasks: readonly Task[]): Promise<History> {
+  const loop = new Loop();
+  const submitted: number[] = [];
+  const outcomes: Promise<unknown>[] = [];
+  for (const [id, task] of tasks.entries()) {
+    if (task.isLate) await loop.iterate();
+    submitted.push(loop.iterations.length - 1);
+    outcomes.push(submit(loop, task, id).catch((error) => error.message));
+  }
+  await loop.finish();
+  return { tasks, iterations: loop.iterations, submitted, outcomes: await Promise.all(outcomes) };
+}
+
+function testHistories(name: string, check: (history: History) => void | Promise<void>): void {
+  Deno.test(`Scheduler: ${name}`, () =>
+    fc.assert(fc.asyncProperty(TASKS, async (tasks) => await check(await historyOf(tasks))), {
+      numRuns: 40,
+    }));
+}
+
+testHistories("no priority exceeds its slice, and one with a backlog gets all of it", (history) => {
+  const { tasks, iterations, submitted } = history;
+  for (const priority of PRIORITIES) {
+    const own = iterations.map((ids) => ids.filter((id) => tasks[id].priority === priority));
+    for (const [i, ids] of own.entries()) {
+      const spentMs = ids.length * ITEM_MS;
+      const hasBacklog = own.slice(i + 1).flat().some((id) => submitted[id] < i);
+      assert(spentMs < SLICE_MS[priority] + OVERRUN_MS, `${priority} took ${spentMs} ms`);
+      assert(!hasBacklog || spentMs >= SLICE_MS[priority], `${priority} got only ${spentMs} ms`);
+    }
+  }
+});
+
+testHistories("priorities run in order, and tasks of one kind start in order", (history) => {
+  const { tasks, iterations, submitted } = history;
+  const assertSorted = (all: number[]) => assertEquals(all, all.toSorted((a, b) => a - b));
+  for (const [i, ids] of iterations.entries()) {
+    const waiting = ids.filter((id) => submitted[id] < i);
+    assertSorted(waiting.map((id) => PRIORITIES.indexOf(tasks[id].priority)));
+    assert(ids.every((id) => submitted[id] < i || tasks[id].kind === "admit"));
+  }
+  const started = new Set(iterations.flat());
+  Map.groupBy(started, (id) => tasks[id].priority + tasks[id].kind).forEach(assertSorted);
+});
+
+testHistories("a task runs once unless it is canceled, and only it sees its error", (history) => {
+  const items = history.iterations.flat();
+  for (const [id, task] of history.tasks.entries()) {
+    assertEquals(items.filter((each) => each === id).length, itemsOf(task));
+    if (task.kind === "canceled") continue;
+    assertEquals(history.outcomes[id], task.fails ? "failed" : itemsOf(task));
+  }
+});
+
+testHistories("the same calls give the same history", async ({ tasks, iterations }) => {
+  assertEquals((await historyOf(tasks)).iterations, iterations);
+});
+
+Deno.test("Scheduler: work for one item reads no clock, and short work sets no timer", () => {
+  const loop = new Loop();
+  assertEquals(new Scheduler({} as Clock, () => assert(false)).run(loop.work(1)), 1);
+  assertEquals(loop.scheduler.run(loop.work(10)), 10);
+  assertThrows(() => loop.scheduler.run(loop.work(3, 0, true)), RangeError);
+  assertEquals(loop.polls, []);
+});
+
+Deno.test("Scheduler: first steps share one limit, which does not delay small requests", async () => {
+  const loop = new Loop();
+  const results = Array.from({ length: 20 }, (_, id) => loop.scheduler.run(loop.work(200, id)));
+  assert(loop.longestMs <= INLINE_MS_MAX + results.length * OVERRUN_MS);
+  assertEquals(loop.scheduler.run(loop.work(3)), 3);
+  await loop.finish();
+  assertEquals(await Promise.all(results), Array(20).fill(200));
+  assertEquals(new Set(loop.iterations.slice(1, 21).flat()).size, 20, "long tasks take turns");
+});
+
+Deno.test("Scheduler: runShared() also limits a burst of small requests", async () => {
+  const loop = new Loop();
+  const results = Array.from({ length: 500 }, () => loop.scheduler.runShared(loop.work(1)));
+  await loop.finish();
+  assertEquals(await Promise.all(results), Array(500).fill(1));
+  assertEquals(loop.longestMs, STEP_MS_MAX);
+  assertEquals(loop.scheduler.runShared(loop.work(2)), 2);
 });
 
 Deno.test("Scheduler: every step after the first goes through the measure callback", async () => {
   const loop = new Loop();
   let measuredMs = 0;
-  const result = loop.scheduler.run(loop.work(100), (step) => {
+  const result = loop.scheduler.run(loop.work(800), "request", (step) => {
     const startMs = loop.clock.monotonic();
     step();
     measuredMs += loop.clock.monotonic() - startMs;
   });
-  const firstMs = loop.clock.monotonic() - new ManualClock().monotonic();
-  while (loop.iterate() !== null);
-  assertEquals([await result, firstMs + measuredMs], [100, 100]);
+  const firstMs = loop.clock.monotonic();
+  await loop.finish();
+  assertEquals([await result, firstMs + measuredMs], [800, 800 * ITEM_MS]);
 });
 
-Deno.test("sortInSteps() produces the same order as sort()", () => {
-  fc.assert(
-    fc.property(fc.array(fc.string(), { maxLength: 200 }), fc.nat(9000), (prefixes, count) => {
-      const strings = Array.from(
-        { length: prefixes.length && count },
-        (_, i) => prefixes[i % prefixes.length] + i,
-      );
-      assertEquals(runToCompletion(sortInSteps(strings)), strings.toSorted());
-    }),
-    { numRuns: 20 },
-  );
+Deno.test("Scheduler: loops that call yieldIfDue() share their time", async () => {
+  const loop = new Loop();
+  const loops = Array.from({ length: 5 }, async () => {
+    for (const _ of loop.work(200)) await loop.scheduler.yieldIfDue();
+  });
+  await loop.finish();
+  await Promise.all(loops);
+  assert(loop.longestMs <= ASYNC_MS_MAX + loops.length * ITEM_MS);
 });
 
-Deno.test("mapInSteps() yields after each item", () => {
-  const steps = mapInSteps([1, 2, 3], (item) => item * 2);
-  let yields = 0;
-  for (;;) {
-    const next = steps.next();
-    if (next.done === true) {
-      assertEquals([next.value, yields], [[2, 4, 6], 3]);
-      return;
+Deno.test("Scheduler: owners take turns, and weights limit only their own owner", async () => {
+  const loop = new Loop();
+  for (const [id, weight] of [0.5, 0].entries()) {
+    const owner = {};
+    for (let i = 0; i < 5; i++) {
+      void loop.scheduler.admit("io", owner, weight).then(() => runToCompletion(loop.work(1, id)));
     }
-    yields++;
   }
+  await loop.finish();
+  assertEquals(loop.iterations, [[0, 0, 1, 1, 1, 1, 1], [0, 0], [0], []]);
 });
 
-Deno.test("Scheduler: a step overruns by few items if slow items follow fast ones", () => {
+Deno.test("Scheduler: a posted callback that throws does not stop other work", async () => {
   const loop = new Loop();
-  const done: string[] = [];
-  function* fastThenSlow(): Steps<void> {
-    for (let i = 0; i < 65; i++) yield;
-    yield* loop.work(100, done);
-  }
-  void loop.scheduler.run(fastThenSlow());
-  assert(done.length < STEP_MS_MAX + 8, `${done.length} slow items in one step`);
+  loop.scheduler.post("io", () => runToCompletion(loop.work(1, 0, true)));
+  const other = loop.scheduler.runLater(loop.work(1));
+  assertThrows(loop.polls.shift()!, RangeError);
+  await loop.finish();
+  assertEquals(await other, 1);
 });
 
-Deno.test("Scheduler: shared work that starts in one iteration has one time limit", async () => {
-  const loop = new Loop();
-  const startMs = loop.clock.monotonic();
-  const results = Array.from({ length: 100 }, () => loop.scheduler.runShared(loop.work(2)));
-  assert(loop.clock.monotonic() - startMs <= 2 * STEP_MS_MAX);
-  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) assert(ms <= 2 * STEP_MS_MAX);
-  assertEquals(await Promise.all(results), Array(100).fill(2));
-  assertEquals(loop.scheduler.runShared(loop.work(2)), 2);
+Deno.test("schedulerOf() returns one scheduler per source of timers", () => {
+  const system = new ManualClock();
+  assert(schedulerOf(Object.assign(new ManualClock(), { system })) === schedulerOf(system));
+  assert(schedulerOf(new ManualClock()) !== schedulerOf(system));
 });

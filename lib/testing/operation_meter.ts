@@ -2,7 +2,7 @@
  * Measures work without a clock, by counting the elements that arrays, maps and sets process. While a meter
  * exists it replaces their methods in this isolate, so only one test may use it at a time.
  */
-import { Scheduler } from "../../lib/async/scheduler.ts";
+import { Scheduler } from "../async/scheduler.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -106,14 +106,14 @@ export class OperationMeter implements Disposable {
     }
     for (const name of ["run", "runLater"]) {
       this.replace(Scheduler.prototype, name, (original) =>
-        function (steps, measure) {
-          return original.call(this, observed(steps as Steps<unknown>), measure);
+        function (steps, ...rest) {
+          return original.call(this, observed(steps as Steps<unknown>), ...rest);
         });
     }
     this.replace(Scheduler.prototype, "yield", (original) =>
-      function () {
+      function (priority) {
         endStep();
-        return original.call(this);
+        return original.call(this, priority);
       });
   }
 

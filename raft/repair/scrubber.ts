@@ -155,7 +155,9 @@ export class MetadataScrubber {
     const writer = raftLog.createRepairSnapshot(endOffset, history.before(endOffset));
     try {
       const steps = this.writeValues(writer, values);
-      await (source.scheduler === undefined ? runToCompletion(steps) : source.scheduler.run(steps));
+      await (source.scheduler === undefined
+        ? runToCompletion(steps)
+        : source.scheduler.run(steps, "background"));
       if (!isCurrent()) return;
       await writer.freeze();
     } finally {

@@ -1,5 +1,6 @@
 /** Runs each job of the REST API, such as a validation, in a short-lived worker process. */
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Caller } from "../../services/host.ts";
@@ -22,7 +23,7 @@ export class Jobs {
   private isClosed = false;
 
   constructor(private readonly node: NodeParts) {
-    this.limit = new Semaphore(RUNNING_JOBS_MAX, node.services.clock);
+    this.limit = new Semaphore(RUNNING_JOBS_MAX, schedulerOf(node.services.clock));
   }
 
   async run(caller: Caller, job: unknown): Promise<unknown> {

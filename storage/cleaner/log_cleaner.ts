@@ -156,12 +156,12 @@ export class LogCleaner {
   private async cleanAll(): Promise<void> {
     const { scheduler } = this.context;
     for (let cleaned = true; cleaned && !this.stopped;) {
-      const choice = scheduler.run(this.chooseDirtiest());
+      const choice = scheduler.run(this.chooseDirtiest(), "background");
       const log = choice instanceof Promise ? await choice : choice;
       // The log may have changed while the others were inspected.
       const target = log === null || this.stopped ? null : this.evaluateLog(log);
       cleaned = target !== null && await this.clean(target);
-      const deletion = scheduler.run(this.deleteExpired());
+      const deletion = scheduler.run(this.deleteExpired(), "background");
       if (deletion instanceof Promise) await deletion;
     }
     this.schedulePass();

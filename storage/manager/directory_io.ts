@@ -1,5 +1,6 @@
 /** The background I/O of a node's log directories: checkpoints, markers, writeback and fsync limits. */
 import { Semaphore } from "../../lib/async/semaphore.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import type { Timer } from "../../lib/async/clock.ts";
 import type { Disks } from "../space/disks.ts";
@@ -49,7 +50,7 @@ export class DirectoryIo {
     );
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
-      this.limits.set(directory, new Semaphore(syncsPerDirectory, options.clock));
+      this.limits.set(directory, new Semaphore(syncsPerDirectory, schedulerOf(options.clock)));
       this.writebacks.set(directory, this.createWriteback(directory));
     }
   }

@@ -2,13 +2,13 @@
  * Manages a node's logs: directory placement, opening, deletion, periodic tasks and graceful
  * shutdown.
  */
-import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "../cleaner/log_cleaner.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import { caseVariantOf } from "../../lib/fs/letter_case.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { Scheduler } from "../../lib/async/scheduler.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CheckpointedTruncation } from "./checkpointed_truncation.ts";
@@ -97,7 +97,7 @@ export class LogManager {
       options.logger,
       (log, endOffset) => this.flushed.emit(log, endOffset),
     );
-    const scheduler = this.scheduler = new Scheduler(clock, (run) => afterIoPoll(clock, run));
+    const scheduler = this.scheduler = schedulerOf(clock);
     const { files } = this.environment;
     const io = this.io = new DirectoryIo({
       ...options,

@@ -87,7 +87,7 @@ export class LogMaintenance {
     let isRunning = false;
     return every(clock, intervalMs, () => {
       if (isRunning) return;
-      const running = scheduler.run(this.visitAll(logs(), visit));
+      const running = scheduler.run(this.visitAll(logs(), visit), "background");
       isRunning = running instanceof Promise;
       if (running instanceof Promise) running.finally(() => isRunning = false);
     });

@@ -1,5 +1,6 @@
 /** Reuses chunk-sized buffers, which the garbage collector would free too late, and limits their number. */
 import type { Clock } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
 import { CHUNK_BYTES } from "./data_object.ts";
 
@@ -14,7 +15,7 @@ export class ChunkBuffers {
   private readonly limit: Semaphore;
 
   constructor(buffersMax: number, clock: Clock) {
-    this.limit = new Semaphore(buffersMax, clock);
+    this.limit = new Semaphore(buffersMax, schedulerOf(clock));
   }
 
   /** Runs `use` once a buffer is free. A failed request may still write to it, so it is then dropped. */

@@ -1,5 +1,6 @@
 /** Limits the reads that wait for a disk on other threads (ADR 2). */
 import type { Clock } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
 import { joinPath, parentPath } from "../../lib/fs/files.ts";
 
@@ -73,7 +74,7 @@ export class DiskLoads {
     let directory = this.directories.get(key);
     if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
-      const newLimit = () => new Semaphore(loadsMax, this.clock);
+      const newLimit = () => new Semaphore(loadsMax, schedulerOf(this.clock));
       directory = {
         limit: newLimit(),
         bulkLimit: newLimit(),

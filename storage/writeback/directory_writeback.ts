@@ -7,6 +7,7 @@
  * rounds. Above either, bulk writers wait in FIFO order after each write.
  */
 import { type Clock, sleep, type Timer } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { BacklogLimit, ROUND_BYTES_MIN } from "./backlog_limit.ts";
@@ -87,7 +88,7 @@ export class DirectoryWriteback {
 
   constructor(private readonly options: DirectoryWritebackOptions) {
     this.backlog = new BacklogLimit(options.backlogMs);
-    this.calls = new Semaphore(options.callsMax, options.clock);
+    this.calls = new Semaphore(options.callsMax, schedulerOf(options.clock));
   }
 
   get dirtyBytes(): number {

@@ -3,6 +3,7 @@
  * result until its append (ADR 27).
  */
 import type { Clock } from "../../../lib/async/clock.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { Semaphore } from "../../../lib/async/semaphore.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
@@ -121,7 +122,7 @@ export class BatchPool {
     private readonly cipher: BatchCipher,
     private readonly clock: Clock,
   ) {
-    this.reads = new Semaphore(READS_MAX, clock);
+    this.reads = new Semaphore(READS_MAX, schedulerOf(clock));
     this.inputs = new RecordBuffers(clock, INPUT_BYTES_MAX, CLIENT_INPUT_BYTES_MAX);
     this.outputs = new RecordBuffers(clock, OUTPUT_BYTES_MAX, CLIENT_OUTPUT_BYTES_MAX);
   }

@@ -13,6 +13,7 @@ import type {
 import type { SharePartitionKey } from "../../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { Semaphore } from "../../../lib/async/semaphore.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
@@ -108,7 +109,7 @@ export class DeadLetterWriter implements DeadLetterSink {
 
   constructor(private readonly options: DeadLetterWriterOptions) {
     const { clock, logger } = options;
-    this.jobs = new Semaphore(JOBS_MAX, clock);
+    this.jobs = new Semaphore(JOBS_MAX, schedulerOf(clock));
     this.failures = new DeadLetterFailures(clock, (groupId) => this.isEnabled(groupId));
     this.omissions = new RateLimitedWarning("dead letter written without a copy", logger, clock);
     this.failedUpdates = new RateLimitedWarning(

@@ -5,7 +5,7 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { DeadLetterSink } from "../../../coordinator/share/dead_letter_sink.ts";
 import type { ShareStatePersister } from "../../../coordinator/share/persister.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
-import { PacedLimit } from "../../../lib/async/paced_limit.ts";
+import { Semaphore } from "../../../lib/async/semaphore.ts";
 import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { parentPath } from "../../../lib/fs/files.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -41,16 +41,16 @@ export interface ShareLeaderOptions {
 export class ShareEnvironment {
   readonly stats = new ShareStats();
   readonly queue: WorkQueue;
-  readonly stateReads: PacedLimit;
+  readonly stateReads: Semaphore;
   private readonly configs: ShareGroupConfigs;
   /** By log directory. */
-  private readonly diskLoads = new Map<string, PacedLimit>();
+  private readonly diskLoads = new Map<string, Semaphore>();
   private trimmerIfAny: BatchTrimmer | null = null;
   private batchIndexIfAny: BatchIndex | null = null;
 
   constructor(readonly options: ShareLeaderOptions) {
     this.queue = new WorkQueue(options.scheduler, (error) => this.logUnexpected(error));
-    this.stateReads = new PacedLimit(STATE_READS_MAX, options.scheduler);
+    this.stateReads = new Semaphore(STATE_READS_MAX, options.scheduler);
     this.configs = new ShareGroupConfigs(options.config);
   }
 
@@ -66,11 +66,11 @@ export class ShareEnvironment {
     return this.configs.of(this.options.image(), groupId);
   }
 
-  diskLoadsOf(log: PartitionLog): PacedLimit {
+  diskLoadsOf(log: PartitionLog): Semaphore {
     const disk = parentPath(log.directory);
     let limit = this.diskLoads.get(disk);
     if (limit === undefined) {
-      this.diskLoads.set(disk, limit = new PacedLimit(DISK_LOADS_MAX, this.options.scheduler));
+      this.diskLoads.set(disk, limit = new Semaphore(DISK_LOADS_MAX, this.options.scheduler));
     }
     return limit;
   }

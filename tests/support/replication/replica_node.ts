@@ -86,7 +86,6 @@ export class ReplicaNode {
       clock,
       logger,
       scheduler,
-      defer,
       assign: () => Promise.resolve(),
       brokers: { request: links.request },
       isInSession: links.isInSession,
