@@ -4,7 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { fetchBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { Semaphore } from "../../../lib/async/semaphore.ts";
-import { schedulerOf, SLICE_MS } from "../../../lib/async/scheduler.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import { TopologyError } from "../model/errors.ts";
