@@ -18,6 +18,7 @@ import { consume } from "./parts/consume.ts";
 import { groups } from "./parts/groups.ts";
 import { handshakes } from "./parts/handshakes.ts";
 import { latency } from "./parts/latency.ts";
+import { limit } from "./parts/limit.ts";
 import { memory } from "./parts/memory.ts";
 import type { Part } from "./parts/part.ts";
 import { produce } from "./parts/produce.ts";
@@ -92,6 +93,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   latency: shared("end-to-end latency at fixed rates", latency, "essential"),
   unbatched: shared("single-record requests on 50 connections", unbatched, "essential"),
   service: shared("small batches on 200 partitions; CPU per record", service, "comparesCheckouts"),
+  limit: shared("CPU per request, next to a minimal server", limit, "comparesCheckouts"),
   throughput: shared("by batch size and connection count", throughput),
   transactions: shared("a transactional producer", transactions),
   codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),

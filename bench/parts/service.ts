@@ -6,7 +6,15 @@ import type { Broker } from "../brokers/broker.ts";
 import { cpuSeconds, mainThreadSeconds } from "../brokers/process_usage.ts";
 import { compileWithRdkafka } from "../loads/rdkafka.ts";
 import { atMostOfKafka, KAFKA, Results } from "../results.ts";
-import { inRounds, type Part, scaledTime, type Time, withWarmBrokers } from "./part.ts";
+import {
+  inRounds,
+  type Part,
+  scaledTime,
+  type Time,
+  withoutWarmup,
+  withWarmBrokers,
+} from "./part.ts";
+import { warmUpWith } from "./warm_up.ts";
 
 const PARTITIONS = 200;
 const PRODUCERS = 4;
@@ -40,20 +48,23 @@ async function measure(
 
 export const service: Part = async (context) => {
   const program = await compileWithRdkafka(joinPath(PROJECT, "bench/loads/service_load.c"));
-  const time = scaledTime(context, { warmupSeconds: 5, seconds: 10 });
+  const time = scaledTime(context, { warmupSeconds: 2, seconds: 10 });
   const results = new Results(
     "Service workload",
     `${PRODUCERS} idempotent librdkafka producers spread ${RECORDS_PER_SECOND} keyed, ` +
       `lz4-compressed records per second over ${PARTITIONS} partitions for ${time.seconds} s. ` +
       `Each of ${CONSUMERS} librdkafka consumers tails all partitions, without a fetch session.`,
   );
+  const run = async (broker: Broker, topic: string) => {
+    await broker.createTopic(topic, PARTITIONS);
+    const cost = await measure(program, broker, topic, time);
+    await broker.deleteTopic(topic);
+    return cost;
+  };
   await withWarmBrokers(context, async (brokers) => {
-    await inRounds(context, brokers, async (broker, round, isMeasured) => {
-      const topic = `service-${round}`;
-      await broker.createTopic(topic, PARTITIONS);
-      const { total, eventLoop } = await measure(program, broker, topic, time);
-      await broker.deleteTopic(topic);
-      if (!isMeasured) return;
+    await warmUpWith(context, brokers, async (broker, topic) => (await run(broker, topic)).total);
+    await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
+      const { total, eventLoop } = await run(broker, `service-${round}`);
       results.record(CPU, broker.name, total);
       if (broker.name !== KAFKA) results.record(EVENT_LOOP, broker.name, eventLoop);
     });
