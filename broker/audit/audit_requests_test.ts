@@ -7,7 +7,7 @@ import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/logging/log_limits.ts";
-import { API_TABLE } from "../dispatch/api_table.ts";
+import { API_TABLE } from "../dispatch/preload_handlers.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { CHANGE_APIS, UNAUDITED_APIS } from "./change_apis.ts";

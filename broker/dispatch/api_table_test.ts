@@ -1,6 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { adminHandlers, API_TABLE } from "./api_table.ts";
-import "./preload_handlers.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
+import { API_TABLE } from "./preload_handlers.ts";
+import { adminHandlers } from "./api_table.ts";
 
 Deno.test("API table: each module has the handlers of its rows", () => {
   for (const { api, handler, min, advertisedMin } of API_TABLE) {
@@ -13,4 +14,13 @@ Deno.test("API table: every handler that forwards is loaded no later than Envelo
     handler.forwards || api.name === "Envelope"
   );
   assertEquals(forwarded.filter(({ module }) => module !== null && module !== adminHandlers), []);
+});
+
+Deno.test("API table: each row has the stable versions and the listeners of its schema", () => {
+  for (const { api, min, max, listeners } of API_TABLE) {
+    const declared = parseVersions(api.request.versions);
+    const stableMax = api.request.latestUnstable ? declared.max - 1 : declared.max;
+    assertEquals([min, max], [declared.min, stableMax], api.name);
+    assertEquals(listeners, api.listeners.toSorted(), api.name);
+  }
 });

@@ -24,7 +24,7 @@ import type {
 } from "../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
 import type { ApiEntry } from "./api_handler.ts";
-import { API_TABLE } from "./api_table.ts";
+import { API_TABLE } from "./preload_handlers.ts";
 import { createProcessor } from "./dispatcher.ts";
 import { NodeCounters } from "../metrics/node_counters.ts";
 import { Client } from "../network/client.ts";

@@ -13,7 +13,7 @@ import { CreateDelegationToken } from "../../protocol/messages/38_create_delegat
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
 import { REQUEST_ELEMENTS_MAX } from "./api_handler.ts";
-import { API_TABLE } from "./api_table.ts";
+import { API_TABLE } from "./preload_handlers.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { LargeRequestNode } from "../../tests/support/load/large_request_node.ts";

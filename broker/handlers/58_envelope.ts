@@ -48,11 +48,12 @@ function* unwrap(
   const { view, remaining } = reader;
   const entry = remaining < 4 ? undefined : findApi(view.getInt16(0));
   if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION");
-  const { api, module, min, max } = entry;
+  const { key, module, min, max } = entry;
   // Every handler that forwards is loaded no later than this one.
   if (module?.isLoaded === false || entry.handler.forwards === undefined) {
-    throw new KafkaError("INVALID_REQUEST", `API ${api.name} is not eligible for forwarding`);
+    throw new KafkaError("INVALID_REQUEST", `API ${key} is not eligible for forwarding`);
   }
+  const { api } = entry;
   const version = view.getInt16(2);
   if (version < min || version > max) throw new KafkaError("UNSUPPORTED_VERSION");
   const { header, request } = decodeOrdinary(api, version, reader) ??

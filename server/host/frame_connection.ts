@@ -64,9 +64,11 @@ export class FrameConnection {
   /** Takes a request with its size prefix, and returns the response without one, in a new buffer. */
   async exchange(frame: Uint8Array): Promise<Uint8Array> {
     const view = new DataView(frame.buffer, frame.byteOffset + LENGTH_BYTES);
-    const [{ api }, version] = [apiEntry(view.getInt16(0))!, view.getInt16(2)];
+    const [entry, version] = [apiEntry(view.getInt16(0))!, view.getInt16(2)];
     const { guard, scheduler } = this.options;
     const { response } = await this.starts.run(async () => {
+      if (entry.module?.isLoaded === false) await entry.module.load();
+      const { api } = entry;
       const connection = await this.connected();
       const isLocal = connection instanceof LocalConnection;
       if (isLocal && guard === null) return { response: connection.exchange(api, frame) };

@@ -1,5 +1,5 @@
 /** Only `takhin start` loads modules on first use, so these tests need a process. */
-import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../broker/dispatch/preload_handlers.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/processes/node_process.ts";
 import { INITIALIZE_SIGNALS } from "../../support/processes/descriptors.ts";
