@@ -26,21 +26,25 @@ const WARMUP_SECONDS_MIN = 2;
 
 const CPU = { name: "CPU per record", unit: "µs", digits: 0, target: atMostOfKafka(0.4) };
 const EVENT_LOOP = { name: "event loop CPU per record", unit: "µs", digits: 0 };
+const P50 = { name: "end-to-end latency, p50", unit: "ms" };
+const P99 = { name: "end-to-end latency, p99", unit: "ms" };
 
-/** Returns microseconds per record. Throws `ProgramError` if a consumer misses a record. */
+/** CPU times are in microseconds per record. Throws `ProgramError` if a consumer misses a record. */
 async function measure(
   program: string,
   { address, pid }: Broker,
   topic: string,
   { warmupSeconds, seconds }: Time,
-): Promise<{ total: number; eventLoop: number }> {
+): Promise<{ total: number; eventLoop: number; p50: number; p99: number }> {
   const warmup = Math.max(WARMUP_SECONDS_MIN, warmupSeconds);
   const sizes = [PARTITIONS, PRODUCERS, CONSUMERS, RECORDS_PER_SECOND, warmup, seconds].map(String);
   await using load = new RunningProgram("service_load", [program, address, topic, ...sizes]);
   await load.waitForLine(/^measuring/);
   const [total, eventLoop] = [cpuSeconds(pid), mainThreadSeconds(pid)];
-  const records = Number((await load.waitForLine(/^measured/)).split(" ")[1]);
+  const [, records, , p50, p99] = (await load.waitForLine(/^measured/)).split(" ").map(Number);
   return {
+    p50,
+    p99,
     total: (cpuSeconds(pid) - total) * 1e6 / records,
     eventLoop: (mainThreadSeconds(pid) - eventLoop) * 1e6 / records,
   };
@@ -53,7 +57,8 @@ export const service: Part = async (context) => {
     "Service workload",
     `${PRODUCERS} idempotent librdkafka producers spread ${RECORDS_PER_SECOND} keyed, ` +
       `lz4-compressed records per second over ${PARTITIONS} partitions for ${time.seconds} s. ` +
-      `Each of ${CONSUMERS} librdkafka consumers tails all partitions, without a fetch session.`,
+      `Each of ${CONSUMERS} librdkafka consumers tails all partitions, without a fetch session. ` +
+      "Latency includes the producers' linger.ms of 5 ms.",
   );
   const run = async (broker: Broker, topic: string) => {
     await broker.createTopic(topic, PARTITIONS);
@@ -64,9 +69,11 @@ export const service: Part = async (context) => {
   await withWarmBrokers(context, async (brokers) => {
     await warmUpWith(context, brokers, async (broker, topic) => (await run(broker, topic)).total);
     await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
-      const { total, eventLoop } = await run(broker, `service-${round}`);
+      const { total, eventLoop, p50, p99 } = await run(broker, `service-${round}`);
       results.record(CPU, broker.name, total);
       if (broker.name !== KAFKA) results.record(EVENT_LOOP, broker.name, eventLoop);
+      results.record(P50, broker.name, p50);
+      results.record(P99, broker.name, p99);
     });
   });
   return results;
