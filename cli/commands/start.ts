@@ -1,4 +1,5 @@
 /** `start`: runs a node or a local cluster until it receives a stop signal. */
+import "./generated/start_imports.js";
 import { type Command, ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";

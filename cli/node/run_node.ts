@@ -1,4 +1,5 @@
 /** Runs a single node until it receives a stop signal. */
+import "./generated/run_node_imports.js";
 import type { Broker } from "../../server/broker.ts";
 import { NoQuorumError } from "../../server/catch_up.ts";
 import { ListenError } from "../../broker/network/server.ts";

@@ -2,7 +2,7 @@
 import { COMMAND_TABLE } from "../../cli/command_table.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { CLIENT_LIBRARIES } from "../../npm/contents.js";
-import { parseSourceFile } from "./import_graph.ts";
+import { loadedBy } from "./loaded_modules.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -17,23 +17,6 @@ const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$|lmdb$)/;
 const COMPLETION = "cli/completion/respond.ts";
 
 const MODULES_FOR_HELP_MAX = 25;
-
-/** Maps each module and package that `entry` loads to the chain of imports that leads to it. */
-function loadedBy(entry: string, { followsDynamic = false } = {}): Map<string, string> {
-  const chains = new Map([[entry, entry]]);
-  for (const [path, chain] of chains) {
-    if (!path.endsWith(".ts")) continue;
-    const text = Deno.readTextFileSync(new URL(path, ROOT));
-    const { imports } = parseSourceFile(
-      path,
-      followsDynamic ? text : text.replace(/\bimport\(/g, "("),
-    );
-    for (const { target, isTypeOnly } of imports) {
-      if (!isTypeOnly && !chains.has(target)) chains.set(target, `${chain} > ${target}`);
-    }
-  }
-  return chains;
-}
 
 function moduleOf(name: string): string {
   const { load } = COMMAND_TABLE.find((entry) => entry.name === name)!;
