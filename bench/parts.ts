@@ -11,6 +11,7 @@ import { schemas } from "./http/schemas.ts";
 import { microResults } from "./micro.ts";
 import { mirror } from "./mirror/mirror.ts";
 import { overloadResults } from "./overload/overload.ts";
+import { wideRequests } from "./overload/wide_requests.ts";
 import { cluster } from "./parts/cluster.ts";
 import { codecs } from "./parts/codecs.ts";
 import { connections } from "./parts/connections.ts";
@@ -127,6 +128,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     "extra",
   ),
   "share-scale": part("1,000 share consumers; 10,000 share-partitions", shareScale, "extra"),
+  "wide-requests": part("requests that each cover 10,000 partitions", wideRequests, "extra"),
   overload: standalone(
     "how long a producer waits while other clients overload a secured node",
     (_rounds, directory, { only }) => overloadResults(directory, only),

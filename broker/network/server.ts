@@ -36,7 +36,7 @@ const IDLE_CHECK_MS = 1_000;
 const ACCEPT_BACKOFF_MS = 100;
 
 /** With more connections than this, accepting and closing them is spread over event loop iterations. */
-const UNPACED_CONNECTIONS_MAX = 500;
+const UNPACED_CONNECTIONS_MAX = 100;
 
 /** How long shutdown waits for in-flight responses. */
 const DRAIN_MS_MAX = 10_000;

@@ -45,6 +45,12 @@ const UNPACED_PARTITIONS_MAX = 1000;
 /** Up to this many partitions, comparing all pairs is cheaper than building a key for each. */
 const PAIRWISE_PARTITIONS_MAX = 64;
 
+/**
+ * A request with more partitions writes each log as part of its steps. A write can cost many times as much as an
+ * append, so the writes that follow one step would otherwise block the event loop.
+ */
+const DEFERRED_WRITES_MAX = 256;
+
 const NO_RECORDS = new Uint8Array(0);
 
 type TopicResponse = NonNullable<ProduceResponse["responses"]>[number];
@@ -163,6 +169,7 @@ export function* appendAll(
       prepared = prepareBatch(each, context);
     }
     appends.push(appendPrepared(each, prepared, verified.get(each), request, context));
+    if (accepted.length > DEFERRED_WRITES_MAX) context.services.logs.writeDirty();
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(

@@ -156,7 +156,7 @@ export class RoutingPersister implements ShareStatePersister {
     // The check's error is passed as a result, because a coordinator error would be retried.
     const failure = await this.submit(key, async (to) => {
       // The call follows the check asynchronously, so the caller's pacing does not apply to it.
-      await this.options.scheduler.admit("request", this, 1 / STARTS_MAX);
+      await this.options.scheduler.admit("io", this, 1 / STARTS_MAX);
       return await check().then(() => call(to).then(() => null), (error: unknown) => ({ error }));
     });
     if (failure !== null) throw failure.error;

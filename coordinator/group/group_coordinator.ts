@@ -169,6 +169,11 @@ export class GroupCoordinator {
     }
   }
 
+  /** See `CoordinatorRuntime.whenCreated`. */
+  whenCreated(): Promise<void> {
+    return this.runtime.whenCreated();
+  }
+
   /** Starts verifying a producer's transaction. See `PartitionLog.beginVerification`. */
   beginVerification(
     groupId: string,

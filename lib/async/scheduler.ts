@@ -12,10 +12,10 @@ export const STEP_MS_MAX = 5;
 
 /** The time of each priority per iteration, from the highest to the lowest. */
 export const SLICE_MS = {
-  /** Log writes, and tasks that have waited for a semaphore. */
-  io: 5,
+  /** Starting tasks that have waited for a semaphore or a coordinator. Nothing long runs here to delay them. */
+  io: 2,
   /** Large requests, metadata changes and replication. */
-  request: STEP_MS_MAX,
+  request: 3,
   /** HTTP requests and messages of child processes. They can be continuous, and each slice delays Kafka clients. */
   service: 1,
   /** Accepting, securing, authenticating and closing connections. */
@@ -113,7 +113,7 @@ export class Scheduler {
    */
   runShared<R>(steps: Steps<R>, measure?: Measure): R | Promise<R> {
     const { inlineMs } = this;
-    if (inlineMs >= STEP_MS_MAX) return this.runLater(steps, "request", measure);
+    if (inlineMs >= SLICE_MS.request) return this.runLater(steps, "request", measure);
     const startMs = this.clock.monotonic();
     try {
       return this.run(steps, "request", measure);
@@ -198,7 +198,7 @@ export class Scheduler {
   /** Starts from `beforeMs`, so that nested calls are not counted twice. */
   private chargeInline(beforeMs: number, startMs: number): void {
     this.inlineMs = beforeMs + (this.clock.monotonic() - startMs);
-    if (this.inlineMs >= STEP_MS_MAX / 2) this.awaitPollIfNeeded();
+    if (this.inlineMs >= SLICE_MS.request / 2) this.awaitPollIfNeeded();
   }
 
   private asyncElapsedMs(): number {
@@ -296,7 +296,8 @@ export class Scheduler {
     for (const { later, ready, spentMs, sliceMs } of this.ordered) {
       if (later.length > 0 || !ready.isEmpty || spentMs >= sliceMs / 2) return true;
     }
-    return this.inlineMs >= STEP_MS_MAX / 2 || this.asyncStartMs !== null || this.weights.size > 0;
+    return this.inlineMs >= SLICE_MS.request / 2 || this.asyncStartMs !== null ||
+      this.weights.size > 0;
   }
 
   private endIteration(iteration: number): void {

@@ -9,7 +9,6 @@ import {
   Scheduler,
   schedulerOf,
   SLICE_MS,
-  STEP_MS_MAX,
   YIELDS_MAX,
 } from "./scheduler.ts";
 import { runToCompletion, type Steps } from "./steps.ts";
@@ -184,7 +183,7 @@ Deno.test("Scheduler: runShared() also limits a burst of small requests", async 
   const results = Array.from({ length: 500 }, () => loop.scheduler.runShared(loop.work(1)));
   await loop.finish();
   assertEquals(await Promise.all(results), Array(500).fill(1));
-  assertEquals(loop.longestMs, STEP_MS_MAX);
+  assertEquals(loop.longestMs, SLICE_MS.request);
   assertEquals(loop.scheduler.runShared(loop.work(2)), 2);
 });
 

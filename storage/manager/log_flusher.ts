@@ -76,9 +76,15 @@ export class LogFlusher {
   /** Issues one write per dirty log, and then runs the `whenFlushed` callbacks. */
   flush(): void {
     this.isScheduled = false;
-    const { dirty, afterFlush } = this;
-    this.dirty = new Set();
+    const { afterFlush } = this;
     this.afterFlush = [];
+    this.writeDirty();
+    for (const callback of afterFlush) callback();
+  }
+
+  writeDirty(): void {
+    const { dirty } = this;
+    this.dirty = new Set();
     const nowMs = this.clock.monotonic();
     for (const log of dirty) {
       if (log.isOffline) continue;
@@ -92,7 +98,6 @@ export class LogFlusher {
       if (log.mustSync) this.sync(log);
       else this.onFlushed(log, log.logEndOffset);
     }
-    for (const callback of afterFlush) callback();
   }
 
   /** Starts loading the last page of a log that was idle, if the write would have to read it. */

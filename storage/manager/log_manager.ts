@@ -247,6 +247,11 @@ export class LogManager {
     this.flusher.whenFlushed(callback);
   }
 
+  /** Writes the pending appends now, so that the time counts toward the caller's step. */
+  writeDirty(): void {
+    this.flusher.writeDirty();
+  }
+
   /** Returns the ID of the directory that contains the log. */
   directoryIdOf(log: PartitionLog): string {
     return this.directoryOf.get(log)?.id ?? "";

@@ -24,7 +24,7 @@ export class WorkQueue {
     this.tasks.add(task);
     if (this.isDraining) return;
     this.isDraining = true;
-    queueMicrotask(() => void this.scheduler.run(this.drain()));
+    queueMicrotask(() => void this.scheduler.runShared(this.drain()));
   }
 
   private *drain(): Steps<void> {
