@@ -24,6 +24,7 @@ import { beginQuorumEpoch } from "../handlers/53_begin_quorum_epoch.ts";
 import { endQuorumEpoch } from "../handlers/54_end_quorum_epoch.ts";
 import { describeQuorum } from "../handlers/55_describe_quorum.ts";
 import { alterPartition } from "../handlers/56_alter_partition.ts";
+import { envelope } from "../handlers/58_envelope.ts";
 import { fetchSnapshot } from "../handlers/59_fetch_snapshot.ts";
 import { describeCluster } from "../handlers/60_describe_cluster.ts";
 import { brokerRegistration } from "../handlers/62_broker_registration.ts";
@@ -38,9 +39,7 @@ import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
 import { subscriptionsModule } from "../telemetry/client_telemetry.ts";
 import type { AdvertisedApi } from "./services.ts";
 
-export const adminHandlers: HandlerModule = new LazyModule(() => import("./admin_handlers.ts"), [
-  shareLeaderModule,
-]);
+export const adminHandlers: HandlerModule = new LazyModule(() => import("./admin_handlers.ts"));
 export const groupHandlers: HandlerModule = new LazyModule(() => import("./group_handlers.ts"), [
   groupShardModule,
 ]);
@@ -54,10 +53,9 @@ export const telemetryHandlers: HandlerModule = new LazyModule(
 );
 
 const BROKER: readonly ListenerRole[] = ["broker"];
-const CONTROLLER: readonly ListenerRole[] = ["controller"];
 const BOTH: readonly ListenerRole[] = ["broker", "controller"];
 
-/** Producing, fetching, replication and failover never wait for a module. */
+/** Creating topics, producing, fetching, replication and failover never wait for a module. */
 const ROWS: readonly (ApiHandler | ApiEntry)[] = [
   produce,
   fetch,
@@ -113,7 +111,7 @@ const ROWS: readonly (ApiHandler | ApiEntry)[] = [
   describeQuorum,
   alterPartition,
   lazy(adminHandlers, 57, "0-2", BOTH), // UpdateFeatures
-  lazy(adminHandlers, 58, "0", CONTROLLER), // Envelope
+  envelope(apiEntry),
   fetchSnapshot,
   describeCluster,
   lazy(adminHandlers, 61, "0", BROKER), // DescribeProducers

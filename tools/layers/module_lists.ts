@@ -20,6 +20,7 @@ const START = "cli/commands/start.ts";
 const NODE = "cli/node/run_node.ts";
 
 export const MODULE_LISTS: readonly ModuleList[] = [
+  { entry: PROGRAM, after: [] },
   { entry: START, after: [PROGRAM] },
   { entry: NODE, after: [PROGRAM, START] },
   { entry: "coordinator/group/shard_module.ts", after: [PROGRAM, START, NODE] },
@@ -35,14 +36,18 @@ export function listPath({ entry }: ModuleList): string {
 /** Returns the modules that belong in a list, sorted by path. */
 export function modulesOf({ entry, after }: ModuleList): string[] {
   const omitted = new Set([entry, ...after.flatMap((path) => [...loadedBy(path).keys()])]);
-  return [...loadedBy(entry).keys()].filter((path) => path.endsWith(".ts") && !omitted.has(path))
+  return [...loadedBy(entry).keys()].filter((path) =>
+    /\.ts$|^node:/.test(path) && !omitted.has(path)
+  )
     .sort();
 }
 
 if (import.meta.main) {
   for (const list of MODULE_LISTS) {
     const directory = posix.dirname(listPath(list));
-    const lines = modulesOf(list).map((path) => `import "${posix.relative(directory, path)}";`);
+    const lines = modulesOf(list)
+      .map((path) => path.startsWith("node:") ? path : posix.relative(directory, path))
+      .map((specifier) => `import "${specifier}";`);
     Deno.mkdirSync(directory, { recursive: true });
     Deno.writeTextFileSync(listPath(list), [NOTICE, ...lines, ""].join("\n"));
   }

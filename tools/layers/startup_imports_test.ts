@@ -71,8 +71,8 @@ Deno.test("startup: a node loads the mirror's code only on demand", () => {
 });
 
 /** From source, each module costs about 0.3 ms and 40 KiB. Prefer a `LazyModule` to raising these. */
-const NODE_MODULES_MAX = 1_020;
-const NODE_BYTES_MAX = 4_250_000;
+const NODE_MODULES_MAX = 930;
+const NODE_BYTES_MAX = 3_980_000;
 
 const DEFAULT_START = ["main.ts", "cli/program.ts", moduleOf("start"), "cli/node/run_node.ts"];
 
@@ -87,6 +87,13 @@ Deno.test("startup: a default start stays within its budget of modules and bytes
 Deno.test("startup: a default start loads no group protocol, TLS, ACL guard or metric family", () => {
   const optional =
     /^(?:coordinator\/group\/(?:classic|consumer|streams)|lib\/tls)\/|\/(?:guards|scrapes|share_leader)\.ts$/;
+  for (const entry of DEFAULT_START) {
+    assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
+  }
+});
+
+Deno.test("startup: a default start loads no YAML parser, RE2 or schema of a group API", () => {
+  const optional = /^(?:@std\/yaml|re2js)$|^protocol\/messages\/.*(?:join_group|group_heartbeat)/;
   for (const entry of DEFAULT_START) {
     assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
   }
