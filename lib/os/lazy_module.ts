@@ -2,7 +2,6 @@
 import { sleep, systemClock } from "../async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../fs/descriptor_retry.ts";
 import { isOutOfResources } from "../fs/files.ts";
-import { linuxLibc } from "./libc.ts";
 
 /** The runtime reads one module at a time, but other threads open files meanwhile. */
 const SPARE_DESCRIPTORS_MIN = 4;
@@ -55,9 +54,6 @@ export class LazyModule<T> {
     // Consecutive imports would block the event loop as if they were one.
     await sleep(systemClock, 1);
     while (!hasSpareDescriptors()) await sleep(systemClock, DESCRIPTOR_BACKOFF_MS);
-    this.exports = await this.importModule();
-    // Each import copies the runtime's module graph, and the allocator would retain the old copy.
-    void linuxLibc()?.malloc_trim?.(0n);
-    return this.exports;
+    return this.exports = await this.importModule();
   }
 }

@@ -334,6 +334,7 @@ import "../../../lib/net/host_addresses.ts";
 import "../../../lib/net/send_file.ts";
 import "../../../lib/os/descriptor_limit.ts";
 import "../../../lib/os/heap_limit.ts";
+import "../../../lib/os/memory_trim.ts";
 import "../../../lib/os/process_usage.ts";
 import "../../../lib/os/service_manager.ts";
 import "../../../lib/os/system_library.ts";
