@@ -347,8 +347,6 @@ import "../../../metrics/durations.ts";
 import "../../../metrics/metrics_text.ts";
 import "../../../metrics/topic_traffic.ts";
 import "node:crypto";
-import "node:dns/promises";
-import "node:net";
 import "node:process";
 import "node:util";
 import "node:zlib";
