@@ -3,7 +3,7 @@
  * two polls of the sockets. In each, the priorities run in order, and each for at most its slice, so the total is
  * bounded and none starves. Work is never preempted: a slice overruns by the work that is running when it ends.
  */
-import { afterForcedIoPoll, afterIoPoll, type Clock, type Timer } from "./clock.ts";
+import { afterForcedIoPoll, afterIoPoll, type Clock, systemClock, type Timer } from "./clock.ts";
 import { FairQueue } from "./fair_queue.ts";
 import type { Steps } from "./steps.ts";
 
@@ -44,6 +44,12 @@ const UNTIMED_YIELDS = 2;
 /** Async functions do their work in microtasks, so a resumed caller is charged for this many rounds of them. */
 const CHARGED_MICROTASKS = 16;
 
+/**
+ * A timer that is already due fires without a poll if the event loop is never idle. So a backlog forces a poll this
+ * often.
+ */
+export const UNPOLLED_MS_MAX = 8;
+
 /** Runs one step and may measure its duration. */
 export type Measure = (step: () => void) => void;
 
@@ -77,12 +83,16 @@ export class Scheduler {
   private iteration = 0;
   private isPollAwaited = false;
   private isPollForced = false;
+  /** When the backlog formed or last forced a poll. */
+  private unpolledSinceMs: number | null = null;
 
   /** Only tests need this; use `schedulerOf`. Both functions schedule a call after the next poll. */
   constructor(
     private readonly clock: Clock,
     private readonly afterPoll: (run: () => void) => void,
     private readonly afterForcedPoll: (run: () => void) => void = afterPoll,
+    /** Set for real timers; see `UNPOLLED_MS_MAX`. */
+    private readonly maySkipPolls = false,
   ) {}
 
   /**
@@ -279,23 +289,34 @@ export class Scheduler {
    */
   private awaitPollIfNeeded(): void {
     if (this.isDraining) return;
-    const { iteration, levels: { service } } = this;
-    // A timer takes longer than the slice of this priority, and would halve its throughput.
-    const isServiceWaiting = service.later.length > 0 ||
-      (!service.ready.isEmpty && service.spentMs >= service.sliceMs);
-    if (isServiceWaiting && !this.isPollForced) {
+    const { iteration } = this;
+    if (!this.isPollForced && this.mustForcePoll()) {
       this.isPollForced = this.isPollAwaited = true;
       this.afterForcedPoll(() => this.endIteration(iteration));
     } else if (!this.isPollAwaited && this.needsNextIteration()) {
       this.isPollAwaited = true;
-      this.afterPoll(() => this.endIteration(iteration));
+      this.afterPoll(() => {
+        if (!this.isPollForced) this.endIteration(iteration);
+      });
     }
   }
 
+  private mustForcePoll(): boolean {
+    // A timer takes longer than the slice of this priority, and would halve its throughput.
+    const { later, ready } = this.levels.service;
+    if (later.length > 0 || (!ready.isEmpty && !this.hasTime("service"))) return true;
+    if (!this.maySkipPolls || !this.hasBacklog()) return false;
+    const nowMs = this.clock.monotonic();
+    return nowMs - (this.unpolledSinceMs ??= nowMs) >= UNPOLLED_MS_MAX;
+  }
+
+  private hasBacklog(): boolean {
+    return this.ordered.some(({ later, ready }) => later.length > 0 || !ready.isEmpty);
+  }
+
   private needsNextIteration(): boolean {
-    for (const { later, ready, spentMs, sliceMs } of this.ordered) {
-      if (later.length > 0 || !ready.isEmpty || spentMs >= sliceMs / 2) return true;
-    }
+    if (this.hasBacklog()) return true;
+    if (this.ordered.some(({ spentMs, sliceMs }) => spentMs >= sliceMs / 2)) return true;
     return this.inlineMs >= SLICE_MS.request / 2 || this.asyncStartMs !== null ||
       this.weights.size > 0;
   }
@@ -303,6 +324,8 @@ export class Scheduler {
   private endIteration(iteration: number): void {
     if (iteration !== this.iteration) return;
     this.iteration++;
+    if (!this.hasBacklog()) this.unpolledSinceMs = null;
+    else if (this.isPollForced) this.unpolledSinceMs = this.clock.monotonic();
     this.isPollAwaited = this.isPollForced = false;
     this.inlineMs = 0;
     this.asyncStartMs = null;
@@ -325,7 +348,8 @@ export function schedulerOf(clock: Clock): Scheduler {
   if (clock.system !== undefined) return schedulerOf(clock.system);
   let scheduler = schedulers.get(clock);
   if (scheduler === undefined) {
-    scheduler = new Scheduler(clock, (run) => afterIoPoll(clock, run), afterForcedIoPoll);
+    const afterPoll = (run: () => void) => afterIoPoll(clock, run);
+    scheduler = new Scheduler(clock, afterPoll, afterForcedIoPoll, clock === systemClock);
     schedulers.set(clock, scheduler);
   }
   return scheduler;

@@ -9,6 +9,7 @@ import {
   Scheduler,
   schedulerOf,
   SLICE_MS,
+  UNPOLLED_MS_MAX,
   YIELDS_MAX,
 } from "./scheduler.ts";
 import { runToCompletion, type Steps } from "./steps.ts";
@@ -229,6 +230,19 @@ Deno.test("Scheduler: a posted callback that throws does not stop other work", a
   assertThrows(loop.polls.shift()!, RangeError);
   await loop.finish();
   assertEquals(await other, 1);
+});
+
+Deno.test("Scheduler: a backlog forces polls, because a timer can fire without one", async () => {
+  const loop = new Loop();
+  const polledMs = [0];
+  const scheduler = new Scheduler(loop.clock, inNextIteration, (run) => {
+    polledMs.push(loop.clock.monotonic());
+    inNextIteration(run);
+  }, true);
+  await scheduler.runLater(loop.work(800));
+  polledMs.push(loop.clock.monotonic());
+  const longestMs = Math.max(...polledMs.slice(1).map((ms, i) => ms - polledMs[i]));
+  assert(longestMs <= UNPOLLED_MS_MAX + SLICE_MS.request + OVERRUN_MS, `${polledMs}`);
 });
 
 Deno.test("schedulerOf() returns one scheduler per source of timers", () => {
