@@ -1,5 +1,5 @@
-# The causes of missed targets, by their label in targets.ts. After editing, run
-# `deno task bench --render` to update TARGETS.md.
+# The causes of missed targets, by their label in targets.ts, and of Kafka's wins, by section title.
+# After editing, run `deno task bench --render` to update the pages.
 Message rate, Java, 1 KiB: >-
   The Java client saturates the machine: it uses 1.6 to 1.7 of the two cores, including about half a core for JIT
   compilation.
