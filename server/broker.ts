@@ -107,6 +107,8 @@ export class Broker {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
     this.scheduler = schedulerOf(clock);
+    // The scheduler outlives an embedded broker, and an earlier test's fake timers may have discarded its timer.
+    this.scheduler.renewTimer();
     this.dataClock = new CorroboratedClock(clock);
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);

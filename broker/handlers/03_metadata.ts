@@ -286,7 +286,9 @@ export const metadata = apiHandler({
       return built instanceof Promise ? built.then(complete) : complete(built);
     };
     // In a rebalance, all members ask at once, and each response alone is too short to be interrupted.
-    const delay = hasLargeResponse(request, context) ? services.scheduler.yieldIfDue() : undefined;
+    const delay = hasLargeResponse(request, context)
+      ? services.scheduler.yieldIfDue("burst")
+      : undefined;
     if (delay === undefined) return respond();
     return delay.then(() => throttle === null ? respond() : throttle.measure(respond));
   },

@@ -25,7 +25,7 @@ export const shareGroupHeartbeat = apiHandler({
     const { groups, scheduler } = context.services;
     const respond = () => groups.share.heartbeat(originOf(context), request);
     // Members join together, and each assignment is computed without yielding.
-    return scheduler.yieldIfDue()?.then(respond) ?? respond();
+    return scheduler.yieldIfDue("burst")?.then(respond) ?? respond();
   },
   failed: (failure) => ({ errorCode: failure.code, errorMessage: detailOf(failure) }),
 });

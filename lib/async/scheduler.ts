@@ -16,6 +16,8 @@ export const SLICE_MS = {
   io: 2,
   /** Large requests, metadata changes and replication. */
   request: 3,
+  /** Requests that thousands of clients send together. In a shared queue, replication would wait for all of them. */
+  burst: 3,
   /** HTTP requests and messages of child processes. They can be continuous, and each slice delays Kafka clients. */
   service: 1,
   /** Accepting, securing, authenticating and closing connections. */
@@ -202,6 +204,12 @@ export class Scheduler {
 
   charge(priority: Priority, ms: number): void {
     this.levels[priority].spentMs += ms;
+    this.awaitPollIfNeeded();
+  }
+
+  /** Sets the pending timer again, in case it was lost. If both timers fire, the second one is ignored. */
+  renewTimer(): void {
+    this.isPollAwaited = this.isPollForced = false;
     this.awaitPollIfNeeded();
   }
 
