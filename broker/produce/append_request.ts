@@ -51,6 +51,9 @@ const PAIRWISE_PARTITIONS_MAX = 64;
  */
 const DEFERRED_WRITES_MAX = 256;
 
+/** The same limit for idle logs, whose writes cost the most and are unlikely to be shared with another request. */
+const DEFERRED_IDLE_WRITES_MAX = 16;
+
 const NO_RECORDS = new Uint8Array(0);
 
 type TopicResponse = NonNullable<ProduceResponse["responses"]>[number];
@@ -168,8 +171,12 @@ export function* appendAll(
       yield prepared;
       prepared = prepareBatch(each, context);
     }
-    appends.push(appendPrepared(each, prepared, verified.get(each), request, context));
-    if (accepted.length > DEFERRED_WRITES_MAX) context.services.logs.writeDirty();
+    const append = appendPrepared(each, prepared, verified.get(each), request, context);
+    appends.push(append);
+    if (accepted.length <= DEFERRED_IDLE_WRITES_MAX || append.appended === null) continue;
+    const { logs } = context.services;
+    const { log } = append.appended.partition;
+    if (accepted.length > DEFERRED_WRITES_MAX || logs.isIdle(log)) logs.writeNow(log);
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(

@@ -30,7 +30,13 @@ import { toClientError } from "../runtime/client_error.ts";
 export { GROUP_METADATA_TOPIC };
 
 /** The group protocols are loaded once the cluster has a `__consumer_offsets` topic. */
-export const groupShardModule = new LazyModule(() => import("./shard_module.ts"));
+export const groupShardModule = new LazyModule(() => import("./shard_module.ts"), [
+  // This native library takes as long to load as a whole part.
+  new LazyModule(() => import("../../lib/crypto/xxh3.ts")),
+  new LazyModule(() => import("./generated/shard_module_1_imports.js")),
+  new LazyModule(() => import("./generated/shard_module_2_imports.js")),
+  new LazyModule(() => import("./generated/shard_module_3_imports.js")),
+]);
 
 /** The `group.version` feature level that enables the consumer protocol (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;

@@ -100,10 +100,15 @@ export class LogFlusher {
     }
   }
 
+  /** Whether the log was not written recently. Its next write may then have to open files. */
+  isIdle(log: PartitionLog, nowMs = this.clock.monotonic()): boolean {
+    return nowMs - (this.cachedAtMs.get(log) ?? -Infinity) >= IDLE_MS_MIN;
+  }
+
   /** Starts loading the last page of a log that was idle, if the write would have to read it. */
   private waitsForLastPage(log: PartitionLog, nowMs: number): boolean {
     if (!this.loading.has(log)) {
-      const isIdle = nowMs - (this.cachedAtMs.get(log) ?? -Infinity) >= IDLE_MS_MIN;
+      const isIdle = this.isIdle(log, nowMs);
       this.cachedAtMs.set(log, nowMs);
       const load = isIdle ? log.loadLastPage() : null;
       if (load === null) return false;

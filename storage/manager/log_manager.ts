@@ -247,9 +247,15 @@ export class LogManager {
     this.flusher.whenFlushed(callback);
   }
 
-  /** Writes the pending appends now, so that the time counts toward the caller's step. */
-  writeDirty(): void {
+  /** Writes the pending appends and the log's inventory, so that the time counts toward the caller's step. */
+  writeNow(log: PartitionLog): void {
     this.flusher.writeDirty();
+    log.integrity?.saveEarly();
+  }
+
+  /** See `LogFlusher.isIdle`. */
+  isIdle(log: PartitionLog): boolean {
+    return this.flusher.isIdle(log);
   }
 
   /** Returns the ID of the directory that contains the log. */

@@ -13,6 +13,11 @@ export interface ModuleList {
   readonly entry: string;
   /** The entry points that are already loaded by then. */
   readonly after: readonly string[];
+  /**
+   * An import blocks the event loop, so a running node loads a long list in parts. This many parts are split off, and
+   * the entry's `LazyModule` must depend on them in order.
+   */
+  readonly parts?: number;
 }
 
 const PROGRAM = "cli/program.ts";
@@ -23,7 +28,7 @@ export const MODULE_LISTS: readonly ModuleList[] = [
   { entry: PROGRAM, after: [] },
   { entry: START, after: [PROGRAM] },
   { entry: NODE, after: [PROGRAM, START] },
-  { entry: "coordinator/group/shard_module.ts", after: [PROGRAM, START, NODE] },
+  { entry: "coordinator/group/shard_module.ts", after: [PROGRAM, START, NODE], parts: 3 },
 ];
 
 const NOTICE =
@@ -31,6 +36,13 @@ const NOTICE =
 
 export function listPath({ entry }: ModuleList): string {
   return `${posix.dirname(entry)}/generated/${posix.basename(entry, ".ts")}_imports.js`;
+}
+
+export function partPaths(list: ModuleList): string[] {
+  return Array.from(
+    { length: list.parts ?? 0 },
+    (_, i) => listPath(list).replace(/(?=_imports\.js$)/, `_${i + 1}`),
+  );
 }
 
 /** Returns the modules that belong in a list, sorted by path. */
@@ -42,13 +54,26 @@ export function modulesOf({ entry, after }: ModuleList): string[] {
     .sort();
 }
 
+/** A module loads more modules than any of its dependencies, unless they form a cycle. */
+function dependenciesFirst(modules: readonly string[]): string[] {
+  return modules.map((path) => ({ path, count: loadedBy(path).size }))
+    .sort((a, b) => a.count - b.count).map(({ path }) => path);
+}
+
+function writeList(file: string, modules: readonly string[]): void {
+  const directory = posix.dirname(file);
+  const lines = modules.toSorted()
+    .map((path) => path.startsWith("node:") ? path : posix.relative(directory, path))
+    .map((specifier) => `import "${specifier}";`);
+  Deno.mkdirSync(directory, { recursive: true });
+  Deno.writeTextFileSync(file, [NOTICE, ...lines, ""].join("\n"));
+}
+
 if (import.meta.main) {
   for (const list of MODULE_LISTS) {
-    const directory = posix.dirname(listPath(list));
-    const lines = modulesOf(list)
-      .map((path) => path.startsWith("node:") ? path : posix.relative(directory, path))
-      .map((specifier) => `import "${specifier}";`);
-    Deno.mkdirSync(directory, { recursive: true });
-    Deno.writeTextFileSync(listPath(list), [NOTICE, ...lines, ""].join("\n"));
+    const files = [...partPaths(list), listPath(list)];
+    const modules = files.length > 1 ? dependenciesFirst(modulesOf(list)) : modulesOf(list);
+    const size = Math.ceil(modules.length / files.length);
+    files.forEach((file, i) => writeList(file, modules.slice(i * size, (i + 1) * size)));
   }
 }

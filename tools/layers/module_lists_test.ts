@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { parseSourceFile } from "./import_graph.ts";
 import { loadedBy } from "./loaded_modules.ts";
-import { listPath, MODULE_LISTS, modulesOf } from "./module_lists.ts";
+import { listPath, MODULE_LISTS, modulesOf, partPaths } from "./module_lists.ts";
 
 /** An unlisted module only loads a little more slowly, so not every new file needs a new list. */
 const UNLISTED_MODULES_MAX = 20;
@@ -16,7 +16,8 @@ function importsOf(path: string): string[] {
 Deno.test("module lists: each is imported first, loads nothing extra, and lacks few modules", () => {
   for (const list of MODULE_LISTS) {
     assertEquals(importsOf(list.entry)[0], listPath(list));
-    const [listed, loaded] = [importsOf(listPath(list)), loadedBy(list.entry)];
+    const listed = [...partPaths(list), listPath(list)].flatMap(importsOf);
+    const loaded = loadedBy(list.entry);
     assertEquals(listed.filter((path) => !loaded.has(path)), [], REMEDY);
     const unlisted = modulesOf(list).filter((path) => !listed.includes(path));
     assert(unlisted.length <= UNLISTED_MODULES_MAX, `${REMEDY} to add ${unlisted.join(", ")}`);
