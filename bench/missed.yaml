@@ -21,7 +21,9 @@ Producer p99 while a consumer reads a slow disk: >-
   waits for one of them, about 2 ms. Kafka serves the two connections on different threads.
 Maximum latency during 1,000 TLS handshakes: >-
   Handshakes run on the event loop ([ADR 28](../docs/adr/0028-tls-on-the-event-loop.md)), and their clients' messages
-  arrive together.
+  arrive together. The measured commit predates the scheduler that paces them.
+TLS handshakes: The measured commit ran all pending handshakes in one event loop iteration.
+"Slow disk: reads": A produce request waits for a fetch on the same thread; see [the targets](TARGETS.md).
 Idle memory: >-
   The cluster, security and HTTP code is loaded at startup. The runtime alone uses 34 MiB.
 Startup after kill -9, 2,000 partitions: >-
