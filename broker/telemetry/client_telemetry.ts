@@ -2,9 +2,8 @@
  * Client telemetry (KIP-714): serves subscriptions, enforces push intervals, and retains a few
  * metrics per client. Kafka's `ClientMetricsManager` passes the metrics to a plugin instead.
  */
-import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid, ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -19,12 +18,7 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import type { Client } from "../network/client.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
-import type { ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
-
-/** Matching clients needs the regular expression library. */
-export const subscriptionsModule = new LazyModule(() => import("./subscriptions.ts"));
-
-const CONFIG_PREFIX = `${ConfigResourceType.CLIENT_METRICS}/`;
+import { type ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
 
 interface TrackedMetric {
   /** Matches the end of the metric name, after `org.apache.kafka.`. */
@@ -106,35 +100,23 @@ export class ClientTelemetry {
   /** Ordered from least to most recently active. */
   private readonly instances = new Map<string, ClientInstance>();
   private configs: MetadataImage["configs"] | null = null;
-  private subscriptionConfigs: ReadonlyMap<string, string>[] = [];
-  private cached: TelemetrySubscriptions | null = null;
+  private cached = TelemetrySubscriptions.NONE;
 
   constructor(private readonly options: ClientTelemetryOptions) {}
 
-  /** Finds the subscriptions again after any config change. */
-  private refresh(): void {
-    const { configs } = this.options.image();
-    if (configs === this.configs) return;
-    this.configs = configs;
-    this.cached = null;
-    this.subscriptionConfigs = [];
-    for (const [key, values] of configs) {
-      if (key.startsWith(CONFIG_PREFIX)) this.subscriptionConfigs.push(values);
-    }
-  }
-
-  /** Throws unless `subscriptionsModule` is loaded. */
+  /** The current subscriptions, reloaded after any config change. */
   private get subscriptions(): TelemetrySubscriptions {
-    this.refresh();
-    return this.cached ??= subscriptionsModule.get().TelemetrySubscriptions.of(
-      this.subscriptionConfigs,
-    );
+    const image = this.options.image();
+    if (image.configs !== this.configs) {
+      this.configs = image.configs;
+      this.cached = TelemetrySubscriptions.of(image);
+    }
+    return this.cached;
   }
 
   /** Whether any subscription exists. If not, the telemetry APIs are not advertised. */
   get hasSubscriptions(): boolean {
-    this.refresh();
-    return this.subscriptionConfigs.length > 0;
+    return !this.subscriptions.isEmpty;
   }
 
   private getOrCreateInstance(id: string, clientId: string | null, client: Client): ClientInstance {

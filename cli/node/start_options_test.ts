@@ -1,7 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { readArguments } from "../../lib/text/args.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
-import { collectConfig } from "../config/file_source.ts";
 import { START_OPTIONS, startConfig } from "./start_options.ts";
 
 const KEY = "takhin.connect.protected.paths";
@@ -18,10 +17,7 @@ Deno.test("startConfig() protects the files that it reads if connectors can reac
     ${KEY}=/listed`,
   );
   const pathsWith = (...options: string[]) =>
-    startConfig(
-      readArguments(["-c", root.join("node.properties"), ...options], START_OPTIONS),
-      collectConfig,
-    )
+    startConfig(readArguments(["-c", root.join("node.properties"), ...options], START_OPTIONS))
       .get(KEY)?.value.split(",");
   assertEquals(pathsWith(), ["/listed"]);
   assertEquals(

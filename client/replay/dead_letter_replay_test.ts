@@ -1,3 +1,4 @@
+import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { kafkaJs } from "../../tests/support/kafkajs.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
@@ -25,7 +26,7 @@ Deno.test("DeadLetterReplay: with stopsIfBlocked, the position does not pass the
     dryRun: true,
     matches: () => true,
     stopsIfBlocked: true,
-    scheduler: serviceHost.scheduler,
+    yielder: new EventLoopYielder(serviceHost),
   });
   await replay.run();
   assertEquals([replay.position.get(0), replay.blockedPartitions], [0, [0]]);

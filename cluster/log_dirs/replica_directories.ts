@@ -3,7 +3,6 @@
  * replicas, moves between directories, and keeping the controller's view current.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
@@ -34,7 +33,8 @@ export interface ReplicaDirectoriesOptions extends DirectoryReportsOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly logs: LogManager;
-  readonly scheduler: Scheduler;
+  /** Runs a function after pending socket events. */
+  readonly defer: (run: () => void) => void;
 }
 
 export class ReplicaDirectories {

@@ -54,9 +54,9 @@ export class TopicImporter {
   }
 
   private async read(): Promise<SourceMetadata> {
-    const { io, scheduler, image } = this.options;
+    const { io, pacer, image } = this.options;
     const lineage = await readSourceLineage(io, image());
-    const checkpoint = await readLatestCheckpoint(io, KEYLESS, scheduler);
+    const checkpoint = await readLatestCheckpoint(io, KEYLESS, pacer);
     if (checkpoint === null || incarnationOf(checkpoint.image)?.lineage !== lineage) {
       throw new StoreError(
         "missing",

@@ -2,8 +2,7 @@
  * A queue of new replicas whose logs have not been created yet. Each log needs several files and an
  * fsync, so creating a thousand in one go would block the event loop.
  */
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import type { Steps } from "../../lib/async/steps.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 
 export class NewReplicas {
   private readonly queue = new Set<{ readonly topic: string; readonly index: number }>();
@@ -32,10 +31,10 @@ export class NewReplicas {
   }
 
   /** Creates the queued logs incrementally, starting now. */
-  createInSteps(scheduler: Scheduler): void {
+  createInSteps(pacer: Pacer): void {
     if (this.isWorking) return;
     this.isWorking = true;
-    this.work = scheduler.run(this.createAll());
+    this.work = pacer.run(this.createAll());
   }
 
   /** Resolves once all queued logs are created. Undefined if none are queued. */

@@ -2,8 +2,7 @@
  * A queue of the logs of removed replicas. Deleting a log closes its files and renames its
  * directory, so deleting a thousand in one go would block the event loop.
  */
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
 
 export class PendingLogDeletions {
@@ -32,10 +31,10 @@ export class PendingLogDeletions {
     this.isWorking = false;
   }
 
-  deleteInSteps(scheduler: Scheduler): void {
+  deleteInSteps(pacer: Pacer): void {
     if (this.isWorking) return;
     this.isWorking = true;
-    scheduler.run(this.deleteEach());
+    pacer.run(this.deleteEach());
   }
 
   deleteAll(): void {

@@ -36,11 +36,10 @@ export class StartupLogs {
 
   /** Throws `JobAbortedError` if recovery was stopped. */
   async recover(): Promise<void> {
-    const { current, future, verified } = this.partitionDirs;
-    const logs = [...current.values(), ...future.values()].map((partitionDir) => ({
-      ...this.toLogToOpen(partitionDir),
-      isTopicIdVerified: verified.has(partitionDir),
-    }));
+    const { current, future } = this.partitionDirs;
+    const logs = [...current.values(), ...future.values()].map((partitionDir) =>
+      this.toLogToOpen(partitionDir)
+    );
     this.outcomes = await this.options.logs.recover(logs);
   }
 

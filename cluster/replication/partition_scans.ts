@@ -1,6 +1,5 @@
 /** Runs an action on all partitions of a node incrementally, yielding to the event loop. */
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import type { Steps } from "../../lib/async/steps.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import type { Partition } from "../replicas/partition.ts";
 
 type Action = (partition: Partition) => void;
@@ -11,7 +10,7 @@ export class PartitionScans {
   private isStopped = false;
 
   constructor(
-    private readonly scheduler: Scheduler,
+    private readonly pacer: Pacer,
     private readonly partitions: () => Iterable<Partition>,
   ) {}
 
@@ -21,7 +20,7 @@ export class PartitionScans {
    */
   run(name: string, action: Action): void {
     if (this.running.has(name)) this.running.set(name, action);
-    else void this.scheduler.run(this.scan(name, action));
+    else void this.pacer.run(this.scan(name, action));
   }
 
   private *scan(name: string, first: Action): Steps<void> {

@@ -2,8 +2,7 @@
  * Loads a shard by replaying its log from the start, in chunks, yielding to the event loop between
  * them.
  */
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import {
@@ -51,11 +50,11 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
  */
 export function loadShard<T>(
   options: LoadOptions<T>,
-  scheduler: Pick<Scheduler, "run">,
+  pacer: Pick<Pacer, "run">,
 ): number | null | Promise<number | null> {
   const replay = new LogReplay(options);
   const resume = (offset: number, loaded?: Uint8Array): number | null | Promise<number | null> => {
-    const outcome = scheduler.run(replayCached(options, replay, offset, loaded));
+    const outcome = pacer.run(replayCached(options, replay, offset, loaded));
     return outcome instanceof Promise ? outcome.then(proceed) : proceed(outcome);
   };
   const proceed = (outcome: number | null | PendingRead) => {

@@ -7,8 +7,6 @@ export interface Timer {
 }
 
 export interface Clock {
-  /** Set if this clock only corrects the Unix time of another, whose timers it uses. */
-  readonly system?: Clock;
   /** Unix time in milliseconds. */
   now(): number;
   /** See `expiryTime`. */
@@ -49,8 +47,7 @@ export function inNextIteration(run: () => void): void {
 
 /**
  * Calls `run` after the runtime has polled its sockets, so that pending input is handled first. It
- * takes one to two milliseconds. If the event loop stays busy for that long, the timer can fire
- * without a poll; `Scheduler` accounts for that.
+ * relies on timers firing only after a poll, and takes one to two milliseconds.
  */
 export function afterIoPoll(clock: Clock, run: () => void): void {
   clock.schedule(0, run);

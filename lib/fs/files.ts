@@ -16,6 +16,7 @@ import {
   linkSync,
   openSync,
   read,
+  readdirSync,
   readFileSync,
   readSync,
   renameSync,
@@ -503,10 +504,9 @@ export const systemFiles: FileSystem = {
       file.close();
     }
   },
-  // Node's `readdirSync` takes twice as long.
   list: (directory) =>
-    Array.from(Deno.readDirSync(directory), ({ name, isDirectory }) => ({ name, isDirectory }))
-      .sort((a, b) => a.name < b.name ? -1 : 1),
+    readdirSync(directory, { withFileTypes: true })
+      .map((entry) => ({ name: String(entry.name), isDirectory: entry.isDirectory() })),
   createDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
   syncDirectory(path) {
     const directory = openDirectory(path);

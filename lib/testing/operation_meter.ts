@@ -2,8 +2,7 @@
  * Measures work without a clock, by counting the elements that arrays, maps and sets process. While a meter
  * exists it replaces their methods in this isolate, so only one test may use it at a time.
  */
-import { Scheduler } from "../async/scheduler.ts";
-import type { Steps } from "../../lib/async/steps.ts";
+import { Pacer, type Steps } from "../../lib/async/pacer.ts";
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -74,7 +73,7 @@ export class OperationMeter implements Disposable {
     this.count(Map.prototype, "get", () => LOOKUP_COST);
     this.count(Map.prototype, "has", () => LOOKUP_COST);
     this.count(Set.prototype, "has", () => LOOKUP_COST);
-    this.observeSchedulers();
+    this.observePacers();
   }
 
   /** Counts the operations of this isolate until `work` resolves. */
@@ -94,7 +93,7 @@ export class OperationMeter implements Disposable {
     this.stepStart = this.total;
   }
 
-  private observeSchedulers(): void {
+  private observePacers(): void {
     const endStep = () => this.endStep();
     function* observed(steps: Steps<unknown>): Steps<unknown> {
       for (;;) {
@@ -105,15 +104,15 @@ export class OperationMeter implements Disposable {
       }
     }
     for (const name of ["run", "runLater"]) {
-      this.replace(Scheduler.prototype, name, (original) =>
-        function (steps, ...rest) {
-          return original.call(this, observed(steps as Steps<unknown>), ...rest);
+      this.replace(Pacer.prototype, name, (original) =>
+        function (steps, measure) {
+          return original.call(this, observed(steps as Steps<unknown>), measure);
         });
     }
-    this.replace(Scheduler.prototype, "yield", (original) =>
-      function (priority) {
+    this.replace(Pacer.prototype, "yield", (original) =>
+      function () {
         endStep();
-        return original.call(this, priority);
+        return original.call(this);
       });
   }
 

@@ -4,8 +4,7 @@
  * repair needs no other node and the leader stays in office.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { pruneQuarantine } from "../log/quarantine.ts";
@@ -31,7 +30,7 @@ export interface RepairSource {
   snapshotValues(): Iterable<Uint8Array> | null;
   /** Repairs files outside the metadata log, and returns their paths. */
   repairOtherFiles?(signal: AbortSignal): Promise<readonly string[]>;
-  readonly scheduler?: Scheduler;
+  readonly pacer?: Pacer;
 }
 
 export interface ScrubberOptions {
@@ -155,9 +154,7 @@ export class MetadataScrubber {
     const writer = raftLog.createRepairSnapshot(endOffset, history.before(endOffset));
     try {
       const steps = this.writeValues(writer, values);
-      await (source.scheduler === undefined
-        ? runToCompletion(steps)
-        : source.scheduler.run(steps, "background"));
+      await (source.pacer === undefined ? runToCompletion(steps) : source.pacer.run(steps));
       if (!isCurrent()) return;
       await writer.freeze();
     } finally {

@@ -9,8 +9,7 @@ import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfResources } from "../../lib/fs/files.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";
-import type { Scheduler } from "../../lib/async/scheduler.ts";
-import type { Steps } from "../../lib/async/steps.ts";
+import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import {
@@ -26,7 +25,7 @@ export type Offsets = Map<string, number>;
 export interface CheckpointFileOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
+  readonly pacer: Pacer;
   readonly path: string;
   /** The file's offsets at startup. */
   readonly loaded: Offsets;
@@ -136,11 +135,11 @@ export class CheckpointFile {
   }
 
   private async writeWithRetries(): Promise<void> {
-    const { clock, scheduler, onFailure } = this.options;
+    const { clock, pacer, onFailure } = this.options;
     try {
       for (;;) {
         this.requireWritable();
-        const prepared = scheduler.run(this.prepare());
+        const prepared = pacer.run(this.prepare());
         const content = prepared instanceof Promise ? await prepared : prepared;
         this.requireWritable();
         try {

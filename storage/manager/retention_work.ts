@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { schedulerOf, SLICE_MS } from "../../lib/async/scheduler.ts";
+import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { ExpiredSegments, RetentionReason } from "../log/retention.ts";
 import { type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
@@ -26,20 +26,20 @@ export class RetentionWork {
   enforce(logs: Iterable<PartitionLog>): void {
     if (this.isPassRunning) return;
     this.isPassRunning = true;
-    this.pass(logs[Symbol.iterator](), this.clock.monotonic() + SLICE_MS.background);
+    this.pass(logs[Symbol.iterator]());
   }
 
-  private pass(logs: Iterator<PartitionLog>, deadlineMs: number): void {
-    for (let i = 0; i < LOGS_PER_ITERATION; i++) {
+  private pass(logs: Iterator<PartitionLog>): void {
+    const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
+    for (let i = 0; i < LOGS_PER_ITERATION && this.clock.monotonic() < deadlineMs; i++) {
       const next = logs.next();
       if (next.done) {
         this.isPassRunning = false;
         return;
       }
       this.enforceOn(next.value);
-      if (this.clock.monotonic() >= deadlineMs) break;
     }
-    schedulerOf(this.clock).post("background", (untilMs) => this.pass(logs, untilMs));
+    this.clock.schedule(0, () => this.pass(logs));
   }
 
   /** Deletes a log's expired segments. The log reports its own disk failures. */
@@ -47,12 +47,13 @@ export class RetentionWork {
     if (!this.inProgress.has(log) && !this.loading.has(log)) this.step(log, new Map());
   }
 
-  /** One job serves all logs. */
+  /** One timer serves all logs, so that their deletions do not add up in one event loop iteration. */
   private resumeSoon(): void {
     if (this.isResumeScheduled) return;
     this.isResumeScheduled = true;
-    schedulerOf(this.clock).post("background", (deadlineMs) => {
+    this.clock.schedule(0, () => {
       this.isResumeScheduled = false;
+      const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
       for (const [log, deleted] of this.inProgress.entries().take(LOGS_PER_ITERATION)) {
         this.step(log, deleted);
         if (this.clock.monotonic() >= deadlineMs) break;

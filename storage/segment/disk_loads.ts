@@ -1,7 +1,6 @@
 /** Limits the reads that wait for a disk on other threads (ADR 2). */
 import type { Clock } from "../../lib/async/clock.ts";
-import { schedulerOf } from "../../lib/async/scheduler.ts";
-import { Semaphore } from "../../lib/async/semaphore.ts";
+import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { joinPath, parentPath } from "../../lib/fs/files.ts";
 
 /**
@@ -15,9 +14,9 @@ export type DiskClient = object | undefined;
 
 /** The reads of one log directory. */
 export interface DirectoryLoads {
-  readonly limit: Semaphore;
+  readonly limit: ConcurrencyLimit;
   /** Bulk reads pass this limit first, so only a few of them are ever ahead of another read. */
-  readonly bulkLimit: Semaphore;
+  readonly bulkLimit: ConcurrencyLimit;
   /** The number of bulk reads that are queued or running, for each client that has any. */
   readonly bulkCounts: Map<DiskClient, number>;
   /** The number of reads that are queued or running. */
@@ -74,7 +73,7 @@ export class DiskLoads {
     let directory = this.directories.get(key);
     if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
-      const newLimit = () => new Semaphore(loadsMax, schedulerOf(this.clock));
+      const newLimit = () => new ConcurrencyLimit(loadsMax, this.clock);
       directory = {
         limit: newLimit(),
         bulkLimit: newLimit(),

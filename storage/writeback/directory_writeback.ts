@@ -7,8 +7,7 @@
  * rounds. Above either, bulk writers wait in FIFO order after each write.
  */
 import { type Clock, sleep, type Timer } from "../../lib/async/clock.ts";
-import { schedulerOf } from "../../lib/async/scheduler.ts";
-import { Semaphore } from "../../lib/async/semaphore.ts";
+import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { BacklogLimit, ROUND_BYTES_MIN } from "./backlog_limit.ts";
 import {
@@ -75,7 +74,7 @@ interface Write {
 export class DirectoryWriteback {
   private readonly dirty = new DirtyRanges<WritebackFile>();
   private readonly backlog: BacklogLimit;
-  private readonly calls: Semaphore;
+  private readonly calls: ConcurrencyLimit;
   private readonly waiters = new Set<Waiter>();
   private readonly pendingSyncs = new Set<PendingSync>();
   private memoryBytesMax = MEMORY_BYTES_MIN;
@@ -88,7 +87,7 @@ export class DirectoryWriteback {
 
   constructor(private readonly options: DirectoryWritebackOptions) {
     this.backlog = new BacklogLimit(options.backlogMs);
-    this.calls = new Semaphore(options.callsMax, schedulerOf(options.clock));
+    this.calls = new ConcurrencyLimit(options.callsMax, options.clock);
   }
 
   get dirtyBytes(): number {

@@ -126,7 +126,7 @@ export class RecordReader {
       if (slice !== null) log.requireCached(slice);
     };
     try {
-      await environment.diskLoadsOf(log).run(async () => {
+      await environment.diskLoadsOf(log).whenFree(async () => {
         if (this.isWanted()) await read.resume(miss, preload);
       });
     } catch (error) {

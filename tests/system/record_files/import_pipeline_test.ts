@@ -53,7 +53,7 @@ class Fixture implements AsyncDisposable {
       read: (chunks) => readRecordFile(chunks, { format: "json" }),
       openSchemas: null,
       clock: systemClock,
-      scheduler: { yieldIfDue: () => undefined },
+      yielder: { yieldIfDue: () => undefined },
       ...options,
     });
   }
