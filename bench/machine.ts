@@ -10,7 +10,14 @@ const GIB = 1024 ** 3;
  * Changes to the report files do not affect measurements, so they do not mark the commit as
  * modified.
  */
-const REPORT_PATHSPECS = ["RESULTS.md", "TARGETS.md", "results.json", "plots", "missed.yaml"].map((
+const REPORT_PATHSPECS = [
+  "RESULTS.md",
+  "TARGETS.md",
+  "EXTRAS.md",
+  "results.json",
+  "plots",
+  "missed.yaml",
+].map((
   name,
 ) => `:(exclude)bench/${name}`);
 

@@ -12,6 +12,7 @@ import { PARTS } from "./parts.ts";
 import { UnsupportedError } from "./programs.ts";
 import {
   EMPTY_REPORT,
+  forFullRun,
   readReport,
   withEnvironment,
   withMissing,
@@ -165,9 +166,15 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
   const kafka = await kafkaFrom(args);
   const run = await describeRun(args, planned);
   const writes = args.has("write");
-  let report = planned.full || !writes ? EMPTY_REPORT : await readReport();
+  let report = writes ? await readReport() : EMPTY_REPORT;
   let environment: Run["environment"];
-  if (writes) [report, environment] = withEnvironment(report, await describeMachine(kafka.version));
+  if (writes) {
+    const machine = await describeMachine(kafka.version);
+    [report, environment] = withEnvironment(
+      planned.full ? forFullRun(report, machine) : report,
+      machine,
+    );
+  }
   await using runner = await Runner.create(planned, kafka);
   const outcomes: string[][] = [];
   const runStartMs = performance.now();
@@ -178,7 +185,10 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
     try {
       const section = await runner.run(name);
       print(section);
-      const measured = { ...section, run: { ...run, seconds: secondsSince(startMs), environment } };
+      const measured = {
+        ...section,
+        run: { ...run, seconds: secondsSince(startMs), environment, extra: PARTS[name].extra },
+      };
       report = withSection(report, name, measured, PART_NAMES);
     } catch (error) {
       const isSkipped = error instanceof UnsupportedError;

@@ -11,6 +11,7 @@ import { schemas } from "./http/schemas.ts";
 import { microResults } from "./micro.ts";
 import { mirror } from "./mirror/mirror.ts";
 import { overloadResults } from "./overload/overload.ts";
+import { wideRequests } from "./overload/wide_requests.ts";
 import { cluster } from "./parts/cluster.ts";
 import { codecs } from "./parts/codecs.ts";
 import { connections } from "./parts/connections.ts";
@@ -18,6 +19,7 @@ import { consume } from "./parts/consume.ts";
 import { groups } from "./parts/groups.ts";
 import { handshakes } from "./parts/handshakes.ts";
 import { latency } from "./parts/latency.ts";
+import { limit } from "./parts/limit.ts";
 import { memory } from "./parts/memory.ts";
 import type { Part } from "./parts/part.ts";
 import { produce } from "./parts/produce.ts";
@@ -92,6 +94,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   latency: shared("end-to-end latency at fixed rates", latency, "essential"),
   unbatched: shared("single-record requests on 50 connections", unbatched, "essential"),
   service: shared("small batches on 200 partitions; CPU per record", service, "comparesCheckouts"),
+  limit: shared("CPU per request, next to a minimal server", limit, "comparesCheckouts"),
   throughput: shared("by batch size and connection count", throughput),
   transactions: shared("a transactional producer", transactions),
   codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),
@@ -112,19 +115,25 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   responsiveness: part("client latency during long-running operations", responsiveness),
   connections: part("memory of 5,000 idle connections", connections),
   groups: part("1,000 consumer groups that only send heartbeats", groups),
-  share: part("Java share consumers; CPU", shareThroughput),
-  isolation: part("producer latency during heavy HTTP requests", isolation, "comparesCheckouts"),
+  share: part("Java share consumers; CPU", shareThroughput, "extra"),
+  isolation: part(
+    "producer latency during heavy HTTP requests",
+    isolation,
+    "extra",
+    "comparesCheckouts",
+  ),
   schemas: part("the schema registry and the REST proxy", schemas),
-  console: part("metrics and pages with 5,000 topics", consolePart),
-  soak: part("memory growth and latency drift at half load", soak),
+  console: part("metrics and pages with 5,000 topics", consolePart, "extra"),
+  soak: part("memory growth and latency drift at half load", soak, "extra"),
   scrub: part("produce throughput and latency with and without scrubbing", scrub, "extra"),
-  micro: standalone("microbenchmarks", microResults),
+  micro: standalone("microbenchmarks", microResults, "extra"),
   scale: standalone(
     "three nodes with 10,000 partitions: latency, failover, restarts",
     (_rounds, directory, { partitions }) => scaleResults(directory, partitions),
     "extra",
   ),
   "share-scale": part("1,000 share consumers; 10,000 share-partitions", shareScale, "extra"),
+  "wide-requests": part("requests that each cover 10,000 partitions", wideRequests, "extra"),
   overload: standalone(
     "how long a producer waits while other clients overload a secured node",
     (_rounds, directory, { only }) => overloadResults(directory, only),

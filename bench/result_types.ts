@@ -45,6 +45,8 @@ export interface Run {
   readonly rounds: number;
   readonly date?: string;
   readonly seconds?: number;
+  /** Set if the part is not in a full run. */
+  readonly extra?: true;
   /** The rows that differ from the report's environment. */
   readonly environment?: Environment;
 }

@@ -1,4 +1,5 @@
 /** The entry point of the command-line interface. It loads only the command that it runs. */
+import "./generated/program_imports.js";
 import { COMMAND_TABLE } from "./command_table.ts";
 import { runProgram } from "./run_program.ts";
 

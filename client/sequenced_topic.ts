@@ -10,7 +10,8 @@ import { EARLIEST, LATEST, listOffset } from "./consumer/reader.ts";
 import { RECHECK_MS } from "./stall_watch.ts";
 import { type Clock, every, sleep } from "../lib/async/clock.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
@@ -70,7 +71,7 @@ export interface SequencedTopicOptions {
    */
   readonly connect: () => ClusterClient;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   readonly reader: SequencedReader;
   /** For creating the topic on the first write. */
@@ -349,7 +350,7 @@ export class SequencedTopic {
       // The topic may have been recreated while the fetch was in flight.
       if (topicId !== this.topicId) return;
       this.logStartOffset = batches.logStartOffset;
-      await this.options.pacer.run(this.apply(batches.bytes));
+      await this.options.scheduler.run(this.apply(batches.bytes));
     }
   }
 

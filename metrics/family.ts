@@ -1,5 +1,5 @@
 /** A metric family at scrape time, such as one series per topic. */
-import type { Steps } from "../lib/async/pacer.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import type { MetricsText } from "./metrics_text.ts";
 
 export type MetricType = "counter" | "gauge" | "summary" | "histogram";

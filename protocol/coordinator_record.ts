@@ -34,6 +34,8 @@ export type RecordOf<T extends RecordTable> = {
     readonly value: Decoded<T[K]["value"]> | null;
     /** The version in which the value is or was encoded; 0 for a tombstone. */
     readonly valueVersion: number;
+    /** Set if the record was encoded in advance. */
+    readonly encoded?: EncodedRecord;
   };
 }[keyof T & string];
 
@@ -101,6 +103,7 @@ export class CoordinatorRecords<T extends RecordTable> {
   }
 
   encode(record: RecordOf<T>): EncodedRecord {
+    if (record.encoded !== undefined) return record.encoded;
     const { type, key, value } = this.byName.get(record.type)!;
     return {
       key: this.framed(type, key, 0, record.key),

@@ -12,10 +12,10 @@ import { remoteStoreOf } from "../config/remote_store.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import { GROUP_METADATA_TOPIC } from "../config/internal_topics.ts";
 import { membershipOf } from "../config/membership.ts";
-import { afterIoPoll, inNextIteration } from "../lib/async/clock.ts";
+import { inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
-import { Pacer } from "../lib/async/pacer.ts";
+import { type Scheduler, schedulerOf } from "../lib/async/scheduler.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
@@ -64,7 +64,7 @@ export type { BrokerListener };
 
 export class Broker {
   /** Makes long tasks yield to the event loop, so that clients are still served. */
-  private readonly pacer: Pacer;
+  private readonly scheduler: Scheduler;
   /** The clock of the logs and the coordinators, which delete data by age. */
   private readonly dataClock: CorroboratedClock;
   private clockMonitor: ClockMonitor | null = null;
@@ -106,7 +106,9 @@ export class Broker {
   ) {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
-    this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
+    this.scheduler = schedulerOf(clock);
+    // The scheduler outlives an embedded broker, and an earlier test's fake timers may have discarded its timer.
+    this.scheduler.renewTimer();
     this.dataClock = new CorroboratedClock(clock);
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
@@ -191,7 +193,7 @@ export class Broker {
       config: this.config,
       directories: this.directories,
       environment: { ...this.environment, files: this.disks.files },
-      pacer: this.pacer,
+      scheduler: this.scheduler,
       logs: this.logs,
       controllers: this.peers.controllers,
       onLost: (error) => this.fail(metadataDirectoryError(this.directories, error)),
@@ -218,7 +220,7 @@ export class Broker {
       disks: this.disks,
       directories: this.directories,
       environment: this.environment,
-      pacer: this.pacer,
+      scheduler: this.scheduler,
       logs: this.logs,
       metadata: this.metadata,
       control: this.control,
@@ -237,8 +239,7 @@ export class Broker {
       logs: this.logs,
       clock,
       logger: areas.of("storage"),
-      pacer: this.pacer,
-      defer: (run) => afterIoPoll(clock, run),
+      scheduler: this.scheduler,
       assign: (assignments) => lifecycle.assign(assignments),
       brokerEpoch: () => lifecycle.brokerEpoch,
       isInSession: () => lifecycle.isInSession,
@@ -254,7 +255,7 @@ export class Broker {
       nodeId: this.nodeId,
       config: this.config,
       environment: { ...this.environment, clock: this.dataClock },
-      pacer: this.pacer,
+      scheduler: this.scheduler,
       logs: this.logs,
       replicas: this.replicas,
       image: () => this.metadata.loader.image,
@@ -270,7 +271,7 @@ export class Broker {
       clusterId: this.clusterId,
       config: this.config,
       environment: this.environment,
-      pacer: this.pacer,
+      scheduler: this.scheduler,
       logs: this.logs,
       cipher: this.encryption.cipher,
       replicas: this.replicas,
@@ -424,14 +425,14 @@ export class Broker {
   }
 
   private async openTiering(location: StoreLocation): Promise<void> {
-    const { nodeId, clusterId, config, environment, pacer, logs } = this;
+    const { nodeId, clusterId, config, environment, scheduler, logs } = this;
     const { createTiering } = await import("./node_tiering.ts");
     this.replicas.tiering = this.tiering = createTiering({
       nodeId,
       clusterId,
       config,
       environment,
-      pacer,
+      scheduler,
       logs,
       location,
       wasCleanShutdown: logs.directories.every(({ state }) => state.clean),

@@ -17,6 +17,7 @@ import {
   type IgnoredKey,
   type NodeConfig,
 } from "../broker/configs/node_config.ts";
+import { http2Module } from "./http/node_http.ts";
 import { isLoopback } from "./http/request_origin.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { metadataDirectoryError } from "./node_failure.ts";
@@ -120,6 +121,7 @@ async function prepareNode(
   // Before authentication, any API may have to be rejected immediately, which needs its handler.
   const usesSasl = checked.specs.some(({ securityProtocol }) => hasSasl(securityProtocol));
   if (usesSasl && !saslModule.isLoaded) await import("./startup/preload.ts");
+  if (checked.config.text("takhin.grpc.address")) await http2Module.load();
   const exposed = checked.specs.filter(({ host }) => !isLoopback(host));
   warnOfCleartextCredentials(checked.config, exposed, environment.logger);
   // The constructor reads and validates the encryption keys.

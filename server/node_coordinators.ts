@@ -11,7 +11,7 @@ import { ShareCoordinator } from "../coordinator/share/state/share_coordinator.t
 import { TransactionCoordinator } from "../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../coordinator/transaction/transaction_markers.ts";
 import { inNextIteration } from "../lib/async/clock.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
@@ -27,7 +27,7 @@ export interface NodeCoordinatorsOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly environment: Environment;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly image: () => MetadataImage;
@@ -49,7 +49,7 @@ export class NodeCoordinators {
   private isStarted = false;
 
   constructor(options: NodeCoordinatorsOptions) {
-    const { nodeId, config, environment, pacer, logs, replicas, image, producerIds, peers } =
+    const { nodeId, config, environment, scheduler, logs, replicas, image, producerIds, peers } =
       options;
     const { clock, random, areas } = environment;
     const logger = areas.of("transaction");
@@ -60,7 +60,7 @@ export class NodeCoordinators {
       clock,
       random,
       logger,
-      pacer,
+      scheduler,
       defer: inNextIteration,
       stateBytesMax: () => coordinatorBytesMax(config, heapLimitBytes),
     };
@@ -79,7 +79,7 @@ export class NodeCoordinators {
       groups: this.groups,
       logs,
       clock,
-      pacer,
+      scheduler,
       timeoutMs: () => config.number("request.timeout.ms"),
     });
     const { brokers } = peers;

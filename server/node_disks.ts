@@ -10,7 +10,7 @@ import { IsrRemoval } from "../cluster/isr_removal.ts";
 import type { Partition } from "../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { IsrRemovals } from "../cluster/replication/isr_removals.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
@@ -36,7 +36,7 @@ export interface NodeDisksOptions {
   readonly disks: Disks;
   readonly directories: OpenDirectories;
   readonly environment: Environment;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
@@ -58,11 +58,11 @@ export class NodeDisks {
   private wantsFence = false;
 
   constructor(private readonly options: NodeDisksOptions) {
-    const { disks, pacer, logs, control, environment: { clock, areas } } = options;
+    const { disks, scheduler, logs, control, environment: { clock, areas } } = options;
     const { nodeId } = options.directories;
     const logger = areas.of("storage");
     const partitions = (): Iterable<Partition> => options.replicas().openPartitions;
-    const shared = { nodeId, clock, logger, pacer, disks, partitions };
+    const shared = { nodeId, clock, logger, scheduler, disks, partitions };
     this.removals = new IsrRemovals({
       ...shared,
       brokerEpoch: () => control.lifecycle.brokerEpoch,
@@ -101,8 +101,8 @@ export class NodeDisks {
 
   /** Call it once the metadata is current, and before any log is opened. */
   discardDeletedTopics(): void | Promise<void> {
-    const { pacer, metadata: { loader } } = this.options;
-    return pacer.run(this.deletedTopics.discard(loader.image, ["partition", "stray"]));
+    const { scheduler, metadata: { loader } } = this.options;
+    return scheduler.run(this.deletedTopics.discard(loader.image, ["partition", "stray"]));
   }
 
   /** Call it once the replicas have started. */
@@ -111,7 +111,7 @@ export class NodeDisks {
   }
 
   private check(): void {
-    const { disks, directories, metadata, pacer } = this.options;
+    const { disks, directories, metadata, scheduler } = this.options;
     const disk = disks.at(directories.metadataLog);
     const isMetadataStuck = disk !== undefined &&
       (disk.watchdog.isTimedOut || disk.space.isMetadataBlocked);
@@ -126,7 +126,7 @@ export class NodeDisks {
     this.updateStaleness(isMetadataStuck);
     this.postponed.check();
     if (!this.deletedTopics.isEmpty) {
-      void pacer.run(this.deletedTopics.discard(metadata.loader.image, ["stray"]));
+      void scheduler.run(this.deletedTopics.discard(metadata.loader.image, ["stray"]));
     }
   }
 

@@ -10,7 +10,7 @@ import { SnapshotGenerator } from "../cluster/metadata/snapshot_generator.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { bootstrapServers, quorumVoters } from "../config/quorum_voters.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import { metadataLogConfigOf } from "../raft/log/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/transport/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
@@ -25,7 +25,7 @@ export interface NodeMetadataOptions {
   readonly config: BrokerConfig;
   readonly directories: OpenDirectories;
   readonly environment: Environment;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   /** Connections to the controller listeners of the voters. */
   readonly controllers: PeerTransport;
@@ -75,13 +75,13 @@ export class NodeMetadata {
   private hasFollowedLog = false;
 
   constructor(options: NodeMetadataOptions) {
-    const { config, directories, environment, pacer, logs, controllers, onLost } = options;
+    const { config, directories, environment, scheduler, logs, controllers, onLost } = options;
     const { files, clock, random, areas } = environment;
     const logger = areas.of("controller");
     const { nodeId, clusterId, metadataDirectoryId, metadataLog, bootstrap } = directories;
     const { logEnvironment } = logs;
     const onFatal = (error: unknown) => options.onFatal(metadataFailure(directories, error));
-    this.loader = new MetadataLoader(pacer);
+    this.loader = new MetadataLoader(scheduler);
     this.raft = new RaftNode({
       nodeId,
       directoryId: metadataDirectoryId,
@@ -99,7 +99,7 @@ export class NodeMetadata {
       logger,
       peers: quorumPeers(config, directories, controllers),
       hasOtherControllers: membershipOf(config, nodeId).hasOtherControllers,
-      repairSource: metadataRepairSource(this.loader, directories, files, pacer),
+      repairSource: metadataRepairSource(this.loader, directories, files, scheduler),
       onFatal,
     });
     const { raft } = this;
@@ -110,7 +110,7 @@ export class NodeMetadata {
       clusterId,
       random,
       logger,
-      pacer,
+      scheduler,
       bootstrap,
       ignoresCase: ignoresCase(files, directories.metadataDirectory, LOCK_FILE),
       onFatal,
@@ -121,7 +121,7 @@ export class NodeMetadata {
       raft,
       clock,
       logger,
-      pacer,
+      scheduler,
       bytesMax: config.number("metadata.log.max.record.bytes.between.snapshots"),
       intervalMs: config.number("metadata.log.max.snapshot.interval.ms"),
     });

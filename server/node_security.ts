@@ -22,10 +22,7 @@ import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../broker/network/
 import { ListenerMechanisms } from "../broker/authentication/listener_mechanisms.ts";
 import { guardsModule } from "../broker/dispatch/api_table.ts";
 import type { ListenerTls } from "../broker/authentication/listener_tls.ts";
-import {
-  AuthenticationGate,
-  type RejectRequest,
-} from "../broker/authentication/authentication_gate.ts";
+import type { RejectRequest } from "../broker/authentication/authentication_gate.ts";
 import { AuthenticationLog } from "../broker/authentication/authentication_log.ts";
 import { NodeUsers } from "../broker/authentication/node_users.ts";
 import { RevokedConnections } from "../broker/authentication/revoked_connections.ts";
@@ -39,9 +36,14 @@ import { AuditLog } from "../broker/audit/audit_log.ts";
 import { DenialLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
-import { AuditTopic } from "./audit/audit_topic.ts";
+import type { AuditTopic } from "./audit/audit_topic.ts";
 
 export const tlsModule = new LazyModule(() => import("../broker/authentication/listener_tls.ts"));
+export const auditTopicModule = new LazyModule(() => import("./audit/audit_topic.ts"));
+/** A node with a SASL listener loads every module before it starts. */
+export const gateModule = new LazyModule(() =>
+  import("../broker/authentication/authentication_gate.ts")
+);
 
 /** How often key and certificate files are checked for changes. */
 const RELOAD_INTERVAL_MS = 60_000;
@@ -109,7 +111,9 @@ export class NodeSecurity {
     });
     const topic = config.string("takhin.audit.topic");
     const onFinish = () => this.authorization.audit.output.flush();
-    this.auditTopic = topic === "" ? null : new AuditTopic({ topic, clock, logger, onFinish });
+    this.auditTopic = topic === ""
+      ? null
+      : new (auditTopicModule.get().AuditTopic)({ topic, clock, logger, onFinish });
     const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
     this.authenticationLog = new AuthenticationLog(audit.output);
     const denialLog = new DenialLog(audit.output, clock);
@@ -134,6 +138,7 @@ export class NodeSecurity {
     specs: readonly ListenerSpec[],
     environment: Environment,
   ): Promise<NodeSecurity> {
+    if (config.string("takhin.audit.topic") !== "") await auditTopicModule.load();
     const security = new NodeSecurity(config, specs, environment);
     if (security.authorization.authorizer !== null) await guardsModule.load();
     for (const spec of specs) {
@@ -249,6 +254,7 @@ export class NodeSecurity {
     const mechanisms = this.mechanisms.of(client.listener);
     if (mechanisms === undefined) return null;
     const { config, authenticationLog, environment: { clock } } = this;
+    const { AuthenticationGate } = gateModule.get();
     const gate = new AuthenticationGate({
       mechanisms,
       requestBytesMax: ListenerConfig.of(config, client.listener).number(

@@ -3,11 +3,10 @@ import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
-import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
@@ -49,7 +48,7 @@ export interface NodeComponents {
   readonly clusterId: string;
   readonly config: BrokerConfig;
   readonly environment: Environment;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly cipher: BatchCipher;
   readonly replicas: ReplicaManager;
@@ -70,7 +69,7 @@ export interface NodeComponents {
 }
 
 export function nodeServices(parts: NodeComponents): NodeServices {
-  const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
+  const { nodeId, clusterId, config, scheduler, logs, replicas, waitingFetches, quotas, counts } =
     parts;
   const { channel: controllerChannel, heartbeatManager, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
@@ -79,7 +78,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
   const logger = areas.of("request");
   const open = () => openSchemaValidator?.(parts.serviceRunner()) ?? null;
   const batchPool = createBatchPool(parts);
-  const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
+  const validatedTopics = new ValidatedTopics({ config, clock, scheduler, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   const services: NodeServices = {
     reports: nodeReports(parts, () => services),
@@ -87,7 +86,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     clusterId,
     config,
     clock,
-    pacer,
+    scheduler,
     logger,
     logAreas: areas,
     get image() {
@@ -122,7 +121,6 @@ export function nodeServices(parts: NodeComponents): NodeServices {
         parts.brokers,
       ),
     producerIds,
-    metadataBursts: new BurstLimiter(clock),
     autoTopics: new AutoTopicCreator({ controllerChannel, config, clock, logger }),
     validatedTopics,
     batchPool,
@@ -162,8 +160,14 @@ function createShareServices(
   batchPool: BatchPool,
   services: () => Services,
 ): Pick<NodeServices, "shareCoordinator" | "sharePersister" | "lazyShareLeader" | "deadLetters"> {
-  const { config, pacer, replicas, cipher, metadata: { loader }, environment: { clock, areas } } =
-    parts;
+  const {
+    config,
+    scheduler,
+    replicas,
+    cipher,
+    metadata: { loader },
+    environment: { clock, areas },
+  } = parts;
   const { shareCoordinator, sharePersister } = parts.coordinators;
   const logger = areas.of("group");
   const produce = deadLetterProducer(parts.serviceHost);
@@ -176,14 +180,14 @@ function createShareServices(
   const lazyShareLeader = new LazyShareLeader({
     config,
     clock,
-    pacer,
+    scheduler,
     logger,
     image: () => loader.image,
     replicas,
     cipher,
     persister: sharePersister,
     deadLetters,
-    newSearch: () => nonblockingSearch({ batchPool, pacer }),
+    newSearch: () => nonblockingSearch({ batchPool, scheduler }),
   });
   loader.onImage((image, changes) => lazyShareLeader.onImage(image, changes));
   return { shareCoordinator, sharePersister, lazyShareLeader, deadLetters };

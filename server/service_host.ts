@@ -12,7 +12,9 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import { javaAddress } from "../lib/net/ip_address.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
+import type { Steps } from "../lib/async/steps.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AclOperation, ResourceType } from "../security/acl.ts";
 import type { ClientPermissions } from "../security/authorizer.ts";
@@ -25,10 +27,10 @@ import type { Services } from "../broker/dispatch/services.ts";
 import { maskSourcesOf } from "../cluster/image/mask_sources.ts";
 import type { MaskSources } from "../config/topic/mask_sources.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
-import { CallerGuard, GuardedConnection } from "./host/caller_guard.ts";
+import type { CallerGuard } from "./host/caller_guard.ts";
 import type { ConnectorAccess } from "./host/connect_guard.ts";
 import { describeFilter, permits } from "./host/describe_filter.ts";
-import { FrameConnection } from "./host/frame_connection.ts";
+import type { FrameConnection } from "./host/frame_connection.ts";
 import { LOCAL_BOOTSTRAP, LOCAL_PORT } from "./host/local_address.ts";
 import type { ReportCollector } from "./host/report_collector.ts";
 import { LocalConnection } from "./host/local_connection.ts";
@@ -41,6 +43,9 @@ import type {
   RetainedCaller,
   ServiceHost,
 } from "../services/host.ts";
+
+/** Loaded for the first caller or child process. */
+export const callersModule = new LazyModule(() => import("./host/callers_module.ts"));
 
 /** The identity of a connection: a caller, or the node itself. */
 type Identity =
@@ -94,8 +99,8 @@ export class NodeServiceHost implements ServiceHost {
     return this.options.services.clock;
   }
 
-  get pacer(): Pacer {
-    return this.options.services.pacer;
+  get scheduler(): Scheduler {
+    return this.options.services.scheduler;
   }
 
   get logger(): LogOutput {
@@ -111,7 +116,7 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   async isolatedLeaders(): Promise<IsolatedLeaders> {
-    return await this.pacer.run(this.findIsolatedLeaders());
+    return await this.scheduler.run(this.findIsolatedLeaders());
   }
 
   private *findIsolatedLeaders(): Steps<IsolatedLeaders> {
@@ -188,10 +193,14 @@ export class NodeServiceHost implements ServiceHost {
     return this.createClient({ clientId });
   }
 
-  /** Returns a connection for a client in a child process. It connects on the first request. */
+  /**
+   * Returns a connection for a client in a child process. It connects on the first request. Throws
+   * unless `callersModule` is loaded.
+   */
   frameConnection(address: Address, identity: Identity): FrameConnection {
     const open = () => this.open(address, identity);
-    return new FrameConnection({ open, guard: this.guardOf(identity), pacer: this.pacer });
+    const { FrameConnection } = callersModule.get();
+    return new FrameConnection({ open, guard: this.guardOf(identity), scheduler: this.scheduler });
   }
 
   share(shared: { close(): void }): void {
@@ -204,17 +213,22 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   private createClient(identity: Identity): ClusterClient {
-    const guard = this.guardOf(identity);
+    let guard: CallerGuard | null = null;
     const open = async (address: Address) => {
+      if ("caller" in identity && !callersModule.isLoaded) await callersModule.load();
+      guard ??= this.guardOf(identity);
       const connection = await this.open(address, identity);
-      return guard === null ? connection : new GuardedConnection(connection, guard);
+      if (guard === null) return connection;
+      const { GuardedConnection } = callersModule.get();
+      return new GuardedConnection(connection, guard);
     };
     return new ClusterClient({ bootstrapServers: LOCAL_BOOTSTRAP, clock: this.clock, open });
   }
 
   private guardOf(identity: Identity): CallerGuard | null {
-    const { services } = this.options;
-    return "caller" in identity ? new CallerGuard({ services, ...identity }) : null;
+    if (!("caller" in identity)) return null;
+    const { CallerGuard } = callersModule.get();
+    return new CallerGuard({ services: this.options.services, ...identity });
   }
 
   private async open(address: Address, identity: Identity): Promise<PeerConnection> {

@@ -10,7 +10,7 @@ import type { TopicImage } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { MaskSources } from "../config/topic/mask_sources.ts";
 import type { Clock } from "../lib/async/clock.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { LogFields, LogOutput } from "../lib/logging/log_output.ts";
 import type { KafkaError } from "../protocol/errors.ts";
 import type { SchemaValidator } from "../protocol/records/schema_validator.ts";
@@ -44,7 +44,7 @@ export interface ServiceHost {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   /** Runs long tasks incrementally, yielding to the event loop. */
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   readonly reports: ClusterReports;
   readonly connect: ConnectHost;

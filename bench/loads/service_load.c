@@ -1,7 +1,8 @@
 /*
  * Idempotent producers send keyed, lz4-compressed JSON records at a fixed total rate, and each
  * consumer tails all partitions of the topic, which must be empty. Prints "measuring" after the
- * warm-up, and "measured N records" once every consumer has received every record.
+ * warm-up, and "measured N records" once every consumer has received every record. That line ends
+ * with the median and p99 time from the produce call to the first consumer, in milliseconds.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -17,6 +18,10 @@
 static const char *brokers, *topic;
 static int partitions;
 static long total;
+/* By record ID: when it was produced, and how many seconds later it was consumed. */
+static double *produced_at, *latencies;
+
+#define ID_PREFIX "{\"order\":"
 
 static double now_seconds(void) {
   struct timespec now;
@@ -51,7 +56,7 @@ static rd_kafka_t *create(rd_kafka_type_t type) {
   return client;
 }
 
-static void *consume(void *unused) {
+static void *consume(void *results) {
   rd_kafka_t *consumer = create(RD_KAFKA_CONSUMER);
   rd_kafka_topic_t *handle = rd_kafka_topic_new(consumer, topic, NULL);
   rd_kafka_queue_t *queue = rd_kafka_queue_new(consumer);
@@ -62,9 +67,11 @@ static void *consume(void *unused) {
     rd_kafka_message_t *message = rd_kafka_consume_queue(queue, TIMEOUT_MS);
     if (message == NULL) fail("timed out while waiting for a record");
     check(message->err);
+    const long id = atol((char *)message->payload + sizeof(ID_PREFIX) - 1);
+    if (results != NULL) ((double *)results)[id] = now_seconds() - produced_at[id];
     rd_kafka_message_destroy(message);
   }
-  return unused;
+  return NULL;
 }
 
 static void produce(rd_kafka_t *producer, long id) {
@@ -72,13 +79,19 @@ static void produce(rd_kafka_t *producer, long id) {
   const int key_bytes = snprintf(key, sizeof(key), "customer-%d", rand() % 100000);
   const int value_bytes = snprintf(
     value, sizeof(value),
-    "{\"order\":%ld,\"customer\":\"%s\",\"status\":\"created\",\"items\":["
+    ID_PREFIX "%ld,\"customer\":\"%s\",\"status\":\"created\",\"items\":["
     "{\"product\":%d,\"quantity\":1,\"currency\":\"EUR\"},"
     "{\"product\":%d,\"quantity\":2,\"currency\":\"EUR\"}]}",
     id, key, rand(), rand());
+  produced_at[id] = now_seconds();
   check(rd_kafka_producev(
     producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
     RD_KAFKA_V_KEY(key, key_bytes), RD_KAFKA_V_VALUE(value, value_bytes), RD_KAFKA_V_END));
+}
+
+static int ascending(const void *a, const void *b) {
+  const double difference = *(const double *)a - *(const double *)b;
+  return (difference > 0) - (difference < 0);
 }
 
 int main(int argc, char **argv) {
@@ -93,13 +106,17 @@ int main(int argc, char **argv) {
   const double rate = atof(argv[6]);
   const long warmup = rate * atof(argv[7]);
   total = warmup + rate * atof(argv[8]);
+  produced_at = calloc(total, sizeof(double));
+  latencies = calloc(total, sizeof(double));
+  if (produced_at == NULL || latencies == NULL) fail("out of memory");
   setlinebuf(stdout);
 
   rd_kafka_t *producers[CLIENTS_MAX];
   pthread_t consumers[CLIENTS_MAX];
   for (int i = 0; i < producer_count; i++) producers[i] = create(RD_KAFKA_PRODUCER);
   for (int i = 0; i < consumer_count; i++) {
-    if (pthread_create(&consumers[i], NULL, consume, NULL) != 0) fail("failed to start a consumer");
+    void *results = i == 0 ? latencies : NULL;
+    if (pthread_create(&consumers[i], NULL, consume, results) != 0) fail("failed to start a consumer");
   }
   const double start = now_seconds();
   for (long sent = 0; sent < total; sent++) {
@@ -109,6 +126,9 @@ int main(int argc, char **argv) {
   }
   for (int i = 0; i < producer_count; i++) check(rd_kafka_flush(producers[i], TIMEOUT_MS));
   for (int i = 0; i < consumer_count; i++) pthread_join(consumers[i], NULL);
-  printf("measured %ld records\n", total - warmup);
+  const long count = total - warmup;
+  double *measured = latencies + warmup;
+  qsort(measured, count, sizeof(double), ascending);
+  printf("measured %ld records %.2f %.2f\n", count, measured[count / 2] * 1e3, measured[count * 99 / 100] * 1e3);
   return 0;
 }

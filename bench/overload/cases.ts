@@ -4,6 +4,7 @@
  */
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
+import "../../broker/dispatch/preload_handlers.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";

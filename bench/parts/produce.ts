@@ -1,4 +1,5 @@
 /** Measures producer throughput and the broker's CPU cost. */
+import type { Broker } from "../brokers/broker.ts";
 import { type ProducerLoad, producerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { atLeast, atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
@@ -12,6 +13,7 @@ import {
   withoutWarmup,
   withWarmBrokers,
 } from "./part.ts";
+import { warmUpWith } from "./warm_up.ts";
 
 interface ProduceLoad extends Load, Omit<ProducerLoad, "topic"> {
   readonly program: "Java" | "librdkafka";
@@ -52,10 +54,8 @@ export const produce: Part = async (context) => {
       const load = { ...unscaled, recordCount: scaled(context, unscaled.recordCount) };
       const { name, program, recordBytes } = load;
       const bytes = recordBytes * load.recordCount;
-      const rounds = load.isWarm ? withoutWarmup(context) : context;
-      await inRounds(rounds, brokers, async (broker, round, isMeasured) => {
+      const run = async (broker: Broker, topic: string) => {
         using _memory = context.supplyWarmMemory();
-        const topic = `produce-${i}-${round}`;
         await broker.createTopic(topic);
         const transfer = await measureTransfer(
           broker,
@@ -66,7 +66,18 @@ export const produce: Part = async (context) => {
               : rdkafkaProduce(broker, { ...load, topic }),
         );
         await broker.deleteTopic(topic);
-        if (isMeasured) recordTransfer(results, name, broker.name, transfer, TARGETS[program]);
+        return transfer;
+      };
+      if (!load.isWarm && !context.quick) {
+        await warmUpWith(
+          context,
+          brokers,
+          async (broker, topic) => (await run(broker, topic)).total,
+        );
+      }
+      await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
+        const transfer = await run(broker, `produce-${i}-${round}`);
+        recordTransfer(results, name, broker.name, transfer, TARGETS[program]);
       });
     }
   });

@@ -6,7 +6,15 @@ import type { Broker } from "../brokers/broker.ts";
 import { cpuSeconds, mainThreadSeconds } from "../brokers/process_usage.ts";
 import { compileWithRdkafka } from "../loads/rdkafka.ts";
 import { atMostOfKafka, KAFKA, Results } from "../results.ts";
-import { inRounds, type Part, scaledTime, type Time, withWarmBrokers } from "./part.ts";
+import {
+  inRounds,
+  type Part,
+  scaledTime,
+  type Time,
+  withoutWarmup,
+  withWarmBrokers,
+} from "./part.ts";
+import { warmUpWith } from "./warm_up.ts";
 
 const PARTITIONS = 200;
 const PRODUCERS = 4;
@@ -18,21 +26,25 @@ const WARMUP_SECONDS_MIN = 2;
 
 const CPU = { name: "CPU per record", unit: "µs", digits: 0, target: atMostOfKafka(0.4) };
 const EVENT_LOOP = { name: "event loop CPU per record", unit: "µs", digits: 0 };
+const P50 = { name: "end-to-end latency, p50", unit: "ms" };
+const P99 = { name: "end-to-end latency, p99", unit: "ms" };
 
-/** Returns microseconds per record. Throws `ProgramError` if a consumer misses a record. */
+/** CPU times are in microseconds per record. Throws `ProgramError` if a consumer misses a record. */
 async function measure(
   program: string,
   { address, pid }: Broker,
   topic: string,
   { warmupSeconds, seconds }: Time,
-): Promise<{ total: number; eventLoop: number }> {
+): Promise<{ total: number; eventLoop: number; p50: number; p99: number }> {
   const warmup = Math.max(WARMUP_SECONDS_MIN, warmupSeconds);
   const sizes = [PARTITIONS, PRODUCERS, CONSUMERS, RECORDS_PER_SECOND, warmup, seconds].map(String);
   await using load = new RunningProgram("service_load", [program, address, topic, ...sizes]);
   await load.waitForLine(/^measuring/);
   const [total, eventLoop] = [cpuSeconds(pid), mainThreadSeconds(pid)];
-  const records = Number((await load.waitForLine(/^measured/)).split(" ")[1]);
+  const [, records, , p50, p99] = (await load.waitForLine(/^measured/)).split(" ").map(Number);
   return {
+    p50,
+    p99,
     total: (cpuSeconds(pid) - total) * 1e6 / records,
     eventLoop: (mainThreadSeconds(pid) - eventLoop) * 1e6 / records,
   };
@@ -40,22 +52,28 @@ async function measure(
 
 export const service: Part = async (context) => {
   const program = await compileWithRdkafka(joinPath(PROJECT, "bench/loads/service_load.c"));
-  const time = scaledTime(context, { warmupSeconds: 5, seconds: 10 });
+  const time = scaledTime(context, { warmupSeconds: 2, seconds: 10 });
   const results = new Results(
     "Service workload",
     `${PRODUCERS} idempotent librdkafka producers spread ${RECORDS_PER_SECOND} keyed, ` +
       `lz4-compressed records per second over ${PARTITIONS} partitions for ${time.seconds} s. ` +
-      `Each of ${CONSUMERS} librdkafka consumers tails all partitions, without a fetch session.`,
+      `Each of ${CONSUMERS} librdkafka consumers tails all partitions, without a fetch session. ` +
+      "Latency includes the producers' linger.ms of 5 ms.",
   );
+  const run = async (broker: Broker, topic: string) => {
+    await broker.createTopic(topic, PARTITIONS);
+    const cost = await measure(program, broker, topic, time);
+    await broker.deleteTopic(topic);
+    return cost;
+  };
   await withWarmBrokers(context, async (brokers) => {
-    await inRounds(context, brokers, async (broker, round, isMeasured) => {
-      const topic = `service-${round}`;
-      await broker.createTopic(topic, PARTITIONS);
-      const { total, eventLoop } = await measure(program, broker, topic, time);
-      await broker.deleteTopic(topic);
-      if (!isMeasured) return;
+    await warmUpWith(context, brokers, async (broker, topic) => (await run(broker, topic)).total);
+    await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
+      const { total, eventLoop, p50, p99 } = await run(broker, `service-${round}`);
       results.record(CPU, broker.name, total);
       if (broker.name !== KAFKA) results.record(EVENT_LOOP, broker.name, eventLoop);
+      results.record(P50, broker.name, p50);
+      results.record(P99, broker.name, p99);
     });
   });
   return results;

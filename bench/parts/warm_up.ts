@@ -1,8 +1,9 @@
 /** An unmeasured workload that warms up the brokers before short measurements. */
 import type { Broker } from "../brokers/broker.ts";
 import { consumeFromStart, produceClosedLoop } from "../loads/generator.ts";
-import { KAFKA } from "../results.ts";
+import { startCpuMeter } from "./cpu.ts";
 import { type PartContext, scaledSeconds } from "./part.ts";
+import { repeatUntilSteady } from "./steady_state.ts";
 
 /** A typical Kafka client workload: one connection sends full batches to one partition. */
 export const TYPICAL_LOAD = {
@@ -13,27 +14,43 @@ export const TYPICAL_LOAD = {
   inFlight: 5,
 } as const;
 
-/** The time that the JVM needs to JIT-compile Kafka's produce path. V8 needs less. */
-const KAFKA_SECONDS = 20;
-const TAKHIN_SECONDS = 4;
-const CONSUME_SECONDS = 2;
-const TOPIC = "warm-up";
+const PRODUCE_SECONDS = 4;
+const CONSUME_SECONDS = 1;
+
+/**
+ * Repeats `pass` on each broker until the CPU cost that it returns stops falling. A scaled-down run
+ * does one pass.
+ */
+export async function warmUpWith(
+  { scale }: PartContext,
+  brokers: readonly Broker[],
+  pass: (broker: Broker, topic: string) => Promise<number>,
+): Promise<void> {
+  for (const broker of brokers) {
+    const run = () => pass(broker, `warm-up-${crypto.randomUUID()}`);
+    const costs = scale < 1 ? [await run()] : await repeatUntilSteady(run);
+    console.log(`warm-up of ${broker.name}: ${costs.map((cost) => cost.toFixed(1)).join(", ")}`);
+  }
+}
 
 /** Runs the typical workload on each broker, and consumes its records. */
-export async function warmUp(context: PartContext, brokers: readonly Broker[]): Promise<void> {
-  for (const broker of brokers) {
-    await broker.createTopic(TOPIC);
-    await produceClosedLoop({
+export function warmUp(context: PartContext, brokers: readonly Broker[]): Promise<void> {
+  return warmUpWith(context, brokers, async (broker, topic) => {
+    using _memory = context.supplyWarmMemory();
+    await broker.createTopic(topic);
+    const target = { port: broker.port, topics: [topic] };
+    const cpuPerGib = startCpuMeter(broker);
+    const { totalBytes } = await produceClosedLoop({
       ...TYPICAL_LOAD,
+      ...target,
       warmupSeconds: 0,
-      seconds: scaledSeconds(context, broker.name === KAFKA ? KAFKA_SECONDS : TAKHIN_SECONDS),
-      port: broker.port,
-      topics: [TOPIC],
+      seconds: scaledSeconds(context, PRODUCE_SECONDS),
       partitionsPerRequest: 1,
       acks: -1,
     });
-    const seconds = scaledSeconds(context, CONSUME_SECONDS);
-    await consumeFromStart({ port: broker.port, topics: [TOPIC], seconds });
-    await broker.deleteTopic(TOPIC);
-  }
+    const { total } = cpuPerGib(totalBytes);
+    await consumeFromStart({ ...target, seconds: scaledSeconds(context, CONSUME_SECONDS) });
+    await broker.deleteTopic(topic);
+    return total;
+  });
 }

@@ -6,7 +6,9 @@ import { table } from "./section.ts";
 const METHOD = `
 - **Rounds.** The brokers take turns within each round, and the order rotates. Tables show the median, with the minimum and
   maximum in parentheses. Sections say so if they measure only once.
-- **Warm-up.** Throughput and latency are measured after unmeasured load, so that the JVM has compiled Kafka's code. Sections
+- **Warm-up.** Throughput and latency are measured after unmeasured load, so that the JVM has compiled Kafka's code. On the
+  broker that the sections from "Produce" to "Compression and encryption" share, that load repeats until two passes in a row no
+  longer lower the CPU cost by 5%. The Java, librdkafka and service producers each get such a warm-up too. Sections
   about startup, memory and administration use new processes. Kafka has the heap size and JVM options of its start script.
 - **CPU** is the user and system time of all threads and child processes of the broker, from \`/proc\`. Memory includes child
   processes too. Neither includes the clients or the kernel's writeback threads. Takhin starts writeback itself under
@@ -48,6 +50,7 @@ export function methodMarkdown(report: Report): string {
     provenance(report),
     ...missing.length === 0 ? [] : [`**Parts without results:** ${missing.join(", ")}.\n`],
     table(["", ""], report.environment) + METHOD,
+    "[Additional benchmarks](EXTRAS.md) cover the services and libraries. " +
     "To repeat the measurements, see [Benchmarks](../docs/internals/benchmarks.md).\n",
   ].join("\n");
 }

@@ -29,11 +29,13 @@ Deno.test("targetOutcomes(): the message rate is the throughput divided by the r
 });
 
 Deno.test("published targets: each has a stored result, and each miss has a cause", async () => {
-  const outcomes = targetOutcomes((await readReport()).sections);
+  const { sections } = await readReport();
+  const outcomes = targetOutcomes(sections);
   const labels = [...STANDING_TARGETS, ...OTHER_TARGETS].map(({ label }) => label);
   assertEquals(outcomes.map(({ label }) => label), labels);
   const explained = Object.keys(await readExplanations());
-  assertEquals(explained.filter((label) => !labels.includes(label)), []);
+  const known = [...labels, ...sections.map(({ title }) => title)];
+  assertEquals(explained.filter((label) => !known.includes(label)), []);
   for (const { label, verdict } of outcomes) {
     assert(verdict !== "missed" || explained.includes(label), `missed.yaml lacks "${label}"`);
   }

@@ -1,6 +1,5 @@
 /**
- * Stores the latest results in `bench/results.json`, and generates `RESULTS.md`, `TARGETS.md` and the
- * plots from them.
+ * Stores the latest results in `bench/results.json`, and generates the pages and plots from them.
  * This allows an explanation in `bench/missed.yaml` to be added without measuring again.
  */
 import { joinPath } from "../../lib/fs/files.ts";
@@ -8,7 +7,7 @@ import { parseYaml } from "../../lib/text/yaml.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
-import { methodMarkdown } from "./method.ts";
+import { describeRun, methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
 import { resultsJson } from "./results_json.ts";
 import { isText, sectionMarkdown } from "./section.ts";
@@ -20,6 +19,7 @@ const BENCH_DIRECTORY = joinPath(PROJECT, "bench");
 const DATA = joinPath(BENCH_DIRECTORY, "results.json");
 const PAGE = joinPath(BENCH_DIRECTORY, "RESULTS.md");
 const TARGETS = joinPath(BENCH_DIRECTORY, "TARGETS.md");
+const EXTRAS = joinPath(BENCH_DIRECTORY, "EXTRAS.md");
 const PLOTS = joinPath(BENCH_DIRECTORY, "plots");
 const MISSED = joinPath(BENCH_DIRECTORY, "missed.yaml");
 
@@ -46,6 +46,20 @@ export function withEnvironment(
   return [report, differences.length === 0 ? undefined : differences];
 }
 
+/** Returns the report that a full run in `current` starts from. It keeps only the extra parts. */
+export function forFullRun(report: Report, current: Environment): Report {
+  const values = new Map(current.map(([name, value]) => [name, value]));
+  const sections = report.sections.flatMap((section) => {
+    const { run } = section;
+    if (!run?.extra) return [];
+    const rows = [...report.environment, ...run.environment ?? []];
+    const environment = [...new Map(rows.map(([name, value]) => [name, value]))]
+      .filter(([name, value]) => values.get(name) !== value);
+    return [{ ...section, run: { ...run, environment } }];
+  });
+  return { environment: current, sections };
+}
+
 /** Adds or replaces the section of a part. `order` lists the names of all parts. */
 export function withSection(
   report: Report,
@@ -65,14 +79,27 @@ export function withMissing(report: Report, part: string, outcome: string): Repo
   return { ...report, missing: { ...report.missing, [part]: outcome } };
 }
 
-/** Returns the two Markdown pages and the SVG plots by name. */
+function extrasMarkdown({ sections }: Report): string {
+  return [
+    "# Additional benchmarks\n",
+    "These parts run separately from the [main comparison](RESULTS.md), which describes the method " +
+    "and the machine.\n",
+    "## Results\n",
+    ...sections.filter(({ run }) => run?.extra).flatMap((section) => [
+      sectionMarkdown(section, { targets: false }),
+      `Measured at ${describeRun(section.run)}.\n`,
+    ]),
+  ].join("\n");
+}
+
+/** Returns the Markdown pages and the SVG plots by name. */
 export function render(
   report: Report,
   explanations: Explanations,
-): { page: string; targets: string; plots: ReadonlyMap<string, string> } {
-  const { sections } = report;
+): { page: string; targets: string; extras: string; plots: ReadonlyMap<string, string> } {
+  const sections = report.sections.filter(({ run }) => !run?.extra);
   const plots = new Map<string, string>();
-  for (const section of sections) {
+  for (const section of report.sections) {
     if (isText(section)) continue;
     for (const plot of section.plots) plots.set(plot.name, linePlot(plot));
   }
@@ -82,15 +109,20 @@ export function render(
   const standalone = sections.filter((each) => !comparisons.includes(each));
   const page = [
     "# Takhin vs. Apache Kafka\n",
-    methodMarkdown(report),
-    summaryMarkdown(sections),
+    methodMarkdown({ ...report, sections }),
+    summaryMarkdown(sections, explanations),
     "## Details\n",
     ...[...comparisons, ...standalone].map((section) =>
       sectionMarkdown(section, { targets: false })
     ),
   ].join("\n");
   const chart = overviewSvg === null ? "" : `\n![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`;
-  return { page, targets: targetsMarkdown(sections, explanations) + chart, plots };
+  return {
+    page,
+    targets: targetsMarkdown(sections, explanations) + chart,
+    extras: extrasMarkdown(report),
+    plots,
+  };
 }
 
 /** Returns the stored report, or an empty report if the file does not exist. */
@@ -110,9 +142,10 @@ export async function readExplanations(): Promise<Explanations> {
 /** Writes the results, the page and the plots, and deletes obsolete plots. */
 export async function writeReport(report: Report): Promise<void> {
   await Deno.writeTextFile(DATA, resultsJson(report));
-  const { page, targets, plots } = render(report, await readExplanations());
+  const { page, targets, extras, plots } = render(report, await readExplanations());
   await Deno.writeTextFile(PAGE, page);
   await Deno.writeTextFile(TARGETS, targets);
+  await Deno.writeTextFile(EXTRAS, extras);
   await Deno.mkdir(PLOTS, { recursive: true });
   for await (const { name } of Deno.readDir(PLOTS)) {
     if (!plots.has(name.replace(/\.svg$/, ""))) await Deno.remove(joinPath(PLOTS, name));

@@ -3,6 +3,7 @@ import type { Section, TextSection } from "../result_types.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
 import { HEADLINES, headlineTable } from "./headline.ts";
 import {
+  forFullRun,
   readExplanations,
   readReport,
   render,
@@ -84,6 +85,16 @@ Deno.test("report: a run in another environment records its differences, and oth
   assertMatch(page, /\(3 rounds; Kafka: 4\.4\.0\): Micro\n.*\(3 rounds\): Produce\n/);
 });
 
+Deno.test("report: a full run keeps only the extra parts, on their own page and with their machine", () => {
+  const run = { commit: "def5678", rounds: 3, extra: true } as const;
+  const old = withSection(add(EMPTY, produce(90)), "micro", { ...MICRO, run }, ORDER);
+  const kept = forFullRun(old, [["machine", "8 cores"]]);
+  assertEquals(kept.sections.map(({ title }) => title), ["Micro"]);
+  const { page, extras } = render(add(kept, produce(150)), {});
+  assertMatch(page, /All figures come from commit abc1234[^]*8 cores/);
+  assertMatch(extras, /### Micro[^]*def5678 \(3 rounds; machine: 2 cores\)/);
+});
+
 Deno.test("report: a failed part is named until it has been run again", () => {
   const failed = withMissing(EMPTY, "produce", "failed");
   assertMatch(render(failed, {}).page, /without results.*`produce` \(failed\)/);
@@ -128,8 +139,10 @@ Deno.test("report: the pages link to every plot", () => {
 });
 
 Deno.test("report: the committed pages match the stored results", async () => {
-  const { page, targets } = render(await readReport(), await readExplanations());
-  for (const [file, text] of [["RESULTS.md", page], ["TARGETS.md", targets]]) {
+  const { page, targets, extras } = render(await readReport(), await readExplanations());
+  for (
+    const [file, text] of [["RESULTS.md", page], ["TARGETS.md", targets], ["EXTRAS.md", extras]]
+  ) {
     const committed = await Deno.readTextFile(new URL(`../${file}`, import.meta.url));
     assertEquals(committed, text, "run `deno task bench --render`");
   }

@@ -4,6 +4,7 @@ import { KAFKA, median, TAKHIN } from "../results.ts";
 import { headlineTable } from "./headline.ts";
 import { isText } from "./section.ts";
 import { targetOutcomes } from "./outcomes.ts";
+import type { Explanations } from "./targets.ts";
 
 const RATE_UNITS = ["MB/s", "1/s"];
 
@@ -31,26 +32,39 @@ function line({ section, row: { name, unit, digits, values }, overlaps }: Compar
   return `- ${section}, ${name}: Kafka ${text(KAFKA)}, Takhin ${text(TAKHIN)}${caveat}\n`;
 }
 
-function whereKafkaWins(sections: readonly (Section | TextSection)[]): string[] {
+function whereKafkaWins(
+  sections: readonly (Section | TextSection)[],
+  explanations: Explanations,
+): string[] {
   const all = sections.flatMap((section) =>
     isText(section) ? [] : section.rows.flatMap((row) => compare(section.title, row))
   );
   if (all.length === 0) return [];
   const wins = all.filter(({ kafkaWins }) => kafkaWins);
+  const beyondNoise = new Set(
+    wins.filter(({ overlaps }) => !overlaps).map(({ section }) => section),
+  );
+  const causes = [...beyondNoise].map((section) =>
+    `- **${section}.** ${explanations[section] ?? "Not profiled."}\n`
+  );
   return [
     "### Where Kafka wins\n",
     `Kafka has the better median in ${wins.length} of the ${all.length} figures that compare the two.\n`,
     ...wins.length === 0 ? [] : [wins.map(line).join("")],
+    ...causes.length === 0 ? [] : ["Causes, if the rounds do not overlap:\n", causes.join("")],
   ];
 }
 
-export function summaryMarkdown(sections: readonly (Section | TextSection)[]): string {
+export function summaryMarkdown(
+  sections: readonly (Section | TextSection)[],
+  explanations: Explanations,
+): string {
   const targets = targetOutcomes(sections);
   const met = targets.filter(({ verdict }) => verdict === "met");
   return [
     "## Summary\n",
     headlineTable(sections),
     `Takhin meets ${met.length} of the ${targets.length} [published targets](TARGETS.md).\n`,
-    ...whereKafkaWins(sections),
+    ...whereKafkaWins(sections, explanations),
   ].filter((text) => text !== "").join("\n");
 }

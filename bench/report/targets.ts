@@ -6,7 +6,7 @@ import { describeRun } from "./method.ts";
 import { type TargetOutcome, targetOutcomes, type Verdict } from "./outcomes.ts";
 import { cell, ratioOf, table } from "./section.ts";
 
-/** The causes of missed targets, by label. */
+/** The causes of missed targets, by label, and of Kafka's wins, by section title. */
 export type Explanations = Readonly<Record<string, string>>;
 
 const LEGEND =

@@ -116,7 +116,8 @@ class Members {
 async function measure(broker: Broker, load: ScaleLoad, results: Results): Promise<void> {
   const { name, groups, topics, partitions, waveRecords } = load;
   const groupIds = Array.from({ length: groups }, (_, i) => `scale-${i}`);
-  for (const topic of topics) await broker.createTopic(topic, partitions);
+  // The records have an old timestamp, so retention would delete them during the measurement.
+  for (const topic of topics) await broker.createTopic(topic, partitions, { "retention.ms": "-1" });
   await configureGroups(broker, groupIds);
   await using probe = await ProducerProbe.start(broker);
   const members = new Members();

@@ -3,7 +3,7 @@
  * it (docs/adr/0020-audit-log.md).
  */
 import { truncate } from "../../lib/logging/log_limits.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import type { Fields } from "../../protocol/schema/schema.ts";
 import { principalText } from "../../security/principal.ts";
@@ -102,7 +102,9 @@ export function auditChange<T>(
   if (CHANGE_APIS[api]?.isRoutineBetweenNodes && isRelayed(api, context)) return handle(context);
   const inner: AuditedContext = { ...context, isAudited: true };
   const done = (response: unknown) =>
-    context.services.pacer.run(record(api, request as Struct, (response ?? {}) as Struct, context));
+    context.services.scheduler.run(
+      record(api, request as Struct, (response ?? {}) as Struct, context),
+    );
   const run = async () => {
     let response: T;
     try {

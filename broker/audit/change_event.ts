@@ -1,6 +1,6 @@
 /** Describes a change request and its outcome for the audit log. Values are omitted, because they may be secret. */
 import { loggedBytes, truncate } from "../../lib/logging/log_limits.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { ChangeApi, Item, Struct } from "./change_apis.ts";

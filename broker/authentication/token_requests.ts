@@ -9,7 +9,7 @@ import type {
 import type { Api, Decoded, Fields, Message } from "../../protocol/schema/schema.ts";
 import { ANONYMOUS, principalText } from "../../security/principal.ts";
 import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 /**
  * Returns the error code if the client is anonymous or has authenticated with a token, and so may

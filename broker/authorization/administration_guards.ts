@@ -5,7 +5,7 @@ import { isMirrorKey, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { REGISTRY_KEYS, USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
-import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { INHERITED_KEYS } from "../../protocol/derived_topic.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";

@@ -4,7 +4,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
-import { API_TABLE } from "../dispatch/api_table.ts";
+import { API_TABLE } from "../dispatch/preload_handlers.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";

@@ -5,7 +5,7 @@ import {
   mapInSteps,
   setInSteps,
   type Steps,
-} from "../../lib/async/pacer.ts";
+} from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { JoinGroup } from "../../protocol/messages/11_join_group.ts";

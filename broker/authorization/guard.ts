@@ -4,9 +4,9 @@
  * authorization out of the handlers.
  *
  * A guard never calls the handler. It returns a verdict, and does work that grows with the request
- * or the response in generators, which `guarded` runs with the pacer.
+ * or the response in generators, which `guarded` runs with the scheduler.
  */
-import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { OperationName, ResourceTypeName } from "../../security/acl.ts";

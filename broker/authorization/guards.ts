@@ -40,7 +40,7 @@ import { ListConfigResources } from "../../protocol/messages/74_list_config_reso
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
 import { UnregisterController } from "../../protocol/messages/94_unregister_controller.ts";
-import { isSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { isSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler } from "../dispatch/api_handler.ts";

@@ -1,5 +1,5 @@
 /** Authorizes the metadata APIs. A topic is hidden from clients that may not describe it. */
-import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata, type MetadataRequest } from "../../protocol/messages/03_metadata.ts";

@@ -3,7 +3,7 @@ import { errorName } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
-import { API_TABLE } from "../dispatch/api_table.ts";
+import { API_TABLE } from "../dispatch/preload_handlers.ts";
 
 Deno.test("authorization: every Metadata version omits hidden topics from a listing and denies them by name", async () => {
   await using secured = await SecuredBroker.start();

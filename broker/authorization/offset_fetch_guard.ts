@@ -1,7 +1,7 @@
 /**
  * Authorizes OffsetFetch, which returns only the offsets of topics that the client may describe.
  */
-import { filterInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";

@@ -1,7 +1,7 @@
 /** Authorizes the APIs of the group coordinator for share groups: 76, 77 and 90-92. */
 import { isValidMemberId } from "../../coordinator/group/share/member.ts";
 import type { DescribedShareGroup } from "../../coordinator/group/share/share_groups.ts";
-import { filterInSteps, forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
 import { ShareGroupDescribe } from "../../protocol/messages/77_share_group_describe.ts";

@@ -2,7 +2,7 @@
  * Authorizes ShareFetch and ShareAcknowledge. Their handlers authorize the topics, except in a
  * request that is relayed to the leader under this node's principal.
  */
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { ShareFetch, type ShareFetchResponse } from "../../protocol/messages/78_share_fetch.ts";
 import {

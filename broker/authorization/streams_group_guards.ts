@@ -1,6 +1,6 @@
 /** Authorizes the streams group APIs. The heartbeat's handler authorizes the topics that it creates. */
 import { checkedTopicNames } from "../../coordinator/group/streams/topology/topology_check.ts";
-import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
 import {
   StreamsGroupDescribe,

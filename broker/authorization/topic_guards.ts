@@ -1,5 +1,5 @@
 /** Authorizes Produce and the other APIs that operate on the partitions of a topic. */
-import { duplicatesInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { duplicatesInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { Produce, type ProduceRequest } from "../../protocol/messages/00_produce.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";

@@ -3,7 +3,7 @@
  * transaction.
  */
 import { TXN_COMMIT_TOPIC_ID_VERSION } from "../../coordinator/group/offsets/topics.ts";
-import { filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";

@@ -6,7 +6,7 @@
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
 import { type ApiError, checkRecordLimit } from "../../cluster/controller/operation.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   authorizeDeadLetterChange,

@@ -6,7 +6,7 @@ import { brokerConfigKey } from "../../config/broker_config.ts";
 import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { applicableValues, checkBrokerChange, valuesAfter } from "./broker_changes.ts";

@@ -21,7 +21,6 @@ import { alterClientQuotas } from "../handlers/49_alter_client_quotas.ts";
 import { describeUserScramCredentials } from "../handlers/50_describe_user_scram_credentials.ts";
 import { alterUserScramCredentials } from "../handlers/51_alter_user_scram_credentials.ts";
 import { updateFeatures } from "../handlers/57_update_features.ts";
-import { envelope } from "../handlers/58_envelope.ts";
 import { describeProducers } from "../handlers/61_describe_producers.ts";
 import { unregisterBroker } from "../handlers/64_unregister_broker.ts";
 import { describeTransactions } from "../handlers/65_describe_transactions.ts";
@@ -31,7 +30,6 @@ import { addRaftVoter } from "../handlers/80_add_raft_voter.ts";
 import { removeRaftVoter } from "../handlers/81_remove_raft_voter.ts";
 import { unregisterController } from "../handlers/94_unregister_controller.ts";
 import type { ApiHandler } from "./api_handler.ts";
-import { apiEntry } from "./api_table.ts";
 
 export const HANDLERS: readonly ApiHandler[] = [
   deleteTopics,
@@ -56,7 +54,6 @@ export const HANDLERS: readonly ApiHandler[] = [
   describeUserScramCredentials,
   alterUserScramCredentials,
   updateFeatures,
-  envelope(apiEntry),
   describeProducers,
   unregisterBroker,
   describeTransactions,

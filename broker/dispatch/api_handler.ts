@@ -2,9 +2,16 @@
  * The interface of API handlers. Each API has one file in `handlers/` and is listed in
  * `api_table.ts`.
  */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { LazyModule } from "../../lib/os/lazy_module.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import type {
+  Api,
+  Decoded,
+  Draft,
+  Fields,
+  ListenerRole,
+  Message,
+} from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";
 import type { Services } from "./services.ts";
@@ -86,9 +93,11 @@ export type HandlerModule = LazyModule<{ readonly HANDLERS: readonly ApiHandler[
 
 /** A row of the API table. */
 export interface ApiEntry {
-  readonly api: Api;
-  /** If not null, it must be loaded before `handler` is read. */
+  readonly key: number;
+  readonly listeners: readonly ListenerRole[];
+  /** If not null, it must be loaded before `api` or `handler` is read. */
   readonly module: HandlerModule | null;
+  readonly api: Api;
   readonly handler: ApiHandler;
   /** The range of supported versions. */
   readonly min: number;

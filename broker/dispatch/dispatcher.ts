@@ -102,7 +102,7 @@ function processRequest(
   }
   const decoded = decodeOrdinary(api, version, reader);
   if (decoded !== null) return dispatch(entry, decoded, requestBytes, client, services, null);
-  const { pacer, clock } = services;
+  const { scheduler, clock } = services;
   const steps = decodeLarge(api, version, reader.bytes.subarray(pos, reader.end));
   let decodingMs = 0;
   const measure = (step: () => void) => {
@@ -112,7 +112,9 @@ function processRequest(
   };
   return holdingFrame(
     client,
-    enqueue(queues, client, () => pacer.runLater(steps, measure)).catch(rethrowDecodeError),
+    enqueue(queues, client, () => scheduler.runLater(steps, "request", measure)).catch(
+      rethrowDecodeError,
+    ),
     (large) => dispatch(entry, large, requestBytes, client, services, decodingMs),
   );
 }

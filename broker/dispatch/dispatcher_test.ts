@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { decode, decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -24,7 +24,7 @@ import type {
 } from "../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
 import type { ApiEntry } from "./api_handler.ts";
-import { API_TABLE } from "./api_table.ts";
+import { API_TABLE } from "./preload_handlers.ts";
 import { createProcessor } from "./dispatcher.ts";
 import { NodeCounters } from "../metrics/node_counters.ts";
 import { Client } from "../network/client.ts";
@@ -64,7 +64,7 @@ function brokenServices(logger: LogRecorder, error: unknown): Services {
     quotas: { areEnabled: false },
     authorizer: null,
     counts: new NodeCounters(),
-    pacer: new Pacer(systemClock, (run) => void setTimeout(run)),
+    scheduler: new Scheduler(systemClock, (run) => void setTimeout(run)),
   };
   return new Proxy({} as Services, {
     get(_target, name) {

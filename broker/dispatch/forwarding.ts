@@ -3,7 +3,7 @@
  * client's principal and address, and relays the response (KIP-590).
  */
 import { addressBytes } from "../../lib/net/ip_address.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { decode, decodeInSteps, encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
@@ -99,14 +99,14 @@ async function sendEnvelope<Q extends Fields, S extends Fields>(
   context: RequestContext,
 ): Promise<Decoded<Message<S>>> {
   const { services, client, version } = context;
-  const requestData = await services.pacer.run(encodeRequest(api, body, context));
+  const requestData = await services.scheduler.run(encodeRequest(api, body, context));
   const { errorCode, responseData } = await services.controllerChannel.request(Envelope, {
     requestData,
     requestPrincipal: serializePrincipal(client.principal),
     clientHostAddress: addressBytes(client.host) ?? new Uint8Array(IPV4_BYTES),
   });
   if (errorCode === ErrorCode.NONE) {
-    return await services.pacer.run(decodeResponse(api.response, version, responseData!));
+    return await services.scheduler.run(decodeResponse(api.response, version, responseData!));
   }
   services.logger.warn("controller rejected forwarded request", {
     api: api.name,

@@ -1,5 +1,5 @@
 /** Error handling and throttling, shared by network, forwarded and local requests. */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler, Failure, RequestContext } from "./api_handler.ts";

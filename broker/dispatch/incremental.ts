@@ -2,7 +2,7 @@
  * Processes requests with thousands of elements incrementally, so that other clients are served in
  * between.
  */
-import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { RequestContext } from "./api_handler.ts";
 import type { Client } from "../network/client.ts";
 
@@ -17,17 +17,22 @@ export function inSteps<R>(
   { services, throttle }: StepContext,
   steps: Steps<R>,
 ): R | Promise<R> {
-  const { pacer } = services;
+  const { scheduler } = services;
   // Later steps count toward the quota too.
-  return throttle === null ? pacer.run(steps) : pacer.run(steps, (step) => throttle.measure(step));
+  return throttle === null
+    ? scheduler.run(steps)
+    : scheduler.run(steps, "request", (step) => throttle.measure(step));
 }
 
-/** Like `inSteps`, for requests that arrive in large bursts. See `Pacer.runShared`. */
+/** Like `inSteps`, for requests that arrive in large bursts. See `Scheduler.runShared`. */
 export function inSharedSteps<R>(
-  { services: { pacer }, throttle }: StepContext,
+  { services: { scheduler }, throttle }: StepContext,
   steps: Steps<R>,
 ): R | Promise<R> {
-  return pacer.runShared(steps, throttle === null ? undefined : (step) => throttle.measure(step));
+  return scheduler.runShared(
+    steps,
+    throttle === null ? undefined : (step) => throttle.measure(step),
+  );
 }
 
 /** Steps that may also yield a promise, and then resume only after it has resolved. */
@@ -127,7 +132,7 @@ export async function mapAsyncInSteps<T, R>(
 ): Promise<R[]> {
   const results = await mapConcurrently(context, items.slice(0, CONCURRENT_CALLS_MAX), operation);
   for (let from = CONCURRENT_CALLS_MAX; from < items.length; from += CONCURRENT_CALLS_MAX) {
-    await context.services.pacer.yield();
+    await context.services.scheduler.yield();
     const more = await mapConcurrently(
       context,
       items.slice(from, from + CONCURRENT_CALLS_MAX),

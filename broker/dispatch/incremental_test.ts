@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../lib/async/clock.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";

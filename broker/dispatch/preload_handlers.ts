@@ -4,10 +4,21 @@ import * as groupShard from "../../coordinator/group/shard_module.ts";
 import * as guards from "../authorization/guards.ts";
 import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
 import * as shareLeader from "../share/leader/share_leader.ts";
+import { subscriptionsModule } from "../telemetry/client_telemetry.ts";
+import * as subscriptions from "../telemetry/subscriptions.ts";
 import * as admin from "./admin_handlers.ts";
-import { adminHandlers, groupHandlers, guardsModule, shareHandlers } from "./api_table.ts";
+import type { ApiEntry } from "./api_handler.ts";
+import {
+  adminHandlers,
+  API_ENTRIES,
+  groupHandlers,
+  guardsModule,
+  shareHandlers,
+  telemetryHandlers,
+} from "./api_table.ts";
 import * as group from "./group_handlers.ts";
 import * as share from "./share_handlers.ts";
+import * as telemetry from "./telemetry_handlers.ts";
 
 adminHandlers.provide(admin);
 groupHandlers.provide(group);
@@ -15,3 +26,8 @@ groupShardModule.provide(groupShard);
 guardsModule.provide(guards);
 shareHandlers.provide(share);
 shareLeaderModule.provide(shareLeader);
+subscriptionsModule.provide(subscriptions);
+telemetryHandlers.provide(telemetry);
+
+/** All APIs, with their schemas and handlers. */
+export const API_TABLE: readonly ApiEntry[] = API_ENTRIES;

@@ -1,5 +1,5 @@
 /** Decodes requests within the size limits: an ordinary request immediately, a large one incrementally. */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { decode, decodeInSteps } from "../../protocol/codec/codec.ts";
 import { type InputLimits, NO_LIMIT, Reader, WorkLimitError } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";

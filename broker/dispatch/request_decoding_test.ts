@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { runToCompletion, STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { encodeFrame } from "../../peers/frames.ts";
 import { decode, decodeInSteps, encodeBytes, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
@@ -12,7 +13,7 @@ import { CreateDelegationToken } from "../../protocol/messages/38_create_delegat
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
 import { REQUEST_ELEMENTS_MAX } from "./api_handler.ts";
-import { API_TABLE } from "./api_table.ts";
+import { API_TABLE } from "./preload_handlers.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { LargeRequestNode } from "../../tests/support/load/large_request_node.ts";

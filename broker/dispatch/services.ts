@@ -13,7 +13,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogAreas } from "../../lib/logging/log_areas.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
@@ -27,7 +27,6 @@ import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { LogPosition, OffsetsByTopic, PartitionsByTopic } from "../fetch/remote_offsets.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
 import type { ShareLeader } from "../share/leader/share_leader.ts";
-import type { BurstLimiter } from "../network/burst_limiter.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
 import type { AuditLog } from "../audit/audit_log.ts";
@@ -51,9 +50,7 @@ export interface Services {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   /** Runs long operations incrementally. */
-  readonly pacer: Pacer;
-  /** Spreads large Metadata responses over several event loop iterations. */
-  readonly metadataBursts: BurstLimiter;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   readonly logAreas: LogAreas<LogArea>;
   /** The committed metadata that this node has applied. */

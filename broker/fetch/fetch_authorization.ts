@@ -1,6 +1,6 @@
 /** Authorizes the partitions of a fetch. A guard cannot, because a session adds partitions to the request. */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { TOPIC_NAME_LENGTH_MAX } from "../../storage/topic_partition.ts";

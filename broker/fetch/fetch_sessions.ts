@@ -3,7 +3,7 @@
  * partitions that have changed.
  */
 import type { Clock } from "../../lib/async/clock.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { userNamed } from "../../security/principal.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";

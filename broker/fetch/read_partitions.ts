@@ -2,7 +2,7 @@
  * Reads the partitions of a fetch in order, within the per-partition and per-response size limits
  * (KIP-74).
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";

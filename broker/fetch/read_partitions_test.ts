@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";

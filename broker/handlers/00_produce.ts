@@ -1,5 +1,5 @@
 /** API 0, Produce: appends record batches (KIP-98, KIP-467 record errors, KIP-951 leader hints). */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import {

@@ -2,7 +2,7 @@
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { REPAIR_REPLICA_ID } from "../../cluster/repair/replica_copies.ts";
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { encodeInSteps } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

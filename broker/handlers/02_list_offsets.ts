@@ -8,7 +8,7 @@ import { RemotePendingError } from "../../cluster/replicas/partition_tier.ts";
 import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   ListOffsets,

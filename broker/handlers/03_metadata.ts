@@ -9,7 +9,7 @@ import {
   NO_LEADER,
   type TopicImage,
 } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -286,8 +286,10 @@ export const metadata = apiHandler({
       return built instanceof Promise ? built.then(complete) : complete(built);
     };
     // In a rebalance, all members ask at once, and each response alone is too short to be interrupted.
-    const delay = hasLargeResponse(request, context) ? services.metadataBursts.wait() : null;
-    if (delay === null) return respond();
+    const delay = hasLargeResponse(request, context)
+      ? services.scheduler.yieldIfDue("burst")
+      : undefined;
+    if (delay === undefined) return respond();
     return delay.then(() => throttle === null ? respond() : throttle.measure(respond));
   },
   failed({ code }, request) {

@@ -11,7 +11,7 @@ import {
   requestedGroups,
 } from "../../coordinator/group/offsets/responses.ts";
 import { resolveFetch } from "../../coordinator/group/offsets/topics.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";

@@ -7,7 +7,7 @@ import { SHARE_GROUP_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
 import { coordinatorKey, parseCoordinatorKey } from "../../coordinator/share/state/keys.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../coordinator/transaction/transaction_coordinator.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   FindCoordinator,

@@ -28,7 +28,7 @@ async function leaveInSteps(
     const response = await leave({ ...request, members }, context);
     if ((response.errorCode ?? ErrorCode.NONE) !== ErrorCode.NONE) return response;
     results.push(...response.members ?? []);
-    await context.services.pacer.yield();
+    await context.services.scheduler.yield();
   }
   return { members: results };
 }

@@ -1,7 +1,7 @@
 /** API 21, DeleteRecords: advances the log start offset of partitions (KIP-107). */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { protectionReason } from "../../config/internal_topics.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   DeleteRecords,

@@ -3,7 +3,7 @@
  * (KIP-101, KIP-320).
  */
 import { type PartitionImage, recoveryCandidates } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   OffsetForLeaderEpoch,

@@ -2,7 +2,7 @@
  * API 27, WriteTxnMarkers (KIP-98): writes commit or abort markers to partitions. Sent by
  * transaction coordinators, and by tools that abort a hanging transaction (KIP-664).
  */
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type { AddressedMarker } from "../../coordinator/transaction/transaction_markers.ts";
 import {
   WriteTxnMarkers,

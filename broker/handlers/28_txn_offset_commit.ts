@@ -51,6 +51,7 @@ async function verify(
     !config.boolean("transaction.partition.verification.enable");
   if (isSkipped) return null;
   if (groups.partitionOf(groupId) === undefined) throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
+  await groups.whenCreated();
   const producer = { producerId, producerEpoch, baseSequence: NO_SEQUENCE };
   const beginVerification = () => groups.beginVerification(groupId, producer, bumpsEpoch(support));
   let guard: VerificationGuard | null = null;

@@ -3,7 +3,7 @@ import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
 import { MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeConfigs,
@@ -18,6 +18,7 @@ import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
 import { type ReportKind, reportResponse, requestedReport } from "../configs/node_reports.ts";
 import { inFlightReport, reportedGroup } from "../share/leader/in_flight_report.ts";
+import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);
@@ -123,7 +124,9 @@ export const describeConfigs = apiHandler({
     }
     const groupId = reportedGroup(request);
     if (groupId !== undefined) {
-      return inSteps(context, inFlightReport(context.services.shareLeader, groupId));
+      return shareLeaderModule.load().then(() =>
+        inSteps(context, inFlightReport(context.services.shareLeader, groupId))
+      );
     }
     return inSteps(context, describeAll(request, context));
   },

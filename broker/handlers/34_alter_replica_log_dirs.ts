@@ -1,7 +1,7 @@
 /**
  * API 34, AlterReplicaLogDirs: moves replicas between the log directories of this broker (KIP-113).
  */
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   AlterReplicaLogDirs,

@@ -4,7 +4,7 @@
  */
 import { isCordoningSupported } from "../../cluster/features.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
   DescribeLogDirs,

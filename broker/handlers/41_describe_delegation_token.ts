@@ -2,7 +2,7 @@
  * API 41, DescribeDelegationToken: returns the tokens that the caller owns, requested, renews or may
  * describe (KIP-48, KIP-373).
  */
-import { filterInSteps, mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps } from "../../lib/async/steps.ts";
 import type { DelegationToken } from "../../cluster/image/access.ts";
 import { tokenHmac, tokenSecret } from "../../cluster/controller/delegation_tokens.ts";
 import { ErrorCode } from "../../protocol/errors.ts";

@@ -1,5 +1,5 @@
 /** API 42, DeleteGroups: deletes empty groups and their offsets or share state (KIP-229). */
-import { setInSteps } from "../../lib/async/pacer.ts";
+import { setInSteps } from "../../lib/async/steps.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";

@@ -1,5 +1,5 @@
 /** API 51, AlterUserScramCredentials: handled by the controller (KIP-554). */
-import { mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
+import { mapInSteps, setInSteps } from "../../lib/async/steps.ts";
 import { alterScramCredentials } from "../../cluster/controller/scram_credentials.ts";
 import { errorMessage } from "../../protocol/errors.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";

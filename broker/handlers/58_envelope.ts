@@ -1,13 +1,17 @@
 /** API 58, Envelope: wraps a request that a broker forwards to the active controller (KIP-590). */
 import { addressText } from "../../lib/net/ip_address.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";
-import { Envelope, type EnvelopeRequest } from "../../protocol/messages/58_envelope.ts";
+import {
+  Envelope,
+  type EnvelopeRequest,
+  type EnvelopeResponse,
+} from "../../protocol/messages/58_envelope.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import { failedInSteps, isNotController, throttled } from "../dispatch/handle_request.ts";
 import {
@@ -18,7 +22,7 @@ import {
 } from "../dispatch/api_handler.ts";
 import { deserializePrincipal } from "../authentication/principal_serde.ts";
 import { Client } from "../network/client.ts";
-import { inSteps } from "../dispatch/incremental.ts";
+import { holdingFrame, inSteps } from "../dispatch/incremental.ts";
 import { decodeLarge, decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
 import { RequestThrottle } from "../quotas/request_throttle.ts";
 
@@ -48,9 +52,8 @@ function* unwrap(
   const { view, remaining } = reader;
   const entry = remaining < 4 ? undefined : findApi(view.getInt16(0));
   if (entry === undefined) throw new KafkaError("UNSUPPORTED_VERSION");
-  const { api, module, min, max } = entry;
-  // Every handler that forwards is loaded no later than this one.
-  if (module?.isLoaded === false || entry.handler.forwards === undefined) {
+  const { api, min, max } = entry;
+  if (entry.handler.forwards === undefined) {
     throw new KafkaError("INVALID_REQUEST", `API ${api.name} is not eligible for forwarding`);
   }
   const version = view.getInt16(2);
@@ -94,18 +97,29 @@ async function handleForwarded({ handler, request, context }: Forwarded): Promis
   return (throttle === null ? body : throttled(handler, throttle, body)) ?? {};
 }
 
+async function respond(
+  request: EnvelopeRequest,
+  context: RequestContext,
+  findApi: FindApi,
+): Promise<EnvelopeResponse> {
+  const forwarded = await inSteps(context, unwrapOrReject(request, context, findApi));
+  const { handler: { api }, correlationId, context: { version } } = forwarded;
+  const body = await handleForwarded(forwarded);
+  const writer = new Writer();
+  const headerVersion = isFlexible(api.response, version) ? 1 : 0;
+  encode(ResponseHeader, headerVersion, { correlationId }, writer);
+  await inSteps(context, encodeInSteps(api.response, version, body, writer));
+  return { responseData: writer.copy(), errorCode: ErrorCode.NONE };
+}
+
 export const envelope = (findApi: FindApi) =>
   apiHandler({
     api: Envelope,
-    async handle(request, context) {
-      const forwarded = await inSteps(context, unwrapOrReject(request, context, findApi));
-      const { handler: { api }, correlationId, context: { version } } = forwarded;
-      const body = await handleForwarded(forwarded);
-      const writer = new Writer();
-      const headerVersion = isFlexible(api.response, version) ? 1 : 0;
-      encode(ResponseHeader, headerVersion, { correlationId }, writer);
-      await inSteps(context, encodeInSteps(api.response, version, body, writer));
-      return { responseData: writer.copy(), errorCode: ErrorCode.NONE };
+    handle(request, context) {
+      // The forwarded request starts with its API key.
+      const module = findApi(request.requestData[0] << 8 | request.requestData[1])?.module;
+      const run = () => respond(request, context, findApi);
+      return module?.isLoaded === false ? holdingFrame(context.client, module.load(), run) : run();
     },
     failed: ({ code }) => ({ errorCode: code }),
   });

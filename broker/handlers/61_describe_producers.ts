@@ -1,6 +1,6 @@
 /** API 61, DescribeProducers (KIP-664): lists the active producers of partitions. */
 import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type { ProducerEntry } from "../../storage/producer/producer_entry.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {

@@ -2,7 +2,7 @@
  * API 66, ListTransactions (KIP-664, KIP-994): lists the transactional IDs that this broker
  * coordinates, filtered by state, producer ID, duration and pattern (KIP-1152).
  */
-import { setInSteps } from "../../lib/async/pacer.ts";
+import { setInSteps } from "../../lib/async/steps.ts";
 import { isStatusName } from "../../coordinator/transaction/transaction_metadata.ts";
 import { compilePattern, PatternError } from "../../lib/text/re2.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";

@@ -7,7 +7,7 @@ import {
   NO_LEADER,
   type TopicImage,
 } from "../../cluster/image/metadata_image.ts";
-import { sortInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { sortInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {

@@ -22,7 +22,10 @@ export const shareGroupHeartbeat = apiHandler({
         `A member may subscribe to at most ${SUBSCRIBED_TOPICS_MAX} topics; use several groups.`,
       );
     }
-    return context.services.groups.share.heartbeat(originOf(context), request);
+    const { groups, scheduler } = context.services;
+    const respond = () => groups.share.heartbeat(originOf(context), request);
+    // Members join together, and each assignment is computed without yielding.
+    return scheduler.yieldIfDue("burst")?.then(respond) ?? respond();
   },
   failed: (failure) => ({ errorCode: failure.code, errorMessage: detailOf(failure) }),
 });

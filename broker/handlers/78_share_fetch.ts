@@ -1,6 +1,6 @@
 /** API 78, ShareFetch: acknowledges and acquires records for a share consumer (KIP-932, KIP-1206, KIP-1222). */
 import type { AcquiredRange } from "../../coordinator/share/partition/record_states.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   ShareFetch,

@@ -1,5 +1,5 @@
 /** API 79, ShareAcknowledge: accepts, releases, rejects or renews acquired records (KIP-932, KIP-1222). */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import {
   ShareAcknowledge,

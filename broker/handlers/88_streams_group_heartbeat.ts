@@ -6,7 +6,7 @@ import { checkStreamsGroupHeartbeat } from "../../coordinator/group/streams/hear
 import { StatusCode } from "../../coordinator/group/streams/topology/status.ts";
 import type { TopicInfo } from "../../coordinator/group/streams/topology/topology.ts";
 import { abbreviate } from "../../coordinator/group/streams/topology/topology_check.ts";
-import { filterInSteps } from "../../lib/async/pacer.ts";
+import { filterInSteps } from "../../lib/async/steps.ts";
 import type { TopicConfigs } from "../../protocol/derived_topic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
@@ -25,7 +25,7 @@ async function unauthorizedTopics(names: string[], context: RequestContext): Pro
   const access = Access.of(StreamsGroupHeartbeat.name, context);
   if (access === null || access.permitsQuietly("CREATE", "CLUSTER")) return [];
   const denied = filterInSteps(names, (name) => !access.permits("CREATE", "TOPIC", name));
-  return await context.services.pacer.run(denied);
+  return await context.services.scheduler.run(denied);
 }
 
 /** Only a join has the topology, so the sources are read from the group. */

@@ -3,7 +3,7 @@
  * (KIP-932, KIP-1226).
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {

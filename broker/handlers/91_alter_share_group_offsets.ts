@@ -4,7 +4,7 @@ import type {
   PartitionErrors,
   TopicOffsets,
 } from "../../coordinator/group/share/state_operations.ts";
-import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {

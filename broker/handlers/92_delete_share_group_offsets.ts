@@ -1,5 +1,5 @@
 /** API 92, DeleteShareGroupOffsets: deletes an empty share group's state for some topics (KIP-932). */
-import { forEachInSteps } from "../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
   DeleteShareGroupOffsets,

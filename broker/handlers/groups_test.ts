@@ -331,3 +331,29 @@ Deno.test("groups: a commit with too many partitions is rejected and logged", as
   );
   assertEquals(await commit(1000), new Set([0]));
 });
+
+Deno.test("groups: a large commit is validated per partition, and the next request does not overtake it", async () => {
+  await using node = await nodeWithCoordinator();
+  const client = await node.connect();
+  const large = [
+    ...Array.from({ length: 5000 }, (_, i) => ({ partitionIndex: i % 2, committedOffset: i })),
+    { partitionIndex: 0, committedOffset: 1, committedMetadata: "x".repeat(5000) },
+    { partitionIndex: 2, committedOffset: 1 },
+  ];
+  for (const partitions of [large, [{ partitionIndex: 1, committedOffset: 7 }]]) {
+    await client.send(OffsetCommit, 9, { groupId: GROUP, topics: [{ name: "t", partitions }] });
+  }
+  const { body: { topics } } = await client.receive(OffsetCommit, 9);
+  await client.receive(OffsetCommit, 9);
+  assertEquals(
+    topics[0].partitions.map(({ errorCode }) => errorCode).filter((code) =>
+      code !== ErrorCode.NONE
+    ),
+    [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.OFFSET_METADATA_TOO_LARGE],
+  );
+  assertEquals(await committed(client), [["t", 0, 4998], ["t", 1, 7]]);
+  await node.restart({ crash: false });
+  const later = await node.connect();
+  await waitForCoordinator(later);
+  assertEquals(await committed(later), [["t", 0, 4998], ["t", 1, 7]]);
+});

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../lib/async/clock.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { schedulerOf, STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -240,6 +240,8 @@ Deno.test("Metadata: in a burst, large responses wait for the next iteration and
       allowAutoTopicCreation: false,
     });
   const held: (() => void)[] = clock.held = [];
+  // A timer that was set earlier must not end the iteration.
+  await new Promise<void>((resolve) => systemClock.schedule(0, resolve));
   await request(first, 100);
   clock.extraMs += STEP_MS_MAX;
   const order: number[] = [];
@@ -249,4 +251,21 @@ Deno.test("Metadata: in a burst, large responses wait for the next iteration and
   for (const run of held) run();
   await large;
   assertEquals(order, [1, 2, 100]);
+});
+
+Deno.test("Metadata: replication and metadata changes do not queue behind a burst", async () => {
+  const clock = new HoldingClock();
+  await using node = await TestBroker.start({}, { clock });
+  const client = await node.connect();
+  const scheduler = schedulerOf(clock);
+  const order: string[] = [];
+  scheduler.yieldIfDue = async (priority) => {
+    const resumed = scheduler.yield(priority);
+    scheduler.post("request", () => order.push("replication"));
+    await resumed;
+    order.push("burst");
+  };
+  const topics = Array.from({ length: 100 }, (_, i) => ({ name: `t${i}` }));
+  await client.request(Metadata, VERSION, { topics, allowAutoTopicCreation: false });
+  assertEquals(order, ["replication", "burst"]);
 });

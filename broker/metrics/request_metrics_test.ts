@@ -6,7 +6,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
-import { API_TABLE } from "../dispatch/api_table.ts";
+import { API_TABLE } from "../dispatch/preload_handlers.ts";
 import { createErrorCodeVisitor, type RequestCounts, RequestMetrics } from "./request_metrics.ts";
 
 const { NONE, UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE } = ErrorCode;

@@ -3,7 +3,7 @@
  * copied from the log directly into it. A large response is sent chunk by chunk, so a slow client
  * holds only one chunk.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { encode, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { type RecordsSlot, Writer } from "../../protocol/codec/writer.ts";
 import { ResponseHeader } from "../../protocol/headers.ts";

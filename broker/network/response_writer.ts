@@ -1,6 +1,6 @@
 /** Sends the responses of one connection in request order, and records the total time of each request. */
 import { afterIoPoll, type Clock, inNextIteration } from "../../lib/async/clock.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
 import type { BufferPool } from "./buffer_pool.ts";
 import type { Client } from "./client.ts";

@@ -8,9 +8,9 @@ import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { ConnectionRates } from "../../quota/connection_rates.ts";
-import { AuthenticationPacer } from "./authentication_pacer.ts";
+import { paceAuthentication } from "./authentication_pacing.ts";
 import { BufferPool } from "./buffer_pool.ts";
-import { BurstLimiter } from "./burst_limiter.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import { Client } from "./client.ts";
 import { Connection, type RequestProcessor, type Transport } from "./connection.ts";
 import { ConnectionLimits } from "./connection_limits.ts";
@@ -36,7 +36,7 @@ const IDLE_CHECK_MS = 1_000;
 const ACCEPT_BACKOFF_MS = 100;
 
 /** With more connections than this, accepting and closing them is spread over event loop iterations. */
-const UNPACED_CONNECTIONS_MAX = 500;
+const UNPACED_CONNECTIONS_MAX = 100;
 
 /** How long shutdown waits for in-flight responses. */
 const DRAIN_MS_MAX = 10_000;
@@ -122,11 +122,11 @@ export class Server {
   private readonly inputPool: RequestBuffers;
   private readonly outputPool = new BufferPool(RESPONSE_HEADROOM_BYTES);
   private readonly slowRequests = new SlowRequests<Connection>();
-  private readonly authenticationPacer: AuthenticationPacer;
-  private readonly accepts: BurstLimiter;
-  private readonly closings: BurstLimiter;
+  private readonly scheduler: Scheduler;
   private readonly paceClosing = (): Promise<void> | null =>
-    this.connections.size > UNPACED_CONNECTIONS_MAX ? this.closings.wait() : null;
+    this.connections.size > UNPACED_CONNECTIONS_MAX
+      ? this.scheduler.admit("connection", this)
+      : null;
   private idleCheck: Timer | null = null;
   /** Called for each connection that has closed. */
   private onClosed: ((connection: Connection) => void) | null = null;
@@ -155,9 +155,7 @@ export class Server {
     this.acceptFailed = new RateLimitedWarning("failed to accept connection", logger, clock);
     const queued = config.number("queued.max.request.bytes");
     this.inputPool = new RequestBuffers(queued > 0 ? queued : REQUEST_BYTES_IN_FLIGHT_MAX, clock);
-    this.accepts = new BurstLimiter(clock);
-    this.closings = new BurstLimiter(clock);
-    this.authenticationPacer = new AuthenticationPacer(clock);
+    this.scheduler = schedulerOf(clock);
   }
 
   get connectionCount(): number {
@@ -230,7 +228,9 @@ export class Server {
       }
       try {
         await this.admit(await listener.socket.accept(), listener);
-        if (this.connections.size > UNPACED_CONNECTIONS_MAX) await this.accepts.wait();
+        if (this.connections.size > UNPACED_CONNECTIONS_MAX) {
+          await this.scheduler.admit("connection", listener);
+        }
       } catch (error) {
         if (!this.listeners.includes(listener)) return;
         this.acceptFailed.log({ listener: listener.spec.name, error: String(error) });
@@ -323,7 +323,7 @@ export class Server {
     const connection = new Connection({
       transport: tls ?? tcpTransport(socket),
       client,
-      process: gate === null ? process : this.authenticationPacer.wrap(gate),
+      process: gate === null ? process : paceAuthentication(gate, clock),
       inputPool: this.inputPool,
       outputPool: this.outputPool,
       mayPipeline,

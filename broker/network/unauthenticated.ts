@@ -5,7 +5,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
-import { BurstLimiter } from "./burst_limiter.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 
 /** Kafka clients abort a connection attempt after this time at the latest (`socket.connection.setup.timeout.max.ms`). */
 const AUTHENTICATION_TIMEOUT_MS = 30_000;
@@ -63,11 +63,9 @@ export class UnauthenticatedConnections {
   private chargedBytes = 0;
   private lastSuccess = { atMs: -Infinity, durationMs: 0 };
   private readonly warning: RateLimitedWarning;
-  private readonly bursts: BurstLimiter;
 
   constructor(descriptors: number, private readonly clock: Clock, logger: LogOutput) {
     this.connectionsMax = Math.max(CONNECTIONS_MIN, Math.min(CONNECTIONS_MAX, descriptors / 2));
-    this.bursts = new BurstLimiter(clock);
     this.warning = new RateLimitedWarning("closed an unauthenticated connection", logger, clock);
   }
 
@@ -87,7 +85,8 @@ export class UnauthenticatedConnections {
     return {
       charge: (bytes) => {
         this.charge(entry, bytes);
-        return bytes > UNPACED_BYTES_MAX && this.entries.has(entry) ? this.bursts.wait() : null;
+        if (bytes <= UNPACED_BYTES_MAX || !this.entries.has(entry)) return null;
+        return schedulerOf(clock).yieldIfDue("connection") ?? null;
       },
       extend: () => void (entry.extendedMs = clock.monotonic()),
       succeeded: () => {

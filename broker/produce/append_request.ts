@@ -8,7 +8,7 @@ import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_im
 import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import { CONNECT_CONFIGS_TOPIC, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";
@@ -44,6 +44,15 @@ const UNPACED_PARTITIONS_MAX = 1000;
 
 /** Up to this many partitions, comparing all pairs is cheaper than building a key for each. */
 const PAIRWISE_PARTITIONS_MAX = 64;
+
+/**
+ * A request with more partitions writes each log as part of its steps. A write can cost many times as much as an
+ * append, so the writes that follow one step would otherwise block the event loop.
+ */
+const DEFERRED_WRITES_MAX = 256;
+
+/** The same limit for idle logs, whose writes cost the most and are unlikely to be shared with another request. */
+const DEFERRED_IDLE_WRITES_MAX = 16;
 
 const NO_RECORDS = new Uint8Array(0);
 
@@ -162,7 +171,12 @@ export function* appendAll(
       yield prepared;
       prepared = prepareBatch(each, context);
     }
-    appends.push(appendPrepared(each, prepared, verified.get(each), request, context));
+    const append = appendPrepared(each, prepared, verified.get(each), request, context);
+    appends.push(append);
+    if (accepted.length <= DEFERRED_IDLE_WRITES_MAX || append.appended === null) continue;
+    const { logs } = context.services;
+    const { log } = append.appended.partition;
+    if (accepted.length > DEFERRED_WRITES_MAX || logs.isIdle(log)) logs.writeNow(log);
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(

@@ -13,7 +13,7 @@ import {
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { RecordValidationError } from "../../storage/log/record_validator.ts";
@@ -33,7 +33,7 @@ const LOOKUP_MS_MAX = 10_000;
 export interface ValidatedTopicsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly batchPool: BatchPool;
   /** Called on first use. Returns null if the node has no schema registry. */
   readonly open: () => Promise<SchemaValidator> | null;
@@ -110,13 +110,13 @@ export class ValidatedTopics {
     const batch = new BatchView(records.slice());
     // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
     if (!batch.isValid) return null;
-    const { clock, pacer, batchPool } = this.options;
+    const { clock, scheduler, batchPool } = this.options;
     const timeout = Promise.withResolvers<null>();
     const timer = clock.schedule(LOOKUP_MS_MAX, () => timeout.resolve(null));
     const done = new AbortController();
     // Each pass decompresses again, so that waiting for the registry does not delay other reads.
     const scan: ScanBatch = (pass) =>
-      batchPool.withDecompressed(batch, (read) => pacer.runLater(pass(read)), done.signal);
+      batchPool.withDecompressed(batch, (read) => scheduler.runLater(pass(read)), done.signal);
     const lookUp = async () => {
       this.validator = await this.opening!;
       return await this.validator.rejections(scan, topic!, rules);

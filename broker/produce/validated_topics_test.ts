@@ -4,7 +4,7 @@ import {
   EMPTY_IMAGE,
 } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -30,7 +30,7 @@ function setUp(rejections: SchemaValidator["rejections"]) {
   const topics = new ValidatedTopics({
     config: new BrokerConfig(new Map()),
     clock,
-    pacer: new Pacer(clock, queueMicrotask),
+    scheduler: new Scheduler(clock, queueMicrotask),
     batchPool,
     open: () => Promise.resolve({ accepts: () => false, rejections }),
   });

@@ -13,7 +13,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
-import { forEachInSteps } from "../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../lib/async/steps.ts";
 import {
   bumpsEpoch,
   type TransactionSupport,

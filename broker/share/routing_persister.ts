@@ -18,8 +18,8 @@ import type {
 import { coordinatorKey } from "../../coordinator/share/state/keys.ts";
 import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { PacedLimit } from "../../lib/async/paced_limit.ts";
-import { forEachInSteps, type Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { forEachInSteps } from "../../lib/async/steps.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { RemoteCoordinators, type RemoteCoordinatorsOptions } from "./remote_coordinators.ts";
 
@@ -47,7 +47,7 @@ export interface RoutingPersisterOptions extends RemoteCoordinatorsOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly local: ShareStatePersister & { partitionOf(key: string): number | undefined };
   /** Starts creating an internal topic in the background. */
   readonly createTopic: (name: string) => void;
@@ -104,7 +104,6 @@ function combine(writes: readonly Operation[]): StateUpdate {
 
 export class RoutingPersister implements ShareStatePersister {
   private readonly remote: RemoteCoordinators;
-  private readonly starts: PacedLimit;
   private readonly queues = new Map<string, KeyQueue>();
   /** The queues that wait for a retry, with its time. */
   private readonly backingOff = new Map<KeyQueue, number>();
@@ -114,7 +113,6 @@ export class RoutingPersister implements ShareStatePersister {
 
   constructor(private readonly options: RoutingPersisterOptions) {
     this.remote = new RemoteCoordinators(options);
-    this.starts = new PacedLimit(STARTS_MAX, options.pacer);
   }
 
   initialize(
@@ -158,7 +156,7 @@ export class RoutingPersister implements ShareStatePersister {
     // The check's error is passed as a result, because a coordinator error would be retried.
     const failure = await this.submit(key, async (to) => {
       // The call follows the check asynchronously, so the caller's pacing does not apply to it.
-      await this.starts.whenFree(() => this.options.pacer.yield());
+      await this.options.scheduler.admit("io", this, 1 / STARTS_MAX);
       return await check().then(() => call(to).then(() => null), (error: unknown) => ({ error }));
     });
     if (failure !== null) throw failure.error;
@@ -280,10 +278,10 @@ export class RoutingPersister implements ShareStatePersister {
   /** All queues share one timer, so that thousands of retries can be paced. */
   private scheduleRetries(): void {
     if (this.backingOff.size === 0) return;
-    const { clock, pacer } = this.options;
+    const { clock, scheduler } = this.options;
     this.retryTimer ??= clock.schedule(BACKOFF_MS_MIN, async () => {
       const nowMs = clock.monotonic();
-      await pacer.run(forEachInSteps(this.backingOff, ([queue, retryMs]) => {
+      await scheduler.run(forEachInSteps(this.backingOff, ([queue, retryMs]) => {
         if (retryMs > nowMs) return;
         this.backingOff.delete(queue);
         this.dispatch(queue);

@@ -2,7 +2,7 @@ import { SHARE_GROUP_STATE_TOPIC } from "../../config/internal_topics.ts";
 import type { StateUpdate } from "../../coordinator/share/persister.ts";
 import { MemoryPersister } from "../../coordinator/share/testing/memory_persister.ts";
 import { imageOf, topicImage } from "../../coordinator/testing/images.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
@@ -34,7 +34,7 @@ async function persisterFor(coordinator: number) {
     nodeId: LOCAL,
     image: () => image,
     clock,
-    pacer: new Pacer(clock, queueMicrotask),
+    scheduler: new Scheduler(clock, queueMicrotask),
     local,
     createTopic: () => {},
     brokers: { request: request as never },

@@ -2,8 +2,9 @@
  * Client telemetry (KIP-714): serves subscriptions, enforces push intervals, and retains a few
  * metrics per client. Kafka's `ClientMetricsManager` passes the metrics to a plugin instead.
  */
-import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../lib/async/clock.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid, ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -18,7 +19,12 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import type { Client } from "../network/client.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
-import { type ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
+import type { ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
+
+/** Matching clients needs the regular expression library. */
+export const subscriptionsModule = new LazyModule(() => import("./subscriptions.ts"));
+
+const CONFIG_PREFIX = `${ConfigResourceType.CLIENT_METRICS}/`;
 
 interface TrackedMetric {
   /** Matches the end of the metric name, after `org.apache.kafka.`. */
@@ -100,23 +106,35 @@ export class ClientTelemetry {
   /** Ordered from least to most recently active. */
   private readonly instances = new Map<string, ClientInstance>();
   private configs: MetadataImage["configs"] | null = null;
-  private cached = TelemetrySubscriptions.NONE;
+  private subscriptionConfigs: ReadonlyMap<string, string>[] = [];
+  private cached: TelemetrySubscriptions | null = null;
 
   constructor(private readonly options: ClientTelemetryOptions) {}
 
-  /** The current subscriptions, reloaded after any config change. */
-  private get subscriptions(): TelemetrySubscriptions {
-    const image = this.options.image();
-    if (image.configs !== this.configs) {
-      this.configs = image.configs;
-      this.cached = TelemetrySubscriptions.of(image);
+  /** Finds the subscriptions again after any config change. */
+  private refresh(): void {
+    const { configs } = this.options.image();
+    if (configs === this.configs) return;
+    this.configs = configs;
+    this.cached = null;
+    this.subscriptionConfigs = [];
+    for (const [key, values] of configs) {
+      if (key.startsWith(CONFIG_PREFIX)) this.subscriptionConfigs.push(values);
     }
-    return this.cached;
+  }
+
+  /** Throws unless `subscriptionsModule` is loaded. */
+  private get subscriptions(): TelemetrySubscriptions {
+    this.refresh();
+    return this.cached ??= subscriptionsModule.get().TelemetrySubscriptions.of(
+      this.subscriptionConfigs,
+    );
   }
 
   /** Whether any subscription exists. If not, the telemetry APIs are not advertised. */
   get hasSubscriptions(): boolean {
-    return !this.subscriptions.isEmpty;
+    this.refresh();
+    return this.subscriptionConfigs.length > 0;
   }
 
   private getOrCreateInstance(id: string, clientId: string | null, client: Client): ClientInstance {

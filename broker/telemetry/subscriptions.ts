@@ -1,5 +1,4 @@
 /** Client metrics subscriptions, which are defined by the `client-metrics` configs (KIP-714). */
-import { ConfigResourceType, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
@@ -24,7 +23,6 @@ export interface ClientSubscription {
 }
 
 const ALL = "*";
-const PREFIX = `${ConfigResourceType.CLIENT_METRICS}/`;
 
 const DEFAULT_INTERVAL_MS = Number(clientMetricsConfigKey("interval.ms")!.default);
 
@@ -45,12 +43,9 @@ function parseMatchPattern(text: string): Subscription["match"][number] | null {
 export class TelemetrySubscriptions {
   private constructor(private readonly all: readonly Subscription[]) {}
 
-  static readonly NONE: TelemetrySubscriptions = new TelemetrySubscriptions([]);
-
-  static of({ configs }: MetadataImage): TelemetrySubscriptions {
+  static of(configs: readonly ReadonlyMap<string, string>[]): TelemetrySubscriptions {
     const all: Subscription[] = [];
-    for (const [key, values] of configs) {
-      if (!key.startsWith(PREFIX)) continue;
+    for (const values of configs) {
       const match = listOf(values.get("match") ?? "").map(parseMatchPattern);
       // Skip the subscription: with only some of its selectors, it would match too many clients.
       if (match.includes(null)) continue;
@@ -61,10 +56,6 @@ export class TelemetrySubscriptions {
       });
     }
     return new TelemetrySubscriptions(all);
-  }
-
-  get isEmpty(): boolean {
-    return this.all.length === 0;
   }
 
   /**

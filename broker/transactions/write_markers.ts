@@ -14,7 +14,8 @@ import type {
   WriteMarker,
 } from "../../coordinator/transaction/transaction_markers.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
@@ -25,7 +26,7 @@ export interface MarkerWriterOptions {
   readonly groups: GroupCoordinator;
   readonly logs: LogManager;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** How long to wait for replication, in milliseconds (`request.timeout.ms`). */
   readonly timeoutMs: () => number;
 }
@@ -46,7 +47,7 @@ const NOT_READY: ReadonlySet<ErrorName> = new Set([
  */
 export function markerWriter(options: MarkerWriterOptions): WriteMarker {
   return async (marker) => {
-    const { results, offsets, appended } = await options.pacer.run(writeAll(marker, options));
+    const { results, offsets, appended } = await options.scheduler.run(writeAll(marker, options));
     const [completed, acknowledgments] = await Promise.all([
       Promise.all(offsets.map((partition) => completeOffsets(options.groups, partition, marker))),
       appended.length === 0 ? [] : waitForReplication(appended, options),

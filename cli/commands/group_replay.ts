@@ -1,7 +1,7 @@
 /** `group replay`: sends a share group's dead letters back to their original topics. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { replayGroupId } from "../../client/dead_letters.ts";
-import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { type GroupReplayed, replaySteps } from "../../client/replay/group_replay.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument, PROGRAM } from "../command.ts";
@@ -35,8 +35,8 @@ async function replayAll(
   topic: string | undefined,
   dryRun: boolean,
 ): Promise<Totals> {
-  const yielder = new EventLoopYielder({ clock: client.clock, pacer: { yield: async () => {} } });
-  const options = { client, groupId, dryRun, request: { topic }, yielder, problemsMax: Infinity };
+  const scheduler = schedulerOf(client.clock);
+  const options = { client, groupId, dryRun, request: { topic }, scheduler, problemsMax: Infinity };
   const totals: Totals = {
     deadLetterTopic: "",
     records: new Map(),

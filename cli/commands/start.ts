@@ -1,10 +1,11 @@
 /** `start`: runs a node or a local cluster until it receives a stop signal. */
+import "./generated/start_imports.js";
 import { type Command, ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { nodeLog } from "../node/node_log.ts";
 import { drainOutput } from "../node/node_output.ts";
-import { nodeCount, START_OPTIONS, startConfig } from "../node/start_options.ts";
+import { loadCollector, nodeCount, START_OPTIONS, startConfig } from "../node/start_options.ts";
 import { inputEnded, stopRequested } from "../node/signals.ts";
 
 export const start: Command = {
@@ -18,7 +19,8 @@ export const start: Command = {
   async run(args) {
     const stop = stopRequested(() => Deno.exit(ExitCode.FAILED));
     const count = nodeCount(args);
-    const rawConfig = startConfig(args);
+    const collect = await loadCollector(args);
+    const rawConfig = startConfig(args, collect);
     // Ignore SIGXFSZ, which would kill the process. The write to a segment or the log fails instead.
     if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
     await using _output = { [Symbol.asyncDispose]: drainOutput };
@@ -39,6 +41,7 @@ export const start: Command = {
     // A pipe cannot be read twice.
     const file = args.text("config");
     const canReread = file === undefined || Deno.statSync(file).isFile;
-    return await runNode(rawConfig, shutdown, () => canReread ? startConfig(args) : rawConfig);
+    const reread = () => canReread ? startConfig(args, collect) : rawConfig;
+    return await runNode(rawConfig, shutdown, reread);
   },
 };

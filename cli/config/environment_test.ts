@@ -3,7 +3,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { keyOfVariable } from "./environment.ts";
 import { environmentName } from "./keys.ts";
-import { collectConfig } from "./sources.ts";
+import { collectConfig } from "./file_source.ts";
 
 const LISTENERS = ["SASL://:1,SASL_SSL://:2,PLAIN-9092://:3", "A:SSL,A_PLAIN:SSL,X_Y:SSL,X-Y:SSL"];
 

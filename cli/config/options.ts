@@ -5,9 +5,8 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { keyValue, noArguments } from "../command.ts";
-import { collectContainerConfig } from "../container/config.ts";
-import { IMAGE_CONFIG_FILE, ImageFiles, isContainer } from "../container/image.ts";
-import { collectConfig, configValues, type RawConfig, withOrigin } from "./sources.ts";
+import { isContainer } from "../container/image.ts";
+import { type ConfigSources, configValues, type RawConfig, withOrigin } from "./sources.ts";
 import { checkKafkaVariables } from "./kafka_variables.ts";
 import { printError } from "../format/output.ts";
 
@@ -25,35 +24,15 @@ export const CONFIG_OPTIONS = {
   },
 } as const satisfies Options;
 
-/**
- * Collects the values from the arguments, environment and file, and prints warnings to standard
- * error. `defaultFile` applies without `--config`. Throws `ConfigError` or `ArgumentError`.
- */
-export function loadRawConfig(
-  args: Arguments,
-  defaultFile = imageConfigFile(),
-  onFileRead?: (path: string) => void,
-): RawConfig {
+/** Returns the sources that the arguments specify. Throws `ArgumentError`. */
+export function configSources(args: Arguments): ConfigSources {
   noArguments(args, "; use --config to specify a configuration file");
-  const environment = Deno.env.toObject();
-  return (isContainer(environment) ? collectContainerConfig : collectConfig)({
-    file: args.text("config") ?? defaultFile ?? undefined,
+  return {
+    file: args.text("config"),
     settings: args.texts("set").map((text) => keyValue(text, "set")),
-    environment,
+    environment: Deno.env.toObject(),
     warn: printError,
-    onFileRead,
-  });
-}
-
-/** In a container, commands that inspect the node read the file that its default command reads. */
-function imageConfigFile(): string | null {
-  const isPresent = isContainer(Deno.env.toObject()) && new ImageFiles().exists(IMAGE_CONFIG_FILE);
-  return isPresent ? IMAGE_CONFIG_FILE : null;
-}
-
-/** Like `loadRawConfig`, but returns the values without their origins. */
-export function configFrom(args: Arguments): Record<string, string> {
-  return configValues(loadRawConfig(args));
+  };
 }
 
 /**

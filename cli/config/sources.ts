@@ -4,13 +4,10 @@
  */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { canonicalValue, ConfigError } from "../../config/parse.ts";
-import { isUnknownSecurityKey } from "../../config/security_keys.ts";
 import { expandHome, NoHomeDirectoryError } from "../../lib/fs/home_directory.ts";
 import { CLIENT_VARIABLES } from "../connection/variables.ts";
 import { CONTAINER_VARIABLE } from "../container/image.ts";
-import { checkDuplicates } from "./duplicates.ts";
 import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
-import { readConfigFile } from "./file.ts";
 import { isProviderKey, referenceResolver } from "./providers.ts";
 import { ENVIRONMENT_PREFIX, suggestion } from "./keys.ts";
 
@@ -53,11 +50,14 @@ export function originText({ name, line }: Origin): string {
 }
 
 /**
- * Collects the values from all sources. Throws `ConfigError` with the origin of the invalid value.
+ * Merges the entries of the file with the other sources. Throws `ConfigError` with the origin of the
+ * invalid value.
  */
-export function collectConfig(sources: ConfigSources): RawConfig {
+export function mergeConfig(
+  sources: ConfigSources,
+  file: readonly RawConfigEntry[] = [],
+): RawConfig {
   const { environment } = sources;
-  const file = fileEntries(sources.file, sources);
   const flags = flagEntries(sources.settings);
   // Per-listener environment variables can only be resolved once all listener names are known.
   const general = Object.fromEntries(
@@ -107,30 +107,6 @@ export function flagEntries(settings: ConfigSources["settings"]): RawConfigEntry
     value,
     origin: { source: "flag", name: "--set" },
   }));
-}
-
-export function fileEntries(
-  file: string | undefined,
-  { warn, onFileRead }: ConfigSources,
-): RawConfigEntry[] {
-  if (file === undefined) return [];
-  onFileRead?.(file);
-  const read = readConfigFile(file, "--config");
-  checkDuplicates(read, warn);
-  const { path, format, entries } = read;
-  return entries.flatMap(({ key, value, line }) => {
-    const origin: Origin = { source: "file", name: path, line };
-    const isKnown = brokerConfigKey(key) !== undefined || isProviderKey(key);
-    if (format === "yaml" || isKnown) return [{ key, value, origin }];
-    if (isUnknownSecurityKey(key, value)) {
-      const problem = `unknown key ${key} looks like a security setting, which Takhin does not ` +
-        `ignore${suggestion(key) || "; correct or remove it"}`;
-      throw withOrigin(origin, new ConfigError(key, problem));
-    }
-    // Kafka also ignores unknown keys, because other programs may read the same file.
-    warn(`${originText(origin)}: unknown key ${key} is ignored${suggestion(key)}`);
-    return [];
-  });
 }
 
 function resolvedValue(

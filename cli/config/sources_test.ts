@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { collectConfig, configValues } from "./sources.ts";
+import { collectConfig } from "./file_source.ts";
+import { configValues } from "./sources.ts";
 
 interface Sources {
   readonly file?: [name: string, text: string];

@@ -3,8 +3,8 @@
  * credentials.
  */
 import type { Arguments } from "../../lib/text/args.ts";
-import { afterIoPoll, systemClock } from "../../lib/async/clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { RegistryError } from "../../services/registry/core/errors.ts";
 import { Registry } from "../../services/registry/registry.ts";
 import { Serdes } from "../../services/registry/serdes.ts";
@@ -33,7 +33,7 @@ export async function withRegistry<T>(
   const registry = new Registry({
     connect: open,
     clock: systemClock,
-    pacer: new Pacer(systemClock, (run) => afterIoPoll(systemClock, run)),
+    scheduler: schedulerOf(systemClock),
     logger: log,
     replicationFactor: BROKER_DEFAULT,
   });

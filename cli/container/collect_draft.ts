@@ -1,9 +1,9 @@
 /** Merges a container's files and variables, and derives its listeners. It does not read the data directory. */
 import { isListenerVariable } from "../config/environment.ts";
 import { isKafkaVariable, toTakhinName } from "../config/kafka_variables.ts";
+import { fileEntries } from "../config/file_source.ts";
 import {
   type ConfigSources,
-  fileEntries,
   flagEntries,
   listenerValues,
   variableEntries,

@@ -1,6 +1,7 @@
 import { ConfigError } from "../../config/parse.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { collectConfig, configValues } from "../config/sources.ts";
+import { collectConfig } from "../config/file_source.ts";
+import { configValues } from "../config/sources.ts";
 import { type SplitConfigs, splitSecrets } from "./node_secrets.ts";
 
 const PUBLIC = {

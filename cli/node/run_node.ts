@@ -1,12 +1,15 @@
 /** Runs a single node until it receives a stop signal. */
+import "./generated/run_node_imports.js";
 import type { Broker } from "../../server/broker.ts";
 import { NoQuorumError } from "../../server/catch_up.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { createLogOutput, type LogOutput } from "../../lib/logging/log_output.ts";
+import { systemMemory, trimAfterGrowth } from "../../lib/os/memory_trim.ts";
 import { notifyServiceManager } from "../../lib/os/service_manager.ts";
 import {
   isSingleNodeDirectory,
@@ -120,7 +123,9 @@ export async function runNode(
     }
     notifyServiceManager("READY=1");
     code = ExitCode.FAILED;
+    const trimming = trimAfterGrowth(systemClock, systemMemory);
     const cause = await Promise.race(broker === null ? [stop] : [stop, broker.ended]);
+    trimming.cancel();
     if (cause instanceof Error) throw cause;
     logger.info("stopping", { signal: cause });
     notifyServiceManager("STOPPING=1");

@@ -3,9 +3,15 @@ import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";
-import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
-import { configValues, type RawConfig, type RawConfigValue } from "../config/sources.ts";
-import { CONTAINER_VARIABLE } from "../container/image.ts";
+import { CONFIG_OPTIONS, configSources } from "../config/options.ts";
+import {
+  type ConfigSources,
+  configValues,
+  mergeConfig,
+  type RawConfig,
+  type RawConfigValue,
+} from "../config/sources.ts";
+import { CONTAINER_VARIABLE, isContainer } from "../container/image.ts";
 
 export const START_OPTIONS = {
   ...CONFIG_OPTIONS,
@@ -30,10 +36,22 @@ export function nodeCount(args: Arguments): number {
   throw new ArgumentError(`--nodes: a local cluster can have at most ${NODES_MAX} nodes`);
 }
 
+type Collector = (sources: ConfigSources) => RawConfig;
+
+/** Loads the file parsers and the container's rules only if they apply. */
+export async function loadCollector(args: Arguments): Promise<Collector> {
+  if (isContainer(Deno.env.toObject())) {
+    return (await import("../container/config.ts")).collectContainerConfig;
+  }
+  if (args.text("config") === undefined) return mergeConfig;
+  return (await import("../config/file_source.ts")).collectConfig;
+}
+
 /** Merges the file, environment and options. `--data` and `--port` override `--set`. */
-export function startConfig(args: Arguments): RawConfig {
+export function startConfig(args: Arguments, collect: Collector): RawConfig {
   const files: string[] = [];
-  const rawConfig = new Map(loadRawConfig(args, null, (path) => files.push(path)));
+  const onFileRead = (path: string): void => void files.push(path);
+  const rawConfig = new Map(collect({ ...configSources(args), onFileRead }));
   const set = (key: string, value: string, name: string) => {
     const entry: RawConfigValue = { value, origin: { source: "flag", name } };
     rawConfig.set(key, entry);

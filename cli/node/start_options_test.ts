@@ -1,6 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { readArguments } from "../../lib/text/args.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
+import { collectConfig } from "../config/file_source.ts";
 import { START_OPTIONS, startConfig } from "./start_options.ts";
 
 const KEY = "takhin.connect.protected.paths";
@@ -17,7 +18,10 @@ Deno.test("startConfig() protects the files that it reads if connectors can reac
     ${KEY}=/listed`,
   );
   const pathsWith = (...options: string[]) =>
-    startConfig(readArguments(["-c", root.join("node.properties"), ...options], START_OPTIONS))
+    startConfig(
+      readArguments(["-c", root.join("node.properties"), ...options], START_OPTIONS),
+      collectConfig,
+    )
       .get(KEY)?.value.split(",");
   assertEquals(pathsWith(), ["/listed"]);
   assertEquals(

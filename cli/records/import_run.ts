@@ -5,10 +5,9 @@ import type { ImportReport } from "../../client/record_files/import/report.ts";
 import { ResumeError } from "../../client/record_files/import/resume_token.ts";
 import { RecordFileError } from "../../client/record_files/types.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
-import { afterIoPoll, systemClock } from "../../lib/async/clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { resolveEncoding, TextEncodingError } from "../../lib/text/text_encoding.ts";
-import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import {
   type CompressionId,
   compressionId,
@@ -22,9 +21,6 @@ import { transferText } from "../format/transfer.ts";
 import type { InputFile } from "../format/input_file.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
-
-/** Responses and signals wait at most this long for the parser. */
-const SLICE_MS_MAX = 10;
 
 export const WRITE_OPTIONS = {
   compression: {
@@ -133,12 +129,11 @@ function asInputError(error: unknown): unknown {
 
 /** Reads the input once. SIGINT and SIGTERM stop it as a failure. Throws only if it cannot start. */
 export async function runPass(
-  options: Omit<ImportOptions, "clock" | "yielder" | "onProgress">,
+  options: Omit<ImportOptions, "clock" | "scheduler" | "onProgress">,
   input: InputFile,
 ): Promise<Pass> {
   const clock = systemClock;
-  const pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
-  const yielder = new EventLoopYielder({ clock, pacer }, SLICE_MS_MAX);
+  const scheduler = schedulerOf(clock);
   const progress = new Progress((elapsedMs) => {
     const { records, written, bytesRead: bytes } = job.report;
     const count = options.dryRun
@@ -148,7 +143,7 @@ export async function runPass(
   });
   let job: RecordImport;
   try {
-    job = new RecordImport({ ...options, clock, yielder, onProgress: () => progress.tick() });
+    job = new RecordImport({ ...options, clock, scheduler, onProgress: () => progress.tick() });
   } catch (error) {
     throw error instanceof ResumeError ? new ArgumentError(`--resume: ${error.message}`) : error;
   }

@@ -23,7 +23,7 @@ import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../consumer/remote_fetch.
 import { hasCopy, ShareSources, type SourceLookup } from "./share_sources.ts";
 import { partitionsOf } from "../consumer/start_offsets.ts";
 import { storedBatches, type StoredRecord } from "../consumer/stored_records.ts";
-import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { isEncrypted } from "../../protocol/derived_topic.ts";
 
 /** Limits per request. */
@@ -90,7 +90,7 @@ export interface ReplayOptions {
   readonly checkTarget?: (topic: string, partition: number, offset: number) => string | null;
   /** The number of problems to list (default: 100). One request reads at most `BYTES_MAX`. */
   readonly problemsMax?: number;
-  readonly yielder: EventLoopYielder;
+  readonly scheduler: Scheduler;
 }
 
 const lenient = new TextDecoder();
@@ -172,7 +172,7 @@ export class DeadLetterReplay {
 
   /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
-    const { client, topic, matches, stopsIfBlocked, yielder } = this.options;
+    const { client, topic, matches, stopsIfBlocked, scheduler } = this.options;
     const { skipTo = (_, offset) => offset } = this.options;
     const end = until.get(partition) ?? 0;
     const block = (offset: number) => {
@@ -210,7 +210,7 @@ export class DeadLetterReplay {
           if (isSent && await this.send(partition, record) === "blocked" && stopsIfBlocked) {
             return block(record.offset);
           }
-          await yielder.yieldIfDue();
+          await scheduler.yieldIfDue();
         }
         offset = Math.min(end, skipTo(partition, batch.nextOffset));
         from.set(partition, offset);

@@ -1,4 +1,3 @@
-import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { kafkaJs } from "../../tests/support/kafkajs.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
@@ -26,7 +25,7 @@ Deno.test("DeadLetterReplay: with stopsIfBlocked, the position does not pass the
     dryRun: true,
     matches: () => true,
     stopsIfBlocked: true,
-    yielder: new EventLoopYielder(serviceHost),
+    scheduler: serviceHost.scheduler,
   });
   await replay.run();
   assertEquals([replay.position.get(0), replay.blockedPartitions], [0, [0]]);

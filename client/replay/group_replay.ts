@@ -11,7 +11,7 @@ import { alterShareOffsets, shareOffsets } from "../admin/share_groups.ts";
 import { type ClusterClient, ConnectionError } from "../cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../consumer/reader.ts";
 import { PartialReplayError, replayGroupId, shareOrigin } from "../dead_letters.ts";
-import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import {
   DeadLetterReplay,
@@ -40,7 +40,7 @@ export interface GroupReplayOptions {
   readonly request: GroupReplayRequest;
   readonly dryRun: boolean;
   readonly masksOf?: (topic: string) => ReplayMasks;
-  readonly yielder: EventLoopYielder;
+  readonly scheduler: Scheduler;
   readonly problemsMax?: number;
 }
 
@@ -135,7 +135,7 @@ async function storePosition(
 
 /** Replays a limited number of records. Throws `KafkaError`, or `PartialReplayError` once it has written some. */
 export async function replayGroup(options: GroupReplayOptions): Promise<GroupReplayed> {
-  const { client, groupId, dryRun, masksOf, yielder, problemsMax } = options;
+  const { client, groupId, dryRun, masksOf, scheduler, problemsMax } = options;
   const topic = await findTopic(options);
   const { from, until } = await remainingRange(options, topic);
   const checkTarget = await targetCheck(options, topic);
@@ -151,7 +151,7 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
     matches: ({ headers }) => shareOrigin(headers)?.group === groupId,
     stopsIfBlocked: true,
     checkTarget,
-    yielder,
+    scheduler,
     problemsMax,
   });
   const result = await replay.run();

@@ -6,7 +6,7 @@ import {
   assertThrows,
 } from "../../lib/testing/assert.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { readCleanShutdown, removeCleanShutdown } from "../../storage/text_formats.ts";
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";

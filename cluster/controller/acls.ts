@@ -1,5 +1,5 @@
 /** Controller operations for CreateAcls (30) and DeleteAcls (31). */
-import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {

@@ -3,7 +3,7 @@
  * broker cannot join the ISR if it is fenced, is in controlled shutdown or has a stale broker epoch
  * (KIP-841, KIP-903).
  */
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type {

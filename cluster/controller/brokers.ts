@@ -3,7 +3,7 @@
  * BrokerHeartbeat (63), UnregisterBroker (64), ControllerRegistration (70) and
  * UnregisterController (94).
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";

@@ -1,5 +1,5 @@
 /** Controller operation for AlterClientQuotas (49, KIP-546). */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { canonicalAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {

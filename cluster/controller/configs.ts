@@ -9,7 +9,7 @@ import { isMirrorKey, MIRROR_SETTING_KEYS, withoutMirrorKeys } from "../../confi
 import { checkTopicConfigs, topicConfigKey } from "../../config/topic/topic_config.ts";
 import { listOf } from "../../config/parse.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";

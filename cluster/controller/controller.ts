@@ -11,7 +11,8 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { mapInSteps, type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
@@ -52,7 +53,7 @@ export interface ControllerOptions {
   readonly ignoresCase?: boolean;
   readonly logger: LogOutput;
   /** If omitted, long operations run to completion without yielding. */
-  readonly pacer?: Pacer;
+  readonly scheduler?: Scheduler;
   /** The initial records of a new cluster. */
   readonly bootstrap: readonly MetadataRecord[];
   /** Called if the controller was elected but cannot activate. */
@@ -255,9 +256,9 @@ export class Controller implements RaftListener {
   private async execute<R>(operation: ControllerOperation<R>): Promise<Outcome<R>> {
     while (this.inProgress !== null) await this.inProgress;
     this.requireActive();
-    const { pacer } = this.options;
+    const { scheduler } = this.options;
     const steps = this.runOperation(operation);
-    const pending = pacer === undefined ? runToCompletion(steps) : pacer.run(steps);
+    const pending = scheduler === undefined ? runToCompletion(steps) : scheduler.run(steps);
     if (pending instanceof Promise) {
       const end = () => void (this.inProgress = null);
       this.inProgress = pending.then(end, end);

@@ -3,7 +3,8 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import { Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
@@ -30,7 +31,7 @@ class ControllerFixture {
 
   constructor(
     readonly files: MemoryFiles = new MemoryFiles(),
-    pacer?: (clock: Clock) => Pacer,
+    scheduler?: (clock: Clock) => Scheduler,
   ) {
     this.voter = new TestVoter(files);
     this.controller = new Controller({
@@ -41,7 +42,7 @@ class ControllerFixture {
       random: new SeededRandom(1),
       logger: { ...silentLog, error: (message) => void this.errors.push(message) },
       bootstrap: bootstrapRecords(),
-      pacer: pacer?.(this.voter.clock),
+      scheduler: scheduler?.(this.voter.clock),
     });
     this.voter.node.addListener(this.controller);
     this.voter.node.addListener(this.loader);
@@ -49,9 +50,9 @@ class ControllerFixture {
 
   static async started(
     files?: MemoryFiles,
-    pacer?: (clock: Clock) => Pacer,
+    scheduler?: (clock: Clock) => Scheduler,
   ): Promise<ControllerFixture> {
-    const test = new ControllerFixture(files, pacer);
+    const test = new ControllerFixture(files, scheduler);
     await test.voter.node.start();
     // The activation records precede this one.
     await test.controller.submit(() => resultOf(metadataRecord("NoOpRecord", 0, {})));
@@ -129,7 +130,7 @@ Deno.test("controller: a long operation yields to the event loop and blocks the 
   const deferred: (() => void)[] = [];
   const { voter, loader, controller } = await ControllerFixture.started(
     undefined,
-    (clock) => new Pacer(clock, (run) => void deferred.push(run)),
+    (clock) => new Scheduler(clock, (run) => void deferred.push(run)),
   );
   function* long(): Steps<ControllerResult<string>> {
     for (let ms = 0; ms < 100; ms++) {

@@ -18,7 +18,7 @@ import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_rec
 import { type Principal, principalText } from "../../security/principal.ts";
 import type { DelegationToken } from "../image/access.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { filterInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { filterInSteps, type Steps } from "../../lib/async/steps.ts";
 import { TokenIndex } from "../image/token_index.ts";
 import {
   type ControllerContext,

@@ -1,6 +1,6 @@
 /** Controller operation for DeleteTopics (20). */
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type {
   DeleteTopicsRequest,

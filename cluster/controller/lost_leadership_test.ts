@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

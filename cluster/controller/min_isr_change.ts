@@ -7,7 +7,7 @@
  * partitions that still cannot commit.
  */
 import { numberOf } from "../../config/parse.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { isElrEnabled, partitionRecordVersion } from "../features.ts";
 import {

@@ -1,5 +1,5 @@
 /** Handles log directories that a broker reports as offline in its heartbeats (KIP-858). */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { areDirectoriesAssigned } from "../features.ts";
 import type { BrokerImage } from "../image/metadata_image.ts";

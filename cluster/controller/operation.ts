@@ -4,7 +4,7 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError, ConfigRequestError } from "../../config/parse.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, errorMessage, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";

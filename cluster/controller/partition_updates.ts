@@ -2,7 +2,7 @@
  * Generates the ISR and leader changes that follow from a broker state change
  * (`generateLeaderAndIsrUpdates` in Kafka).
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   areDirectoriesAssigned,

@@ -2,7 +2,7 @@
  * Controller operations for ElectLeaders (43), AlterPartitionReassignments (45) and
  * ListPartitionReassignments (46).
  */
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -3,7 +3,7 @@
  * (`auto.leader.rebalance.enable`), and unclean election for leaderless partitions whose topic
  * enables it (`unclean.leader.election.enable`).
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { NO_LEADER, type PartitionImage, type TopicImage } from "../image/metadata_image.ts";
 import { changePartition, type Election } from "../partition_change.ts";

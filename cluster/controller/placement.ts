@@ -2,7 +2,7 @@
  * Replica placement for new partitions. Spreads leaders and replicas evenly, and puts a partition's
  * replicas on different racks and hosts if there are enough.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BrokerImage, MetadataImage } from "../image/metadata_image.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";

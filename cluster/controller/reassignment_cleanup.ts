@@ -4,7 +4,7 @@
  * depend on the client that started the operation, or on a particular controller.
  */
 import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";

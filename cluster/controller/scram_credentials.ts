@@ -1,5 +1,5 @@
 /** Controller operation for AlterUserScramCredentials (51, KIP-554). */
-import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,

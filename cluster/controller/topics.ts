@@ -1,6 +1,6 @@
 /** Controller operations for CreateTopics (19) and CreatePartitions (37). */
 import { requireNoCaseCollision } from "./case_collisions.ts";
-import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -3,7 +3,7 @@
  * was deleted while the node was down. A topic that is merely absent from the metadata is kept, since
  * the metadata may be incomplete. The proof is a committed removal of the directory's topic ID.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionDirectories } from "../../storage/manager/partition_directories.ts";
 import type { ImageChanges } from "../image/apply.ts";

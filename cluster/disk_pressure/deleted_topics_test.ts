@@ -1,4 +1,4 @@
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";

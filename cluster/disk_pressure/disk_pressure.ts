@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -45,7 +45,7 @@ export interface DiskPressureOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly disks: Disks;
   readonly peers: Pick<PeerSpace, "countWithSpace">;
   readonly partitions: () => Iterable<Partition>;
@@ -69,8 +69,8 @@ export class DiskPressure implements FollowerDisks {
   private isStopped = false;
 
   constructor(private readonly options: DiskPressureOptions) {
-    const { pacer, partitions, logger, clock } = options;
-    this.scans = new PartitionScans(pacer, partitions);
+    const { scheduler, partitions, logger, clock } = options;
+    this.scans = new PartitionScans(scheduler, partitions);
     this.warning = new RateLimitedWarning(
       "left the ISR because of a full or stalled disk",
       logger,

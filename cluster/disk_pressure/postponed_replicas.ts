@@ -1,5 +1,6 @@
 /** Handles new replicas whose logs did not fit: they leave the ISR, and are created once there is space. */
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { DirectorySpace } from "../../storage/space/directory_space.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { ReplicaManager } from "../replicas/replica_manager.ts";
@@ -7,7 +8,7 @@ import type { RemovableReplica } from "../replication/isr_removals.ts";
 
 export interface PostponedReplicasOptions {
   readonly nodeId: number;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** Returns the space of each online log directory. */
   readonly spaces: () => readonly DirectorySpace[];
   readonly replicas: () => ReplicaManager;
@@ -24,7 +25,7 @@ export class PostponedReplicas {
   constructor(private readonly options: PostponedReplicasOptions) {}
 
   check(): void {
-    const { pacer, onCreated } = this.options;
+    const { scheduler, onCreated } = this.options;
     const [spaces, replicas] = [this.options.spaces(), this.options.replicas()];
     if (!spaces.some(({ wasRecentlyFull }) => wasRecentlyFull)) return;
     if (replicas.countReplicas().offline === 0) return;
@@ -32,7 +33,7 @@ export class PostponedReplicas {
       replicas.retryNewLogs();
       replicas.retryRecovery();
       onCreated();
-    } else if (!this.isScanning) void pacer.run(this.leaveIsrs());
+    } else if (!this.isScanning) void scheduler.run(this.leaveIsrs());
   }
 
   stop(): void {

@@ -1,6 +1,6 @@
 /** Applies retention without waiting for `log.retention.check.interval.ms` if a disk needs the space. */
 import type { Clock } from "../../lib/async/clock.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -22,7 +22,7 @@ const CONFIG_CHANGE_MS = 60_000;
 export interface PromptRetentionOptions {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly disks: Disks;
   readonly partitions: () => Iterable<Partition>;
 }
@@ -35,8 +35,8 @@ export class PromptRetention {
   private configChangedMs = -Infinity;
 
   constructor(private readonly options: PromptRetentionOptions) {
-    const { clock, logger, pacer, partitions } = options;
-    this.scans = new PartitionScans(pacer, partitions);
+    const { clock, logger, scheduler, partitions } = options;
+    this.scans = new PartitionScans(scheduler, partitions);
     this.retention = new RetentionWork(clock, logger);
     this.warning = new RateLimitedWarning("failed to roll segment; will retry", logger, clock);
     this.lastScanMs = clock.monotonic();

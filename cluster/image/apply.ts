@@ -3,7 +3,7 @@ import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
 import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import { KRAFT_VERSION } from "../features.ts";

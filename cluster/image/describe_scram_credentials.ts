@@ -1,5 +1,5 @@
 /** Serves DescribeUserScramCredentials (50, KIP-554) from a metadata image. */
-import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type {
   DescribeUserScramCredentialsRequest,

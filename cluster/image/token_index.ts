@@ -1,6 +1,6 @@
 /** Finds delegation tokens by HMAC, computing each token's HMAC only once. */
 import { createHash } from "node:crypto";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { DelegationToken } from "./access.ts";
 
 type Tokens = ReadonlyMap<string, DelegationToken>;

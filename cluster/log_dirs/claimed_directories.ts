@@ -8,7 +8,7 @@
  * partition the assigned one wins.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 import { readInventory } from "../../storage/integrity/inventory.ts";
@@ -27,6 +27,8 @@ type OffsetRange = readonly [start: number, end: number];
 export interface ClaimedDirectories {
   readonly current: ReadonlyMap<string, PartitionDirectory>;
   readonly future: ReadonlyMap<string, PartitionDirectory>;
+  /** The directories whose `partition.metadata` is intact and has the replica's topic ID. */
+  readonly verified: ReadonlySet<PartitionDirectory>;
   /** Future logs that became current. They lack whatever the source received after the last copy. */
   readonly promoted: ReadonlySet<string>;
   /** Partitions with only a future log, whose source may be in an offline directory. */
@@ -50,6 +52,8 @@ export function claimDirectories(options: ClaimOptions): Steps<ClaimedDirectorie
 }
 
 class Claim {
+  private readonly verified = new Set<PartitionDirectory>();
+
   constructor(private readonly options: ClaimOptions) {}
 
   *result(): Steps<ClaimedDirectories> {
@@ -85,7 +89,7 @@ class Claim {
         this.markStray(partitionDir, "future log has no current log");
       }
     }
-    return { current, future, promoted, unreachable, vanished };
+    return { current, future, verified: this.verified, promoted, unreachable, vanished };
   }
 
   private findVanished(): Map<string, OffsetRange> {
@@ -141,7 +145,10 @@ class Claim {
     const { files, partitionDirectories } = this.options;
     const path = partitionDirectoryPath(partitionDir);
     try {
-      if (hasTopicId(files, path, topicId)) return true;
+      if (hasTopicId(files, path, topicId)) {
+        this.verified.add(partitionDir);
+        return true;
+      }
       if (readInventory(files, path)?.topicId === topicId) return true;
     } catch (error) {
       if (errorCodeOf(error) === "") throw error; // The next read handles a failed disk.

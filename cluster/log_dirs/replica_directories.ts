@@ -3,6 +3,7 @@
  * replicas, moves between directories, and keeping the controller's view current.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
@@ -33,8 +34,7 @@ export interface ReplicaDirectoriesOptions extends DirectoryReportsOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly logs: LogManager;
-  /** Runs a function after pending socket events. */
-  readonly defer: (run: () => void) => void;
+  readonly scheduler: Scheduler;
 }
 
 export class ReplicaDirectories {

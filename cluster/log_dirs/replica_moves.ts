@@ -7,7 +7,7 @@
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure, isOutOfSpace } from "../../lib/fs/files.ts";
-import { LoopShare } from "../../lib/async/loop_share.ts";
+import { type Scheduler, SLICE_MS } from "../../lib/async/scheduler.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { cachedCopyStart, copyChunk, isPrefixOf } from "../../storage/manager/future_log.ts";
 import { type NonblockingRead, UncachedError } from "../../storage/segment/nonblocking_read.ts";
@@ -28,8 +28,7 @@ export interface ReplicaMovesOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** Runs a function in a later event loop iteration. */
-  readonly defer: (run: () => void) => void;
+  readonly scheduler: Scheduler;
   readonly quota: ReplicationQuota;
   /** Maximum number of concurrent moves. */
   readonly movesMax: () => number;
@@ -68,13 +67,10 @@ export class ReplicaMoves {
   private readonly inProgress = new Set<Move>();
   /** Round-robin queue of the moves that can make progress. */
   private ready: Move[] = [];
-  private isScheduled = false;
-  private readonly share: LoopShare;
+  private nextStep: Timer | null = null;
   private stopped = false;
 
-  constructor(private readonly options: ReplicaMovesOptions) {
-    this.share = new LoopShare(options.clock);
-  }
+  constructor(private readonly options: ReplicaMovesOptions) {}
 
   /** Returns the target directory if the log is being moved. */
   targetOf(log: PartitionLog): LogDirectory | undefined {
@@ -191,6 +187,7 @@ export class ReplicaMoves {
   /** Stops all moves. They resume after a restart. */
   stop(): void {
     this.stopped = true;
+    this.nextStep?.cancel();
     for (const move of this.moves.values()) this.end(move);
   }
 
@@ -228,18 +225,16 @@ export class ReplicaMoves {
   }
 
   private schedule(): void {
-    if (this.isScheduled || this.ready.length === 0) return;
-    this.isScheduled = true;
-    this.options.defer(() => {
-      this.isScheduled = false;
-      if (this.share.mayStep()) this.step(this.ready.shift()!);
+    if (this.nextStep !== null || this.ready.length === 0) return;
+    this.nextStep = this.options.scheduler.post("background", () => {
+      this.nextStep = null;
+      this.step(this.ready.shift()!);
       this.schedule();
     });
   }
 
   private step(move: Move): void {
     if (move.isEnded) return;
-    this.share.startStep();
     try {
       this.advance(move);
     } catch (error) {
@@ -250,22 +245,10 @@ export class ReplicaMoves {
         if (!move.isEnded) this.continueLater(move);
       }
     }
-    this.share.endStep(() => this.recordsLeft());
-  }
-
-  /** Returns the number of records that the running moves have left to copy. */
-  private recordsLeft(): number {
-    let left = 0;
-    for (const { log, backoffTimer } of this.inProgress) {
-      if (backoffTimer !== null) continue;
-      const copy = this.options.logs.futures.of(log.partition)?.log;
-      if (copy !== undefined) left += log.logEndOffset - copy.logEndOffset;
-    }
-    return left;
   }
 
   private advance(move: Move): void {
-    const { logs, quota } = this.options;
+    const { logs, quota, clock } = this.options;
     const { log, directory } = move;
     const { log: copy } = logs.futures.of(log.partition)!;
     // The copy takes over the log's producer state, which is incomplete during a truncation.
@@ -274,7 +257,8 @@ export class ReplicaMoves {
       this.cancel(log);
       return this.start(log, directory);
     }
-    for (let bytes = 0; bytes < STEP_BYTES_MAX && !this.share.isStepOver;) {
+    const untilMs = clock.monotonic() + SLICE_MS.background;
+    for (let bytes = 0; bytes < STEP_BYTES_MAX && clock.monotonic() < untilMs;) {
       const isBehind = copy.logEndOffset < log.logEndOffset;
       const hasSpace = this.options.logs.io.hasSpaceFor(directory.path, STEP_BYTES_MAX);
       if (isBehind && (quota.isExceeded || !hasSpace)) return this.continueLater(move);

@@ -1,5 +1,5 @@
 /** Rejects controller operations that would grow a kind of metadata beyond its limit. Replay is never limited. */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";

@@ -2,7 +2,8 @@
  * Replays the committed metadata log and maintains the current image. The records of a metadata
  * transaction (KIP-868) are applied together when it ends.
  */
-import { mapInSteps, type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { CommittedBatch, RaftListener } from "../../raft/raft_listener.ts";
 import type { SnapshotId } from "../../raft/log/snapshot.ts";
@@ -38,8 +39,8 @@ export class MetadataLoader implements RaftListener {
   private bytesSinceImage = 0;
   private readonly listeners: ImageListener[] = [];
 
-  /** Without a pacer, batches are applied without yielding. */
-  constructor(private readonly pacer?: Pacer) {}
+  /** Without a scheduler, batches are applied without yielding. */
+  constructor(private readonly scheduler?: Scheduler) {}
 
   get image(): MetadataImage {
     return this.current;
@@ -69,7 +70,7 @@ export class MetadataLoader implements RaftListener {
 
   handleCommit(batch: CommittedBatch): void | Promise<void> {
     const steps = this.replay(batch);
-    return this.pacer === undefined ? runToCompletion(steps) : this.pacer.run(steps);
+    return this.scheduler === undefined ? runToCompletion(steps) : this.scheduler.run(steps);
   }
 
   private *replay(

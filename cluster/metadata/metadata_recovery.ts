@@ -7,7 +7,7 @@
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { joinPath } from "../../lib/fs/files.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { StoppedMember, type StoredQuorum } from "../../raft/membership/stopped_member.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";

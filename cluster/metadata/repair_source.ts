@@ -1,5 +1,5 @@
 /** Gives the metadata scrubber the image to repair the log from, and the node's other metadata files. */
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BOOTSTRAP_SNAPSHOT } from "../../raft/log/snapshot.ts";
@@ -19,10 +19,10 @@ export function metadataRepairSource(
   loader: MetadataLoader,
   { metadataDirectory, logDirectories }: NodeDirectories,
   files: FileSystem,
-  pacer: Pacer,
+  scheduler: Scheduler,
 ): RepairSource {
   return {
-    pacer,
+    scheduler,
     snapshotValues: () =>
       loader.isInTransaction ? null : imageRecords(loader.image).map(encodeMetadataRecord),
     async repairOtherFiles(signal) {

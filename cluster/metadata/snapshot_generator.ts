@@ -6,7 +6,8 @@
  */
 import { afterIoPoll, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { SnapshotId } from "../../raft/log/snapshot.ts";
 import type { SnapshotWriter } from "../../raft/log/snapshot_writer.ts";
@@ -23,7 +24,7 @@ export interface SnapshotGeneratorOptions {
   readonly raft: SnapshotTarget;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** `metadata.log.max.record.bytes.between.snapshots`. */
   readonly bytesMax: number;
   /** `metadata.log.max.snapshot.interval.ms`; 0 for no limit. */
@@ -95,7 +96,7 @@ export class SnapshotGenerator {
   private async write(reason: string): Promise<void> {
     const { unsaved } = this;
     if (this.closed || unsaved === null) return;
-    const { raft, pacer, logger } = this.options;
+    const { raft, scheduler, logger } = this.options;
     const { image, timestampMs } = unsaved;
     const id = { endOffset: image.offset + 1, epoch: image.epoch };
     this.unsaved = null;
@@ -104,7 +105,7 @@ export class SnapshotGenerator {
     try {
       writer = raft.createSnapshot(id, timestampMs);
       if (writer === null) return;
-      const complete = await pacer.run(this.writeRecords(writer, image));
+      const complete = await scheduler.run(this.writeRecords(writer, image), "background");
       if (!complete) return;
       await writer.freeze();
       logger.info("metadata snapshot written", { ...id, reason });

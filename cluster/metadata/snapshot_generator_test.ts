@@ -3,7 +3,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,
@@ -54,7 +54,7 @@ class TestGenerator {
     this.generator = new SnapshotGenerator({
       raft: this.voter.node,
       clock: this.voter.clock,
-      pacer: new Pacer(ticking(this.voter.clock), (run) => void this.deferred.push(run)),
+      scheduler: new Scheduler(ticking(this.voter.clock), (run) => void this.deferred.push(run)),
       logger: { ...silentLog, error: (message) => void this.errors.push(message) },
       ...limits,
     });

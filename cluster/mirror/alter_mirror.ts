@@ -1,5 +1,5 @@
 /** The controller operation for an IncrementalAlterConfigs request that changes the mirror. */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {

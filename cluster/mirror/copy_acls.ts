@@ -1,6 +1,6 @@
 /** Builds the records that make the copied ACLs match a complete listing of the source's. */
 import { createHash } from "node:crypto";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { uuidText } from "../../protocol/codec/uuid.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { PatternType, ResourceType } from "../../security/acl.ts";

@@ -5,7 +5,7 @@ import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
 import type { MirrorChange } from "../../config/mirror/model.ts";
 import { NameConflicts } from "../../config/mirror/name_conflicts.ts";
 import { checkTopicConfigs } from "../../config/topic/topic_config.ts";
-import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -1,7 +1,7 @@
 /** The controller operation that makes the imported topics match a checkpoint of the source cluster. */
 import { findInternalTopic, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   type ControllerContext,

@@ -1,6 +1,6 @@
 /** Takes the place of `Tiering` on a broker of a read-only cluster. */
 import { every, type Timer } from "../../lib/async/clock.ts";
-import { forEachInSteps } from "../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../lib/async/steps.ts";
 import type { ImageChanges } from "../image/apply.ts";
 import type { Partition } from "../replicas/partition.ts";
 import type { ReplicaTiering } from "../replicas/replica_tiering.ts";
@@ -39,7 +39,7 @@ export class ReadOnlyTiering implements ReplicaTiering, TieringView {
     this.context.cacheFiles.measure(this.context.cache.bytes);
     if (this.isPolling) return;
     this.isPolling = true;
-    await this.context.pacer.run(forEachInSteps(this.imported.values(), (each) => each.poll()));
+    await this.context.scheduler.run(forEachInSteps(this.imported.values(), (each) => each.poll()));
     this.isPolling = false;
   }
 

@@ -54,9 +54,9 @@ export class TopicImporter {
   }
 
   private async read(): Promise<SourceMetadata> {
-    const { io, pacer, image } = this.options;
+    const { io, scheduler, image } = this.options;
     const lineage = await readSourceLineage(io, image());
-    const checkpoint = await readLatestCheckpoint(io, KEYLESS, pacer);
+    const checkpoint = await readLatestCheckpoint(io, KEYLESS, scheduler);
     if (checkpoint === null || incarnationOf(checkpoint.image)?.lineage !== lineage) {
       throw new StoreError(
         "missing",

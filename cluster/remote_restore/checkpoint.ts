@@ -8,13 +8,8 @@
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { MIRROR_CREDENTIALS } from "../../config/mirror/keys.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
-import {
-  forEachInSteps,
-  mapInSteps,
-  type Pacer,
-  runToCompletion,
-  type Steps,
-} from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { forEachInSteps, mapInSteps, runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { listPages, StoreError } from "../../lib/object_store/object_store.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
@@ -235,12 +230,12 @@ function decrypted(key: string, batch: BatchView, cipher: BatchCipher): BatchVie
 
 /**
  * Returns the newest checkpoint, or null if the store has none. Pass `KEYLESS` to skip the secrets,
- * and a pacer on a broker's event loop. Throws `StoreError`.
+ * and a scheduler on a broker's event loop. Throws `StoreError`.
  */
 export async function readLatestCheckpoint(
   store: Pick<MetadataStore, "get" | "list">,
   cipher: BatchCipher,
-  pacer?: Pacer,
+  scheduler?: Scheduler,
 ): Promise<Checkpoint | null> {
   for (let reads = 1;; reads++) {
     const key = (await listCheckpoints(store)).at(-1);
@@ -248,7 +243,7 @@ export async function readLatestCheckpoint(
     const stored = await store.get(key);
     if (stored !== null) {
       const steps = decodeCheckpoint(key, stored.bytes, cipher);
-      return pacer === undefined ? runToCompletion(steps) : await pacer.run(steps);
+      return scheduler === undefined ? runToCompletion(steps) : await scheduler.run(steps);
     }
     if (reads === READS_MAX) throw new StoreError("missing", `${key} is listed but does not exist`);
   }

@@ -1,4 +1,4 @@
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";

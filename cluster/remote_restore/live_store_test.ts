@@ -1,5 +1,5 @@
 /** Verifying and fencing a store while a cluster is writing to it. */
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";

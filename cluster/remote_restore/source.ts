@@ -1,5 +1,5 @@
 /** Selects the checkpoint of a restore, and identifies the store's owner even if `store.json` is lost. */
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { CHECKPOINTS_PREFIX } from "../../storage/remote/layout.ts";

@@ -2,9 +2,9 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -34,7 +34,7 @@ export interface ReplicaRepairsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly brokers: Pick<PeerConnections, "request">;
   readonly partitionOf: (log: PartitionLog) => Partition | undefined;
@@ -57,15 +57,15 @@ interface Repair {
 export class ReplicaRepairs {
   private readonly repairs = new Map<PartitionLog, Repair>();
   /** Separate, so that long repairs do not delay the report of further damage. */
-  private readonly verifications: ConcurrencyLimit;
-  private readonly replacements: ConcurrencyLimit;
+  private readonly verifications: Semaphore;
+  private readonly replacements: Semaphore;
   private scrubbers: readonly Scrubber[] = [];
   private readonly counts = { detected: 0, repaired: 0, fetchedBytes: 0 };
   private isRunning = false;
 
   constructor(private readonly options: ReplicaRepairsOptions) {
-    this.verifications = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
-    this.replacements = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
+    this.verifications = new Semaphore(CONCURRENT_REPAIRS_MAX, schedulerOf(options.clock));
+    this.replacements = new Semaphore(CONCURRENT_REPAIRS_MAX, schedulerOf(options.clock));
   }
 
   start(): void {
@@ -265,7 +265,7 @@ export class ReplicaRepairs {
   }
 
   private readonly pause = async (): Promise<void> => {
-    await this.options.pacer.yield();
+    await this.options.scheduler.yield();
     if (!this.isRunning) throw new JobAbortedError("the broker is shutting down");
   };
 }

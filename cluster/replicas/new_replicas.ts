@@ -2,7 +2,8 @@
  * A queue of new replicas whose logs have not been created yet. Each log needs several files and an
  * fsync, so creating a thousand in one go would block the event loop.
  */
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 export class NewReplicas {
   private readonly queue = new Set<{ readonly topic: string; readonly index: number }>();
@@ -31,10 +32,10 @@ export class NewReplicas {
   }
 
   /** Creates the queued logs incrementally, starting now. */
-  createInSteps(pacer: Pacer): void {
+  createInSteps(scheduler: Scheduler): void {
     if (this.isWorking) return;
     this.isWorking = true;
-    this.work = pacer.run(this.createAll());
+    this.work = scheduler.run(this.createAll());
   }
 
   /** Resolves once all queued logs are created. Undefined if none are queued. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";

@@ -2,7 +2,8 @@
  * A queue of the logs of removed replicas. Deleting a log closes its files and renames its
  * directory, so deleting a thousand in one go would block the event loop.
  */
-import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
 
 export class PendingLogDeletions {
@@ -31,10 +32,10 @@ export class PendingLogDeletions {
     this.isWorking = false;
   }
 
-  deleteInSteps(pacer: Pacer): void {
+  deleteInSteps(scheduler: Scheduler): void {
     if (this.isWorking) return;
     this.isWorking = true;
-    pacer.run(this.deleteEach());
+    scheduler.run(this.deleteEach());
   }
 
   deleteAll(): void {

@@ -3,7 +3,8 @@
  * switching between leader and follower, and updating log configs.
  */
 import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
-import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
@@ -39,7 +40,7 @@ import { StartupLogs } from "./startup_logs.ts";
 import { TopicLogConfigs } from "./topic_log_configs.ts";
 
 export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** Per-topic traffic metrics. If omitted, traffic is not recorded. */
   readonly traffic?: TopicTrafficRegistry;
 }
@@ -119,10 +120,10 @@ export class ReplicaManager {
    * `JobAbortedError` if recovery was stopped.
    */
   async recover(image: MetadataImage): Promise<void> {
-    const { pacer } = this.options;
-    const startup = await pacer.run(this.findLogs(image));
+    const { scheduler } = this.options;
+    const startup = await scheduler.run(this.findLogs(image));
     await startup.recover();
-    await pacer.run(this.openAll(startup));
+    await scheduler.run(this.openAll(startup));
   }
 
   /** Whether `recover` found that an ISR or ELR replica may lack committed records. */
@@ -198,8 +199,8 @@ export class ReplicaManager {
       if (topic !== undefined) this.applyTopic(topic);
     }
     if (changes.brokers) this.replication.brokersChanged();
-    this.pendingDeletions.deleteInSteps(this.options.pacer);
-    this.newReplicas.createInSteps(this.options.pacer);
+    this.pendingDeletions.deleteInSteps(this.options.scheduler);
+    this.newReplicas.createInSteps(this.options.scheduler);
     this.directories.reports.send();
   }
 
@@ -218,7 +219,7 @@ export class ReplicaManager {
       slots[partition] = PENDING;
       this.newReplicas.add(topic, partition);
     }
-    this.newReplicas.createInSteps(this.options.pacer);
+    this.newReplicas.createInSteps(this.options.scheduler);
   }
 
   /** Retries one recovery that ran out of space. It blocks, so each log gets a single retry. */
@@ -234,7 +235,7 @@ export class ReplicaManager {
         if (replica.log.isUnderRepair) this.repairs.check(replica.log);
         replica.log.integrity?.onOpened();
       }
-      return this.newReplicas.createInSteps(this.options.pacer);
+      return this.newReplicas.createInSteps(this.options.scheduler);
     }
   }
 

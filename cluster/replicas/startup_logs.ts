@@ -36,10 +36,11 @@ export class StartupLogs {
 
   /** Throws `JobAbortedError` if recovery was stopped. */
   async recover(): Promise<void> {
-    const { current, future } = this.partitionDirs;
-    const logs = [...current.values(), ...future.values()].map((partitionDir) =>
-      this.toLogToOpen(partitionDir)
-    );
+    const { current, future, verified } = this.partitionDirs;
+    const logs = [...current.values(), ...future.values()].map((partitionDir) => ({
+      ...this.toLogToOpen(partitionDir),
+      isTopicIdVerified: verified.has(partitionDir),
+    }));
     this.outcomes = await this.options.logs.recover(logs);
   }
 

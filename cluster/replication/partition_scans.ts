@@ -1,5 +1,6 @@
 /** Runs an action on all partitions of a node incrementally, yielding to the event loop. */
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Partition } from "../replicas/partition.ts";
 
 type Action = (partition: Partition) => void;
@@ -10,7 +11,7 @@ export class PartitionScans {
   private isStopped = false;
 
   constructor(
-    private readonly pacer: Pacer,
+    private readonly scheduler: Scheduler,
     private readonly partitions: () => Iterable<Partition>,
   ) {}
 
@@ -20,7 +21,7 @@ export class PartitionScans {
    */
   run(name: string, action: Action): void {
     if (this.running.has(name)) this.running.set(name, action);
-    else void this.pacer.run(this.scan(name, action));
+    else void this.scheduler.run(this.scan(name, action));
   }
 
   private *scan(name: string, first: Action): Steps<void> {

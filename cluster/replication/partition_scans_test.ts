@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { PartitionScans } from "./partition_scans.ts";
 
@@ -11,7 +11,10 @@ function slowScans() {
   const clock = new ManualClock();
   const deferred: (() => void)[] = [];
   const partitions = Array.from({ length: COUNT }, (_, index) => ({ index }) as Partition);
-  const scans = new PartitionScans(new Pacer(clock, (run) => deferred.push(run)), () => partitions);
+  const scans = new PartitionScans(
+    new Scheduler(clock, (run) => deferred.push(run)),
+    () => partitions,
+  );
   const visited: number[] = [];
   const action = ({ index }: Partition) => {
     visited.push(index);

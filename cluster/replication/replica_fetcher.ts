@@ -10,7 +10,8 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, expiryTime, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
-import { forEachInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -55,7 +56,7 @@ export interface ReplicaFetcherOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle;
@@ -253,7 +254,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.session.onSessionId(response.sessionId);
     const outOfRange: FollowedPartition[] = [];
     const moved: FollowedPartition[] = [];
-    await this.options.pacer.run(this.processPartitions(response, request, outOfRange, moved));
+    await this.options.scheduler.run(this.processPartitions(response, request, outOfRange, moved));
     if (moved.length > 0) this.handleMoved(moved);
     if (outOfRange.length > 0) this.handleOutOfRange(outOfRange);
   }
@@ -479,7 +480,7 @@ export class ReplicaFetcher implements PartitionWatcher {
       for (const followed of all) this.fail(followed, error);
       return;
     }
-    await this.options.pacer.run(forEachInSteps(all, (followed) => {
+    await this.options.scheduler.run(forEachInSteps(all, (followed) => {
       if (!this.isStopped && this.isFollowing(followed)) handle(followed, ranges.get(followed));
     }));
   }

@@ -1,5 +1,5 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
@@ -54,7 +54,7 @@ class TestFollower {
       ...options,
       brokerEpoch: () => 1,
       logger: silentLog,
-      pacer: new Pacer(clock, queueMicrotask),
+      scheduler: new Scheduler(clock, queueMicrotask),
       logs: manager,
       throttle: new ReplicationThrottle("follower", options, () => EMPTY_IMAGE),
       brokers: {

@@ -72,7 +72,7 @@ export class Replication implements PartitionHost {
     partitions: () => Iterable<Partition>,
   ) {
     this.nodeId = options.nodeId;
-    this.scans = new PartitionScans(options.pacer, partitions);
+    this.scans = new PartitionScans(options.scheduler, partitions);
     this.proposals = new IsrProposals(options);
     this.leaderThrottle = new ReplicationThrottle("leader", options, image);
     const throttle = new ReplicationThrottle("follower", options, image);

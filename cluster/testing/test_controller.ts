@@ -4,7 +4,7 @@
  */
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { uuidText } from "../../protocol/codec/uuid.ts";

@@ -5,7 +5,7 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
@@ -50,8 +50,7 @@ export class TestReplicas {
       logs: this.logs.manager,
       clock: this.logs.clock,
       logger: { debug: logMessage, info: logMessage, warn: logMessage, error: logMessage },
-      pacer: new Pacer(this.logs.clock, defer),
-      defer,
+      scheduler: new Scheduler(this.logs.clock, defer),
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,

@@ -53,7 +53,7 @@ export class CheckpointTask implements ClusterTask {
   }
 
   async run(): Promise<void> {
-    const { io, claim, clock, pacer, config, clusterId } = this.context;
+    const { io, claim, clock, scheduler, config, clusterId } = this.context;
     const { changes, cipher, cipher: { keysInUse: { currentId } } } = this;
     const image = this.context.image();
     const origin = {
@@ -64,7 +64,7 @@ export class CheckpointTask implements ClusterTask {
     };
     // A cluster that a restore has fenced must not delete the checkpoints of its successor.
     const { generation } = await claim.renew();
-    const bytes = await pacer.run(encodeCheckpoint(image, cipher, clock.now(), origin));
+    const bytes = await scheduler.run(encodeCheckpoint(image, cipher, clock.now(), origin));
     await io.put(checkpointKey(generation, image.offset), bytes);
     // A restore that has omitted something can be repeated from an earlier generation.
     const own = (await listCheckpoints(io)).filter((key) =>

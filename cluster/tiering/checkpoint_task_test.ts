@@ -1,6 +1,6 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -75,7 +75,7 @@ function createTask() {
     claim,
     config: new BrokerConfig(new Map()),
     clock: systemClock,
-    pacer: { run: runToCompletion },
+    scheduler: { run: runToCompletion },
     logs: { logEnvironment: {} },
     image: () => image,
   };

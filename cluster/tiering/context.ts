@@ -1,8 +1,8 @@
 /** The dependencies that the parts of tiered storage share on one broker. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
-import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Semaphore } from "../../lib/async/semaphore.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
@@ -24,7 +24,7 @@ export interface TieringOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: LogManager;
   readonly io: RemoteIo;
   readonly stats: TieringStats;
@@ -39,9 +39,9 @@ export interface TieringContext extends TieringOptions {
   readonly cache: ChunkCache;
   readonly cacheFiles: CacheFiles;
   /** Limit the concurrent uploads, deletions and manifest reads. */
-  readonly uploads: ConcurrencyLimit;
-  readonly deletions: ConcurrencyLimit;
-  readonly loads: ConcurrencyLimit;
+  readonly uploads: Semaphore;
+  readonly deletions: Semaphore;
+  readonly loads: Semaphore;
   /** The metadata offset at which this broker saw tiered storage being disabled for a partition. */
   readonly disabledAt: WeakMap<Partition, number>;
 }

@@ -213,8 +213,8 @@ export class StoreClaim {
 
   /** If `store.json` is lost or outdated, the newest checkpoint shows how far the owner has come. */
   private async inferOwner(stored: StoreOwner | undefined): Promise<StoreOwner | undefined> {
-    const { io, pacer, logger } = this.options;
-    const checkpoint = await readLatestCheckpoint(io, KEYLESS, pacer).catch((error) => {
+    const { io, scheduler, logger } = this.options;
+    const checkpoint = await readLatestCheckpoint(io, KEYLESS, scheduler).catch((error) => {
       if (stored === undefined || !isStoreError(error, "corrupt")) throw error;
       logger.warn("failed to compare the metadata with the checkpoint", { error: error.message });
       return null;

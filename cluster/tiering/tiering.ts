@@ -1,7 +1,8 @@
 /** Tiered storage on one broker (KIP-405, ADR 29): attaches to its replicas and paces their work. */
 import { awaitWithTimeout, every, type Timer } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import { CacheFiles } from "../../storage/remote/cache_files.ts";
 import { ChunkCache } from "../../storage/remote/chunk_cache.ts";
@@ -85,7 +86,7 @@ export class Tiering implements ReplicaTiering {
     this.context.cacheFiles.measure(this.context.cache.bytes);
     if (this.isTicking) return;
     this.isTicking = true;
-    await this.context.pacer.run(this.tickPartitions());
+    await this.context.scheduler.run(this.tickPartitions(), "background");
     this.isTicking = false;
   }
 
@@ -192,7 +193,10 @@ export function createContext(options: TieringOptions): TieringContext {
     bytesPerSecond: config.number("remote.log.manager.fetch.max.bytes.per.second"),
   }));
   const pool = (name: "copier" | "expiration") =>
-    new ConcurrencyLimit(() => config.number(`remote.log.manager.${name}.thread.pool.size`), clock);
+    new Semaphore(
+      () => config.number(`remote.log.manager.${name}.thread.pool.size`),
+      schedulerOf(clock),
+    );
   return {
     ...options,
     claim: new StoreClaim(options),
@@ -201,6 +205,6 @@ export function createContext(options: TieringOptions): TieringContext {
     cacheFiles,
     uploads: pool("copier"),
     deletions: pool("expiration"),
-    loads: new ConcurrencyLimit(CONCURRENT_MANIFEST_READS_MAX, clock),
+    loads: new Semaphore(CONCURRENT_MANIFEST_READS_MAX, schedulerOf(clock)),
   };
 }

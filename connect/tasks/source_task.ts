@@ -4,8 +4,7 @@ import {
   type ProducerRecord,
   TransactionalProducer,
 } from "../../client/producer/transactional_producer.ts";
-import { afterForcedIoPoll } from "../../lib/async/clock.ts";
-import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
@@ -42,9 +41,6 @@ const BOUNDARY_INTERVAL_MS = 60_000;
 
 /** The broker appends a batch in one step, during which its other clients wait. */
 const BATCH_BYTES_MAX = 256 * 1024;
-
-/** A source that always has data lets the writer and the other tasks run this often. */
-const SLICE_MS_MAX = 2;
 
 const PAUSED_RETRY_MS = 5_000;
 
@@ -213,8 +209,7 @@ class SourceRunner {
     ending: AbortSignal,
   ): Promise<void> {
     const { control } = this;
-    const pacer = { yield: () => new Promise<void>(afterForcedIoPoll) };
-    const yielder = new EventLoopYielder({ clock: control.clock, pacer }, SLICE_MS_MAX);
+    const scheduler = schedulerOf(control.clock);
     const mustWait = () => control.isPaused || writer.isFull;
     for (;;) {
       ending.throwIfAborted();
@@ -224,7 +219,8 @@ class SourceRunner {
       while (mustWait()) await control.unlessStopped(control.changed(), ending);
       if (control.isStopping) return;
       writer.add(batch);
-      await yielder.yieldIfDue();
+      // A source that always has data must let the writer and the other tasks run.
+      await scheduler.yieldIfDue("service");
       while (mustWait()) await control.unlessStopped(control.changed(), ending);
     }
   }

@@ -9,7 +9,8 @@ import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -29,7 +30,13 @@ import { toClientError } from "../runtime/client_error.ts";
 export { GROUP_METADATA_TOPIC };
 
 /** The group protocols are loaded once the cluster has a `__consumer_offsets` topic. */
-export const groupShardModule = new LazyModule(() => import("./shard_module.ts"));
+export const groupShardModule = new LazyModule(() => import("./shard_module.ts"), [
+  // This native library takes as long to load as a whole part.
+  new LazyModule(() => import("../../lib/crypto/xxh3.ts")),
+  new LazyModule(() => import("./generated/shard_module_1_imports.js")),
+  new LazyModule(() => import("./generated/shard_module_2_imports.js")),
+  new LazyModule(() => import("./generated/shard_module_3_imports.js")),
+]);
 
 /** The `group.version` feature level that enables the consumer protocol (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;
@@ -49,7 +56,7 @@ export interface GroupCoordinatorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly sharePersister: ShareStatePersister;
   /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
@@ -166,6 +173,11 @@ export class GroupCoordinator {
     } catch (error) {
       throw translateError(error);
     }
+  }
+
+  /** See `CoordinatorRuntime.whenCreated`. */
+  whenCreated(): Promise<void> {
+    return this.runtime.whenCreated();
   }
 
   /** Starts verifying a producer's transaction. See `PartitionLog.beginVerification`. */

@@ -1,5 +1,5 @@
 /** The filter of ListGroups. It is built once per request and shared by all shards. */
-import { setInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { setInSteps, type Steps } from "../../lib/async/steps.ts";
 
 /** Both sets are in lower case. An empty set matches every group. */
 export interface GroupFilter {

@@ -3,7 +3,7 @@
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import type { DeleteGroupsResponse } from "../../protocol/messages/42_delete_groups.ts";

@@ -2,7 +2,7 @@ import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";

@@ -1,4 +1,5 @@
 /** The code that the group coordinator needs only once it has a shard. */
+import "./generated/shard_module_imports.js";
 import { offsetTombstone } from "./offsets/committed_offset.ts";
 
 export { groupRecords } from "../../protocol/group_records/mod.ts";

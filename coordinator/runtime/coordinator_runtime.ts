@@ -5,7 +5,7 @@
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";
@@ -36,6 +36,9 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   private loading: Promise<void> = Promise.resolve();
   private readonly budget: StateBudget<T>;
   private closed = false;
+  /** Set while the logs of a new topic are being created. Requests wait for it. */
+  private creating: Promise<void> | null = null;
+  private hasTopic = false;
 
   constructor(private readonly options: CoordinatorRuntimeOptions<T, S>) {
     const { topic, stateBytesMax = () => Infinity, logger, clock } = options;
@@ -54,13 +57,44 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
 
   /** Loads the partitions that this broker leads at startup. */
   start(): void {
+    this.hasTopic = this.partitionCount(this.options.image()) > 0;
     this.syncLeadership();
   }
 
   /** Applies a new metadata image. The replica manager must have applied it first. */
   onImage(image: MetadataImage, changes: ImageChanges): void {
-    this.syncLeadership();
+    const hadTopic = this.hasTopic;
+    this.hasTopic = this.partitionCount(image) > 0;
+    if (this.hasTopic && !hadTopic && this.creating === null) this.createLogs();
+    if (this.creating === null || this.runtimes.size > 0) this.syncLeadership();
     for (const runtime of this.runtimes.values()) runtime.onImage(image, changes);
+  }
+
+  /** The first lookup of a log creates it, and creating 50 in one go would block the event loop. */
+  private *lookUpLogs(): Steps<void> {
+    const { image, leaderLog } = this.options;
+    for (let index = 0; !this.closed && index < this.partitionCount(image()); index++) {
+      leaderLog(index);
+      yield;
+    }
+  }
+
+  private createLogs(): void {
+    const lookups = this.options.scheduler.run(this.lookUpLogs());
+    if (lookups === undefined) return;
+    this.creating = lookups.then(async () => {
+      if (!this.closed) this.syncLeadership();
+      await this.loading;
+      this.creating = null;
+      if (!this.closed) this.syncLeadership();
+    });
+  }
+
+  /** Resolves once the shards of a new topic are loaded. The waiting requests resume incrementally. */
+  async whenCreated(): Promise<void> {
+    if (this.creating === null) return;
+    await this.creating;
+    await this.options.scheduler.admit("io", this);
   }
 
   private syncLeadership(): void {
@@ -111,11 +145,13 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
 
   /** Runs a command on the shard that owns `key`. See `PartitionRuntime.write`. */
   async write<R>(key: string, command: (shard: S) => CoordinatorResult<T, R>): Promise<R> {
+    if (this.creating !== null) await this.whenCreated();
     return await this.runtimeOf(this.partitionOf(key)).write(command);
   }
 
   /** Confirms that this broker still owns `key`. See `PartitionRuntime.confirmLeadership`. */
   async confirmLeadership(key: string, noOp: T): Promise<void> {
+    if (this.creating !== null) await this.whenCreated();
     await this.runtimeOf(this.partitionOf(key)).confirmLeadership(noOp);
   }
 
@@ -135,22 +171,26 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     guard: VerificationGuard | null,
     command: (shard: S) => CoordinatorResult<T, R>,
   ): Promise<R> {
+    if (this.creating !== null) await this.whenCreated();
     const runtime = this.runtimeOf(this.partitionOf(key));
     return await runtime.writeTransactional(producer, guard, command);
   }
 
   /** Ends a transaction in a partition. See `PartitionRuntime.completeTransaction`. */
   async completeTransaction(partition: number, marker: TransactionMarker): Promise<void> {
+    if (this.creating !== null) await this.whenCreated();
     await this.runtimeOf(partition).completeTransaction(marker);
   }
 
   /** Queries the shard that owns `key`. See `PartitionRuntime.read`. */
   async read<R>(key: string, query: (shard: S) => R): Promise<R> {
+    if (this.creating !== null) await this.whenCreated();
     return await this.runtimeOf(this.partitionOf(key)).read(query);
   }
 
   /** Runs a long query on the shard that owns `key`. See `PartitionRuntime.readInSteps`. */
   async readInSteps<R>(key: string, query: (shard: S) => Steps<R>): Promise<R> {
+    if (this.creating !== null) await this.whenCreated();
     return await this.runtimeOf(this.partitionOf(key)).readInSteps(query);
   }
 
@@ -159,6 +199,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
    * COORDINATOR_LOAD_IN_PROGRESS if any is loading.
    */
   async readAll<R>(query: (shard: S) => Steps<R>): Promise<R[]> {
+    if (this.creating !== null) await this.whenCreated();
     const results: R[] = [];
     await Promise.all(Array.from(this.runtimes.values(), async (runtime) => {
       try {

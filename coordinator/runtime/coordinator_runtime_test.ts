@@ -4,7 +4,7 @@ import { Partition } from "../../cluster/replicas/partition.ts";
 import { TestHost } from "../../cluster/testing/test_host.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TestLog } from "../../storage/testing/test_log.ts";

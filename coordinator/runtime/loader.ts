@@ -2,7 +2,8 @@
  * Loads a shard by replaying its log from the start, in chunks, yielding to the event loop between
  * them.
  */
-import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import {
@@ -50,11 +51,11 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
  */
 export function loadShard<T>(
   options: LoadOptions<T>,
-  pacer: Pick<Pacer, "run">,
+  scheduler: Pick<Scheduler, "run">,
 ): number | null | Promise<number | null> {
   const replay = new LogReplay(options);
   const resume = (offset: number, loaded?: Uint8Array): number | null | Promise<number | null> => {
-    const outcome = pacer.run(replayCached(options, replay, offset, loaded));
+    const outcome = scheduler.run(replayCached(options, replay, offset, loaded));
     return outcome instanceof Promise ? outcome.then(proceed) : proceed(outcome);
   };
   const proceed = (outcome: number | null | PendingRead) => {

@@ -8,7 +8,7 @@
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
@@ -148,7 +148,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
    */
   async load(): Promise<void> {
     if (this.state !== "loading") return;
-    const { log, shard, environment: { logger, format, clock, pacer, loadBufferBytes } } = this;
+    const { log, shard, environment: { logger, format, clock, scheduler, loadBufferBytes } } = this;
     const startMs = clock.monotonic();
     try {
       const records = await loadShard({
@@ -163,7 +163,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
             error: error.message,
           });
         },
-      }, pacer);
+      }, scheduler);
       if (records === null || this.state !== "loading") return;
       this.writer.nextOffset = log.endOffset;
       this.attach(log);
@@ -330,9 +330,9 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     this.requireActive();
     let outcome: () => R;
     try {
-      const { pacer } = this.environment;
+      const { scheduler } = this.environment;
       const steps = query(this.shard);
-      const found = await (isOneOfMany ? pacer.runLater(steps) : pacer.run(steps));
+      const found = await (isOneOfMany ? scheduler.runLater(steps) : scheduler.run(steps));
       outcome = () => found;
     } catch (rejection) {
       outcome = () => {
@@ -346,7 +346,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   private async writeInBackground(parts: Iterable<readonly T[]>): Promise<void> {
     try {
       // All shards may start at the same time.
-      await this.environment.pacer.runLater(this.appendParts(parts));
+      await this.environment.scheduler.runLater(this.appendParts(parts));
     } catch (error) {
       const { partition, environment: { logger } } = this;
       logger.warn("coordinator background write failed", { partition, error: String(error) });

@@ -2,7 +2,7 @@
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Random } from "../../lib/random.ts";
 import type { Reader } from "../../protocol/codec/reader.ts";
 import type { EncodedRecord, RecordSpans } from "../../protocol/coordinator_record.ts";
@@ -27,7 +27,7 @@ export interface RuntimeEnvironment<T, S extends CoordinatorShard<T>> {
   /** Runs a callback in a later event loop iteration, after pending I/O. */
   readonly defer: (run: () => void) => void;
   /** Runs long operations incrementally. */
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /**
    * How long to accumulate records before an append, in milliseconds. 0 or less means one event
    * loop iteration.

@@ -9,7 +9,7 @@ import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, sleep } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
@@ -52,7 +52,7 @@ export interface TransactionCoordinatorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   /** Allocates a unique producer id. */

@@ -6,7 +6,7 @@
  * transaction, so markers may be written twice, which is harmless.
  */
 import { expiryTime } from "../../lib/async/clock.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { DescribeTransactionsResponse } from "../../protocol/messages/65_describe_transactions.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";

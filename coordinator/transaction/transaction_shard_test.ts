@@ -1,5 +1,5 @@
 import { MIRROR_PRODUCER_ID_MIN } from "../../cluster/image/mirror_topics.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";

@@ -7,6 +7,8 @@ export interface Timer {
 }
 
 export interface Clock {
+  /** Set if this clock only corrects the Unix time of another, whose timers it uses. */
+  readonly system?: Clock;
   /** Unix time in milliseconds. */
   now(): number;
   /** See `expiryTime`. */
@@ -47,7 +49,8 @@ export function inNextIteration(run: () => void): void {
 
 /**
  * Calls `run` after the runtime has polled its sockets, so that pending input is handled first. It
- * relies on timers firing only after a poll, and takes one to two milliseconds.
+ * takes one to two milliseconds. If the event loop stays busy for that long, the timer can fire
+ * without a poll; `Scheduler` accounts for that.
  */
 export function afterIoPoll(clock: Clock, run: () => void): void {
   clock.schedule(0, run);

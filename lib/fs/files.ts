@@ -16,7 +16,6 @@ import {
   linkSync,
   openSync,
   read,
-  readdirSync,
   readFileSync,
   readSync,
   renameSync,
@@ -504,9 +503,10 @@ export const systemFiles: FileSystem = {
       file.close();
     }
   },
+  // Node's `readdirSync` takes twice as long.
   list: (directory) =>
-    readdirSync(directory, { withFileTypes: true })
-      .map((entry) => ({ name: String(entry.name), isDirectory: entry.isDirectory() })),
+    Array.from(Deno.readDirSync(directory), ({ name, isDirectory }) => ({ name, isDirectory }))
+      .sort((a, b) => a.name < b.name ? -1 : 1),
   createDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
   syncDirectory(path) {
     const directory = openDirectory(path);

@@ -4,7 +4,7 @@
  */
 import { type CallMessage, Calls, type ErrorCodec, type Methods } from "../async/calls.ts";
 import { systemClock } from "../async/clock.ts";
-import { TimeSlicer } from "../async/time_slicer.ts";
+import { schedulerOf } from "../async/scheduler.ts";
 import type { Pipe } from "./pipe.ts";
 import { deserialize, serialize } from "./values.ts";
 
@@ -118,12 +118,12 @@ export class Channel<Remote extends Methods<Remote>> extends Calls<Remote> {
     { isPaced = false } = {},
   ): Promise<void> {
     // The pipe is real even if the program's clock is simulated.
-    const slicer = isPaced ? new TimeSlicer(systemClock) : null;
+    const scheduler = isPaced ? schedulerOf(systemClock) : null;
     const decoder = new FrameDecoder();
     try {
       for await (const chunk of this.pipe.incoming) {
         for (const frame of decoder.decode(chunk)) {
-          if (slicer !== null) await slicer.acquire();
+          if (scheduler !== null) await scheduler.admit("service", this);
           if (this.isClosed) return;
           this.receive(toMessage(frame), methods);
         }

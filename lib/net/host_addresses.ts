@@ -1,5 +1,5 @@
 /** Resolves host names with the system resolver (`/etc/hosts`, DNS). */
-import { lookup } from "node:dns/promises";
+import process from "node:process";
 import { canonicalAddress } from "./ip_address.ts";
 
 /**
@@ -8,6 +8,8 @@ import { canonicalAddress } from "./ip_address.ts";
  */
 export async function hostAddresses(host: string): Promise<string[]> {
   if (canonicalAddress(host) !== null) return [host];
+  // A single node never resolves a name, so the module is loaded on first use.
+  const { lookup } = process.getBuiltinModule("node:dns/promises");
   const found = await lookup(host, { all: true });
   return found.map(({ address }) => address);
 }

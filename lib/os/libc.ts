@@ -56,6 +56,8 @@ function loadLinux(path: string) {
       result: "i32",
       optional: true,
     },
+    // Only glibc has it.
+    malloc_trim: { parameters: ["usize"], result: "i32", nonblocking: true, optional: true },
     socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
     sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
     // For `/proc`, which the runtime blocks without `--allow-all`.

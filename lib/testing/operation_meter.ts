@@ -2,7 +2,8 @@
  * Measures work without a clock, by counting the elements that arrays, maps and sets process. While a meter
  * exists it replaces their methods in this isolate, so only one test may use it at a time.
  */
-import { Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -73,7 +74,7 @@ export class OperationMeter implements Disposable {
     this.count(Map.prototype, "get", () => LOOKUP_COST);
     this.count(Map.prototype, "has", () => LOOKUP_COST);
     this.count(Set.prototype, "has", () => LOOKUP_COST);
-    this.observePacers();
+    this.observeSchedulers();
   }
 
   /** Counts the operations of this isolate until `work` resolves. */
@@ -93,7 +94,7 @@ export class OperationMeter implements Disposable {
     this.stepStart = this.total;
   }
 
-  private observePacers(): void {
+  private observeSchedulers(): void {
     const endStep = () => this.endStep();
     function* observed(steps: Steps<unknown>): Steps<unknown> {
       for (;;) {
@@ -104,15 +105,15 @@ export class OperationMeter implements Disposable {
       }
     }
     for (const name of ["run", "runLater"]) {
-      this.replace(Pacer.prototype, name, (original) =>
-        function (steps, measure) {
-          return original.call(this, observed(steps as Steps<unknown>), measure);
+      this.replace(Scheduler.prototype, name, (original) =>
+        function (steps, ...rest) {
+          return original.call(this, observed(steps as Steps<unknown>), ...rest);
         });
     }
-    this.replace(Pacer.prototype, "yield", (original) =>
-      function () {
+    this.replace(Scheduler.prototype, "yield", (original) =>
+      function (priority) {
         endStep();
-        return original.call(this);
+        return original.call(this, priority);
       });
   }
 

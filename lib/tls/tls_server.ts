@@ -2,10 +2,10 @@
  * Server-side TLS over accepted connections. Handshakes run on the event loop, so their messages
  * are queued and processed in time slices. A stalled client does not occupy the queue.
  */
-import { afterIoPoll, type Clock, inNextIteration } from "../async/clock.ts";
+import { type Clock, inNextIteration } from "../async/clock.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
 import { opensslTls } from "./openssl_tls.ts";
-import { STEP_MS_MAX } from "../async/pacer.ts";
+import { schedulerOf } from "../async/scheduler.ts";
 import { RuntimeTls } from "./runtime_tls.ts";
 import type { Socket } from "../net/sockets.ts";
 import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";
@@ -137,15 +137,15 @@ export class TlsServer {
     if (this.isDraining) return;
     this.isDraining = true;
     const { clock, waiting, continuing } = this;
-    let startMs = clock.monotonic();
+    const scheduler = schedulerOf(clock);
     while (waiting.length > 0 || continuing.length > 0) {
+      if (!scheduler.hasTime("connection")) await scheduler.admit("connection", this);
+      const startMs = clock.monotonic();
       waiting.shift()?.resolve();
       for (const resume of continuing.splice(0, READS_PER_HANDSHAKE)) resume();
       // The resumed handshakes run before this returns, so their time is measured.
       await new Promise<void>(inNextIteration);
-      if (clock.monotonic() - startMs < STEP_MS_MAX) continue;
-      await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
-      startMs = clock.monotonic();
+      scheduler.charge("connection", clock.monotonic() - startMs);
     }
     this.isDraining = false;
   }

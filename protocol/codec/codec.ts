@@ -2,7 +2,7 @@
  * Encodes and decodes declared messages. Codecs are compiled lazily per version, or interpreted if
  * the runtime forbids code generation.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Decoded, Draft, Fields, Message } from "../schema/schema.ts";
 import {
   compileDecoder,

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { ALL_MESSAGES, messageByName } from "../all_messages.ts";
 import type { Field, Message } from "../schema/schema.ts";
 import { parseVersions } from "../schema/versions.ts";

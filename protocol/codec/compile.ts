@@ -6,7 +6,7 @@
  * monomorphic, so the JIT inlines them. It creates the struct as one object literal with all fields
  * in schema order, so that every version has the same hidden class.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Field, Message, Struct } from "../schema/schema.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";

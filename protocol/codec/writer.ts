@@ -6,7 +6,7 @@
  * a Fetch response go directly from the log to the socket.
  */
 import { writeAscii } from "../../lib/ascii.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { copyRange } from "../../lib/bytes.ts";
 import type { RawTaggedField, RecordsSource } from "../schema/schema.ts";
 import { utf8FromText } from "./text.ts";

@@ -3,7 +3,7 @@
  * the ID of a schema registered for their topic. The broker does not depend on the schema registry;
  * the server injects an implementation.
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 
 /** Determines the subject under which a record's schema must be registered. */

@@ -4,7 +4,8 @@
  * repair needs no other node and the leader stays in office.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { pruneQuarantine } from "../log/quarantine.ts";
@@ -30,7 +31,7 @@ export interface RepairSource {
   snapshotValues(): Iterable<Uint8Array> | null;
   /** Repairs files outside the metadata log, and returns their paths. */
   repairOtherFiles?(signal: AbortSignal): Promise<readonly string[]>;
-  readonly pacer?: Pacer;
+  readonly scheduler?: Scheduler;
 }
 
 export interface ScrubberOptions {
@@ -154,7 +155,9 @@ export class MetadataScrubber {
     const writer = raftLog.createRepairSnapshot(endOffset, history.before(endOffset));
     try {
       const steps = this.writeValues(writer, values);
-      await (source.pacer === undefined ? runToCompletion(steps) : source.pacer.run(steps));
+      await (source.scheduler === undefined
+        ? runToCompletion(steps)
+        : source.scheduler.run(steps, "background"));
       if (!isCurrent()) return;
       await writer.freeze();
     } finally {

@@ -1,8 +1,7 @@
 /** Runs the replay of `takhin group replay`, which stores the position for both. */
-import { setImmediate } from "node:timers/promises";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { replaySteps } from "../../client/replay/group_replay.ts";
-import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import type { ReplayProblem, ReplayResult } from "./api.d.ts";
 import { unreplayedRanges } from "./dead_letter_reader.ts";
 
@@ -16,12 +15,9 @@ export async function replayDeadLetters(
   const result = { replayed: 0, failed: 0, isBlocked: false, problems: [] as ReplayProblem[] };
   const [range] = await client.withRetries(() => unreplayedRanges(client, groupId));
   if (range === undefined) return result;
-  const yielder = new EventLoopYielder({
-    clock: client.clock,
-    pacer: { yield: () => setImmediate() },
-  });
+  const scheduler = schedulerOf(client.clock);
   const request = { topic: range.topic };
-  for await (const step of replaySteps({ client, groupId, request, dryRun, yielder })) {
+  for await (const step of replaySteps({ client, groupId, request, dryRun, scheduler })) {
     for (const { records } of step.topics) result.replayed += records;
     result.failed += step.refused;
     result.isBlocked ||= step.blockedPartitions.length > 0;

@@ -1,6 +1,7 @@
 /** Runs each job of the REST API, such as a validation, in a short-lived worker process. */
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Caller } from "../../services/host.ts";
 import type { NodeParts } from "./node_parts.ts";
@@ -16,13 +17,13 @@ const JOB_MS_MAX = 80_000;
 const MESSAGE_PROPERTIES = ["message", "errors", "warnings"];
 
 export class Jobs {
-  private readonly limit: ConcurrencyLimit;
+  private readonly limit: Semaphore;
   private readonly workers = new Set<WorkerProcess>();
   private count = 0;
   private isClosed = false;
 
   constructor(private readonly node: NodeParts) {
-    this.limit = new ConcurrencyLimit(RUNNING_JOBS_MAX, node.services.clock);
+    this.limit = new Semaphore(RUNNING_JOBS_MAX, schedulerOf(node.services.clock));
   }
 
   async run(caller: Caller, job: unknown): Promise<unknown> {

@@ -66,11 +66,11 @@ export class Supervisor implements TaskRuntime {
   private isClosed = false;
 
   constructor(readonly node: NodeParts) {
-    const { host, logger, services: { clock, pacer, config } } = node;
+    const { host, logger, services: { clock, scheduler, config } } = node;
     const connect = () => host.internalClient(RUNTIME_CLIENT_ID);
     const cluster = this.cluster = connect();
     const replicationFactor = config.number("offsets.topic.replication.factor");
-    this.configs = new ConfigStore({ connect, clock, pacer, logger, replicationFactor });
+    this.configs = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor });
     this.statuses = new StatusTopic(node, cluster);
     this.workers = new WorkerPool(node);
     this.offsets = new PartitionReplay(

@@ -10,6 +10,7 @@ import type { ConnectorAccess } from "../host/connect_guard.ts";
 import { isMasked } from "../host/fetch_guard.ts";
 import type { FrameConnection } from "../host/frame_connection.ts";
 import type { NodeParts } from "./node_parts.ts";
+import "../host/preload_callers.ts";
 
 /** The node stops reading from the worker while its requests exceed either limit. */
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;

@@ -8,7 +8,8 @@ import {
   decodeOrdinary,
   requestReader,
 } from "../../broker/dispatch/request_decoding.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { decodeFrame, responseHeaderVersion } from "../../peers/frames.ts";
@@ -25,7 +26,7 @@ export interface FrameConnectionOptions {
   readonly open: () => Promise<PeerConnection>;
   /** Null for the node's own requests. */
   readonly guard: CallerGuard | null;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
 }
 
 function* decodeRequest(api: Api, version: number, frame: Uint8Array): Steps<Draft<Message>> {
@@ -63,13 +64,15 @@ export class FrameConnection {
   /** Takes a request with its size prefix, and returns the response without one, in a new buffer. */
   async exchange(frame: Uint8Array): Promise<Uint8Array> {
     const view = new DataView(frame.buffer, frame.byteOffset + LENGTH_BYTES);
-    const [{ api }, version] = [apiEntry(view.getInt16(0))!, view.getInt16(2)];
-    const { guard, pacer } = this.options;
+    const [entry, version] = [apiEntry(view.getInt16(0))!, view.getInt16(2)];
+    const { guard, scheduler } = this.options;
     const { response } = await this.starts.run(async () => {
+      if (entry.module?.isLoaded === false) await entry.module.load();
+      const { api } = entry;
       const connection = await this.connected();
       const isLocal = connection instanceof LocalConnection;
       if (isLocal && guard === null) return { response: connection.exchange(api, frame) };
-      const body = await pacer.run(decodeRequest(api, version, frame));
+      const body = await scheduler.run(decodeRequest(api, version, frame));
       guard?.checkRequest(api, body);
       return {
         response: isLocal
@@ -97,13 +100,15 @@ export class FrameConnection {
     version: number,
     frame: Uint8Array,
   ): Promise<Uint8Array> {
-    const { guard, pacer } = this.options;
+    const { guard, scheduler } = this.options;
     const bytes = await connection.exchange(api, frame);
     if (!guard?.checksResponse(api)) return bytes;
     // Records are decoded as views, so the cost depends only on the number of partitions.
     const response = decodeFrame(api, version, bytes);
     const checked = guard.checkResponse(api, response);
-    return checked === response ? bytes : await pacer.run(encodeResponse(api, version, checked));
+    return checked === response
+      ? bytes
+      : await scheduler.run(encodeResponse(api, version, checked));
   }
 
   private async relay(
@@ -112,9 +117,9 @@ export class FrameConnection {
     version: number,
     body: Draft<Message>,
   ): Promise<Uint8Array> {
-    const { guard, pacer } = this.options;
+    const { guard, scheduler } = this.options;
     const response = await connection.request(api, version, body);
-    return await pacer.run(
+    return await scheduler.run(
       encodeResponse(api, version, guard?.checkResponse(api, response) ?? response),
     );
   }

@@ -46,15 +46,15 @@ export class ReportCollector implements ClusterReports {
 
   /** Returns this node's report, without an authorization check. */
   async localReport<K extends ReportKind>(kind: K): Promise<Reports[K]> {
-    const { view, view: { services: { pacer } } } = this;
+    const { view, view: { services: { scheduler } } } = this;
     const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
-      clients: async () => await pacer.run(mergeClients(connectionReports(view))),
+      clients: async () => await scheduler.run(mergeClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => [
-        ...findHealthProblems(await pacer.run(healthInput(view))),
+        ...findHealthProblems(await scheduler.run(healthInput(view))),
         ...await mirrorProblems(view, true),
       ],
-      tiering: async () => await pacer.run(tieringReport(view.tiering())),
+      tiering: async () => await scheduler.run(tieringReport(view.tiering())),
       storage: () => Promise.resolve(storageReport(view.services)),
       connect: () => Promise.resolve(view.connect.localTasks()),
     };
@@ -124,7 +124,7 @@ export class ReportCollector implements ClusterReports {
   ): Promise<ClusterWideResult & { readonly clients: ClientReport[] }> {
     this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("clients");
-    const { pacer, image: { brokers, controllers } } = this.view.services;
+    const { scheduler, image: { brokers, controllers } } = this.view.services;
     const ids = new Set([...brokers.keys(), ...controllers.keys()]);
     const hiddenClientIds = new Set<string | null>(
       withNodes || ids.size < 2 ? [] : [...ids].map(nodeClientId),
@@ -132,7 +132,7 @@ export class ReportCollector implements ClusterReports {
     const visibleClients = [...reports.values()].flat().filter(({ clientId }) =>
       !hiddenClientIds.has(clientId)
     );
-    const clients = await pacer.run(mergeClients(visibleClients));
+    const clients = await scheduler.run(mergeClients(visibleClients));
     return { clients, missingNodes };
   }
 
@@ -184,9 +184,9 @@ export class ReportCollector implements ClusterReports {
         `The request requires DESCRIBE_CONFIGS on Topic ${topic.name}`,
       );
     }
-    const { services: { pacer, raft } } = this.view;
+    const { services: { scheduler, raft } } = this.view;
     await raft.preloadLog();
-    return await pacer.run(topicHistory(raft, topic));
+    return await scheduler.run(topicHistory(raft, topic));
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Reconstructs a topic's change history from the retained metadata log. */
 import { ConfigResourceType, type TopicImage } from "../../cluster/image/metadata_image.ts";
 import { isMirrorKey } from "../../config/mirror/keys.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";

@@ -4,7 +4,7 @@
  * connection is relayed to it.
  */
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
-import { TimeSlicer } from "../../lib/async/time_slicer.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
@@ -15,7 +15,6 @@ import type { ConnectionLimits } from "../../broker/network/connection_limits.ts
 import { HTTP_LISTENER } from "../../broker/network/https_listeners.ts";
 import { INNER_HOST, LoopbackRelay } from "./loopback_relay.ts";
 import type { Peer } from "./request_origin.ts";
-import { ReadBudget } from "./read_budget.ts";
 
 /** The backoff after a failed accept, such as when there are too many open files. */
 const ACCEPT_BACKOFF_MS = 100;
@@ -64,12 +63,9 @@ export class HttpConnections {
   private readonly peers = new Map<number, HttpConnection>();
   private readonly idleCheck: Timer;
   private readonly acceptFailed: RateLimitedWarning;
-  /** Paces accepts and unauthenticated HTTP/1 requests together, so that accepts cannot outrun the requests. */
-  private readonly bursts: TimeSlicer;
-  /** Paces the other requests, so that a burst of them does not delay Kafka clients. */
-  private readonly authenticatedBursts: TimeSlicer;
-  private readonly http2Budget: ReadBudget;
-  private readonly frameBudget: ReadBudget;
+  private readonly scheduler: Scheduler;
+  /** Accepts share a queue with unauthenticated HTTP/1 requests, so that they cannot outrun the requests. */
+  private readonly owners = { unauthenticated: {}, authenticated: {} };
   private isClosed = false;
 
   constructor(private readonly options: HttpConnectionsOptions) {
@@ -79,10 +75,7 @@ export class HttpConnections {
       logger,
       clock,
     );
-    this.bursts = new TimeSlicer(clock);
-    this.authenticatedBursts = new TimeSlicer(clock);
-    this.http2Budget = new ReadBudget(clock);
-    this.frameBudget = new ReadBudget(clock, 0);
+    this.scheduler = schedulerOf(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
     void this.acceptAll();
   }
@@ -91,6 +84,10 @@ export class HttpConnections {
   find(host: string | undefined, port: number | undefined): HttpConnection | undefined {
     // Any local process can connect from the same port of another loopback address.
     return host === INNER_HOST && port !== undefined ? this.peers.get(port) : undefined;
+  }
+
+  private admit(owner: keyof typeof this.owners): Promise<void> {
+    return this.scheduler.admit("service", this.owners[owner]);
   }
 
   private async acceptAll(): Promise<void> {
@@ -103,7 +100,7 @@ export class HttpConnections {
       }
       try {
         const socket = await listener.accept();
-        await this.bursts.acquire();
+        await this.admit("unauthenticated");
         const host = withoutMapping(socket.remoteAddr.hostname);
         // A connection that will be rejected must not evict another.
         while (!this.isClosed && limits.rejectionReason(host) === null) {
@@ -139,7 +136,7 @@ export class HttpConnections {
     }
     const client = new Client(host, port, HTTP_LISTENER, "broker");
     const transport = encrypt?.(socket, client) ?? socket;
-    const relay = new LoopbackRelay(transport, clock, this.http2Budget, this.frameBudget);
+    const relay = new LoopbackRelay(transport, clock);
     const pending = limits.unauthenticated.add(
       `${host}:${port}`,
       HTTP_LISTENER,
@@ -158,10 +155,10 @@ export class HttpConnections {
       this.peers.set(innerPort, {
         peer: { host, port, isEncrypted: encrypt !== null, principal, onAuthenticated },
         requestStarted: () => {
-          if (isAuthenticated) return this.authenticatedBursts.acquire();
+          if (isAuthenticated) return this.admit("authenticated");
           pending.extend();
           relay.allow(UNAUTHENTICATED_BYTES_MAX);
-          return relay.isHttp2 ? null : this.bursts.acquire();
+          return relay.isHttp2 ? null : this.admit("unauthenticated");
         },
         allowBody: () => relay.allow(Infinity),
         limitInput: (bytes) => relay.limitInput(bytes),

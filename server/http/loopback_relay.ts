@@ -1,12 +1,23 @@
 /** Relays bytes in both directions between a client connection and a loopback connection. */
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
-import {
-  BYTES_PER_ITERATION,
-  FRAME_BYTES,
-  FRAMES_PER_ITERATION,
-  type ReadBudget,
-} from "./read_budget.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Http2FrameScanner } from "./http2_frame_scanner.ts";
+
+/**
+ * The bytes that all unauthenticated HTTP/2 connections deliver per event loop iteration: one ordinary request, or a few
+ * dozen minimal ones. A few bytes open a stream, and the runtime opens all streams that it has received before it yields.
+ */
+const BYTES_PER_ITERATION = 512;
+
+/** A read counts as at least this much, because even the shortest may open a session. */
+const READ_BYTES_MIN = 128;
+
+/** The limit for all authenticated HTTP/2 connections, whatever the size of the frames. */
+const FRAMES_PER_ITERATION = 32;
+
+/** The owners of the two limits in the scheduler. */
+const UNAUTHENTICATED = {};
+const AUTHENTICATED = {};
 
 /** The read buffer sizes of an idle and of a busy connection. */
 const IDLE_BYTES = 2 * 1024;
@@ -62,6 +73,8 @@ export class LoopbackRelay {
   private server: Deno.TcpConn | null = null;
   private onServerClosed: (() => void) | null = null;
   private isClosed = false;
+  /** HTTP/2 is paced by bytes until `liftLimits` is called, and by frames from then on. */
+  private pacesBytes = true;
   /** How many more bytes may be read from the client. */
   private allowance = Infinity;
   private onAllowed: (() => void) | null = null;
@@ -75,13 +88,7 @@ export class LoopbackRelay {
   /** Known once the client has sent something. */
   isHttp2 = false;
 
-  /** `budget` paces HTTP/2 until `liftLimits` is called, and `frameBudget` from then on. */
-  constructor(
-    private readonly client: ClientEnd,
-    private readonly clock: Clock,
-    private budget: ReadBudget | null,
-    private readonly frameBudget: ReadBudget,
-  ) {
+  constructor(private readonly client: ClientEnd, private readonly clock: Clock) {
     this.activeMs = clock.monotonic();
   }
 
@@ -95,8 +102,8 @@ export class LoopbackRelay {
       const length = await this.client.read(first);
       if (length === null) return;
       this.isHttp2 = mayBeHttp2(first.subarray(0, length));
-      if (!this.isHttp2) this.budget = null;
-      await this.budget?.take(length);
+      if (!this.isHttp2) this.pacesBytes = false;
+      if (this.pacesBytes) await this.paceRead(length);
       const server = this.server = await Deno.connect({ hostname: INNER_HOST, port: serverPort });
       if (this.isClosed) return;
       server.setNoDelay(true);
@@ -133,7 +140,7 @@ export class LoopbackRelay {
   }
 
   liftLimits(): void {
-    this.budget = null;
+    this.pacesBytes = false;
     this.allow(Infinity);
   }
 
@@ -143,12 +150,12 @@ export class LoopbackRelay {
       await new Promise<void>((resolve) => this.onAllowed = resolve);
     }
     const length = await this.client.read(
-      this.budget ? target.subarray(0, BYTES_PER_ITERATION) : target,
+      this.pacesBytes ? target.subarray(0, BYTES_PER_ITERATION) : target,
     );
     this.allowance -= length ?? 0;
     this.bytesUntilClose -= length ?? 0;
     if (this.bytesUntilClose < 0) this.close();
-    if (length !== null && this.budget !== null) await this.budget.take(length);
+    if (length !== null && this.pacesBytes) await this.paceRead(length);
     return length;
   }
 
@@ -182,7 +189,7 @@ export class LoopbackRelay {
     // accumulate in the server if the client does not read them.
     await this.responding;
     const { end, frames } = this.frames.scan(bytes, FRAMES_PER_ITERATION);
-    if (this.budget === null) await this.frameBudget.take(frames * FRAME_BYTES);
+    if (!this.pacesBytes) await this.pace(frames / FRAMES_PER_ITERATION);
     await writeAll(server, bytes.subarray(0, end));
     return end;
   }
@@ -204,7 +211,16 @@ export class LoopbackRelay {
 
   /** The runtime closes all streams of a connection without yielding, so each gets its own iteration. */
   private paceClose(): Promise<void> {
-    return (this.budget ?? this.frameBudget).take(BYTES_PER_ITERATION);
+    return this.pace(1);
+  }
+
+  private paceRead(bytes: number): Promise<void> {
+    return this.pace(Math.max(bytes, READ_BYTES_MIN) / BYTES_PER_ITERATION);
+  }
+
+  private pace(weight: number): Promise<void> {
+    const owner = this.pacesBytes ? UNAUTHENTICATED : AUTHENTICATED;
+    return schedulerOf(this.clock).admit("service", owner, weight);
   }
 
   private releasePort(): void {

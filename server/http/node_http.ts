@@ -7,6 +7,7 @@ import { addressOf } from "../../config/parse.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { Random } from "../../lib/random.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
 import { TrafficHistory } from "../monitoring/traffic_history.ts";
@@ -17,7 +18,7 @@ import type { NodeServiceHost } from "../service_host.ts";
 import type { ServiceRunner } from "../service_process/service_runner.ts";
 import { ReportCollector } from "../host/report_collector.ts";
 import { HttpAuthenticator } from "./authentication/authenticator.ts";
-import { Http2Server } from "./http2_server.ts";
+import type { Http2Server } from "./http2_server.ts";
 import { type HttpPolicy, httpPolicy } from "./http_policy.ts";
 import { type HttpRoutes, HttpServer } from "./http_server.ts";
 import { ServiceRouter } from "./service_router.ts";
@@ -26,6 +27,9 @@ import { clientRoutes, healthRoutes, metricsRoutes } from "../monitoring/routes.
 import { sessionRoutes } from "./authentication/session_routes.ts";
 import { StoredApiKeys } from "./authentication/stored_api_keys.ts";
 import { withMonitoringAccess } from "./authentication/monitoring_access.ts";
+
+/** A node with a gRPC address loads this before it starts. */
+export const http2Module = new LazyModule(() => import("./http2_server.ts"));
 
 type AddressKey =
   | "takhin.http.address"
@@ -147,6 +151,7 @@ export class NodeHttp {
       };
       const isEncrypted = address.startsWith("https:");
       const encrypt = isEncrypted ? security.encryptGrpc : null;
+      const { Http2Server } = http2Module.get();
       const server = new Http2Server({
         address: addressOf(address),
         encrypt,

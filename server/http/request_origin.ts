@@ -3,7 +3,7 @@
  * Anyone can send forwarding headers, so they are trusted only from the addresses in
  * `takhin.http.proxies`.
  */
-import { isIP } from "node:net";
+import process from "node:process";
 import {
   addressBytes,
   type AddressRange,
@@ -83,7 +83,8 @@ const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-re
 
 /** Whether the host is a loopback address or localhost. */
 export function isLoopback(host: string): boolean {
-  return host === "::1" || host === "localhost" || (isIP(host) === 4 && host.startsWith("127."));
+  if (host === "127.0.0.1" || host === "::1" || host === "localhost") return true;
+  return host.startsWith("127.") && isIP(host) === 4;
 }
 
 const NOT_FORWARDED: Forwarded = { for: null, proto: null, host: null, prefix: "" };
@@ -121,4 +122,9 @@ export function resolveRequestOrigin(
   const path = hasPrefix ? requestUrl.pathname : base + requestUrl.pathname;
   const url = URL.parse(`${isSecure ? "https" : "http"}://${host}${path}${requestUrl.search}`);
   return url === null ? null : { remote, url, base };
+}
+
+/** Returns 4, 6, or 0 for an invalid address. The module is loaded on first use, to shorten the start. */
+function isIP(text: string): number {
+  return process.getBuiltinModule("node:net").isIP(text);
 }

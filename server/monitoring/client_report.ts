@@ -2,7 +2,7 @@
  * Reports the connected clients, their produce and fetch traffic, and the telemetry that they push
  * (KIP-714).
  */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { NodeView } from "./node_view.ts";
 import { TOPICS_MAX } from "../../broker/network/client_activity.ts";
 import type { ClientReport, FlowReport } from "../../services/host.ts";

@@ -1,7 +1,8 @@
 /** The health of the Kafka Connect tasks on this node, and the problems that any task reports. */
 import type { TaskProblem } from "../../connect/data/task_problem.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { type Problem, RETAINED_BYTES_MAX, type TaskReport } from "../../services/host.ts";
+import type { Problem, TaskReport } from "../../services/host.ts";
+import { RETAINED_BYTES_MAX } from "../../services/host/connect.ts";
 
 /** Each connector's status has the rest. */
 const LISTED_PROBLEMS_MAX = 200;

@@ -6,7 +6,7 @@
 import { NO_LEADER, partitionOf } from "../../cluster/image/metadata_image.ts";
 import { isImportedTopic } from "../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../coordinator/group/group_shard.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { OffsetsByTopic } from "../../broker/fetch/remote_offsets.ts";

@@ -39,7 +39,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
 
 export async function mirrorProblems(view: NodeView, showsNames: boolean): Promise<Problem[]> {
   const mirror = view.mirror();
-  return mirror === null ? [] : await view.services.pacer.run(mirror.problems(showsNames));
+  return mirror === null ? [] : await view.services.scheduler.run(mirror.problems(showsNames));
 }
 
 function* readinessProblems({ toRecover, notReadyBecause }: NodeHealthInput): Iterable<Problem> {

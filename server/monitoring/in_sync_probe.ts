@@ -1,7 +1,7 @@
 /** `/health/in-sync`: whether a rolling update may move on from this node to the next. */
 import { type MetadataImage, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { NodeView } from "./node_view.ts";
 import { notReadyReason } from "./health_input.ts";
 
@@ -32,10 +32,10 @@ export class InSyncProbe {
 
   /** Why the node is not in sync, or null if it is. The reason names no topic, since the probe is public. */
   async pendingReason(): Promise<string | null> {
-    const { image: { topicsById }, nodeId, pacer, replicas } = this.view.services;
+    const { image: { topicsById }, nodeId, scheduler, replicas } = this.view.services;
     const reason = this.nodeReason();
     if (reason !== null) return reason;
-    const counts = this.counts.get(topicsById) ?? pacer.run(countPending(topicsById, nodeId));
+    const counts = this.counts.get(topicsById) ?? scheduler.run(countPending(topicsById, nodeId));
     this.counts.set(topicsById, counts);
     const { leaderless, outOfSync } = await counts;
     // The controller may not know yet, and it is never notified of a corrupt unreplicated log.

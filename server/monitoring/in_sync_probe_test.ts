@@ -1,7 +1,7 @@
 import type { PartitionImage } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { NodeView } from "./node_view.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
@@ -28,7 +28,7 @@ function probedNode(roles = "broker,controller") {
     clock: { monotonic: () => NOW_MS },
     config: new BrokerConfig(checkBrokerConfigs([["process.roles", roles]])),
     replicas: { countReplicas: () => ({ offline: node.offline }) },
-    pacer: {
+    scheduler: {
       run<R>(steps: Steps<R>): R {
         node.scans++;
         return runToCompletion(steps);

@@ -1,6 +1,6 @@
 /** Counts the partitions that a node leads, by replication state. */
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 export interface LedPartitions {
   readonly led: number;

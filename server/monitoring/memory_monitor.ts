@@ -1,6 +1,7 @@
 /** Warns before the heap is full, and keeps the producer state within its budget. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
-import { type Pacer, runToCompletion } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { heapLimitBytes } from "../../lib/os/heap_limit.ts";
@@ -36,7 +37,7 @@ export function systemHeapUsage(): HeapUsage {
 export interface MemoryMonitorOptions {
   readonly tables: () => readonly ProducerTable[];
   readonly heap: () => HeapUsage;
-  readonly pacer: Pick<Pacer, "run">;
+  readonly scheduler: Pick<Scheduler, "run">;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
@@ -70,14 +71,14 @@ export class MemoryMonitor {
   }
 
   private async check(): Promise<void> {
-    const { pacer, clock } = this.options;
+    const { scheduler, clock } = this.options;
     const heap = this.options.heap();
     this.highChecks = heap.usedBytes > heap.limitBytes * HEAP_SHARE_MAX ? this.highChecks + 1 : 0;
     if (this.highChecks >= HIGH_CHECKS_MIN) this.heapWarning.log({ ...heap, remedy: HEAP_REMEDY });
     if (this.isEnforcing) return;
     const tables = this.options.tables();
     this.isEnforcing = true;
-    await pacer.run(enforceProducerBudget(tables, heap.limitBytes));
+    await scheduler.run(enforceProducerBudget(tables, heap.limitBytes));
     this.isEnforcing = false;
     const producers = tables.reduce((sum, table) => sum + table.takeEvictedCount(), 0);
     if (producers === 0) return;

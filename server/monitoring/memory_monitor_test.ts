@@ -1,4 +1,4 @@
-import { Pacer } from "../../lib/async/pacer.ts";
+import { Scheduler } from "../../lib/async/scheduler.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
@@ -7,8 +7,14 @@ import { MemoryMonitor, memoryProblems } from "./memory_monitor.ts";
 Deno.test("MemoryMonitor reports a heap that stays almost full, but not a brief peak", () => {
   const [clock, logger] = [new ManualClock(), new LogRecorder()];
   const heap = { usedBytes: 0, limitBytes: 100 };
-  const pacer = new Pacer(clock, queueMicrotask);
-  const monitor = new MemoryMonitor({ tables: () => [], heap: () => heap, pacer, clock, logger });
+  const scheduler = new Scheduler(clock, queueMicrotask);
+  const monitor = new MemoryMonitor({
+    tables: () => [],
+    heap: () => heap,
+    scheduler,
+    clock,
+    logger,
+  });
   const problemsAfter = (usedBytes: number, ms: number) => {
     heap.usedBytes = usedBytes;
     clock.advance(ms);

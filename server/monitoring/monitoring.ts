@@ -61,12 +61,12 @@ export class Monitoring {
     const { internalTopics, serviceRunner, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
     const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
-    const { logs, pacer } = services;
+    const { logs, scheduler } = services;
     const tables = () =>
       [...logs.all, ...Array.from(logs.futures.all, ({ log }) => log)]
         .map(({ producerState }) => producerState.producers);
     const heap = systemHeapUsage;
-    const memory = this.memory = new MemoryMonitor({ tables, heap, pacer, clock, logger });
+    const memory = this.memory = new MemoryMonitor({ tables, heap, scheduler, clock, logger });
     logs.opened.add(({ producerState }) => memory.onLogOpened(producerState.producers));
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopMonitor(clock);

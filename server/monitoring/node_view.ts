@@ -3,7 +3,7 @@ import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Family } from "../../metrics/family.ts";
 import type { Selection } from "./selection.ts";
 import type { Problem, TaskReport } from "../../services/host.ts";

@@ -1,6 +1,6 @@
 /** The HTTP routes for metrics, health checks and connected clients. */
 import { shareLeaderModule } from "../../broker/share/leader/lazy_share_leader.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
@@ -46,9 +46,9 @@ const CHUNKS_PER_SLICE = 4;
 /**
  * The runtime sends everything that it is given without yielding, so this yields between chunks.
  */
-async function* paced(chunks: Chunks, pacer: Pacer): AsyncGenerator<Uint8Array> {
+async function* paced(chunks: Chunks, scheduler: Scheduler): AsyncGenerator<Uint8Array> {
   for (const [i, chunk] of chunks.entries()) {
-    if (i > 0 && i % CHUNKS_PER_SLICE === 0) await pacer.yield();
+    if (i > 0 && i % CHUNKS_PER_SLICE === 0) await scheduler.yield();
     yield chunk;
   }
 }
@@ -58,7 +58,7 @@ const RESTRICTED_WARNING_MS = 60 * 60 * 1000;
 
 export function metricsRoutes(view: NodeView): MonitoringRoutes {
   let scrapes: Scrapes | undefined;
-  const { clock, logger, pacer, authorizer } = view.services;
+  const { clock, logger, scheduler, authorizer } = view.services;
   let warnedMs = -Infinity;
   const metrics = readOnly(async (request, { url, remote }, showsNames: boolean) => {
     if (!showsNames && clock.monotonic() - warnedMs >= RESTRICTED_WARNING_MS) {
@@ -74,7 +74,7 @@ export function metricsRoutes(view: NodeView): MonitoringRoutes {
     const { Scrapes } = await scrapesModule.load();
     scrapes ??= new Scrapes(view);
     const chunks = await scrapes.text(format, parseSelection(url.searchParams, showsNames));
-    return new Response(ReadableStream.from(paced(chunks, pacer)), {
+    return new Response(ReadableStream.from(paced(chunks, scheduler)), {
       headers: { ...HEADERS, "content-type": CONTENT_TYPES[format] },
     });
   });
@@ -127,7 +127,7 @@ export function healthRoutes(view: NodeView): MonitoringRoutes {
       "/health",
       readOnly(async (_request, _origin, showsNames: boolean) => {
         const { tasks, isComplete } = await view.connect.remoteTasks();
-        const local = await view.services.pacer.run(healthInput(view));
+        const local = await view.services.scheduler.run(healthInput(view));
         const all = { ...local, connect: connectHealthInput(view.connect.localTasks(), tasks) };
         const facts = showsNames ? all : withoutNames(all);
         const problems = [

@@ -1,6 +1,7 @@
 /** Builds the `/metrics` response, with the most important families first. */
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { type Family, gauge, labels, rows, single } from "../../metrics/family.ts";
 import { MetricsText, type TextFormat } from "../../metrics/metrics_text.ts";
 import { SeriesLimiter } from "../../metrics/series_limiter.ts";
@@ -88,19 +89,19 @@ export class Scrapes {
   }
 
   private async write(format: TextFormat, selection: Selection): Promise<Chunks> {
-    const { pacer } = this.view.services;
-    const all = await this.families(selection, pacer);
+    const { scheduler } = this.view.services;
+    const all = await this.families(selection, scheduler);
     // Without names there are few series, and they must not reset the limiter's record of what full
     // scrapes omitted.
     const isLimited = !isDetail(selection) && selection.showsNames;
     const { served, omitted } = isLimited ? this.limiter.select(all) : { served: all, omitted: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
-    await pacer.run(writeAll(text, [...served, omittedFamily(omitted), ...status]));
+    await scheduler.run(writeAll(text, [...served, omittedFamily(omitted), ...status]));
     return text.finish();
   }
 
-  private async families(selection: Selection, pacer: Pacer): Promise<Family[]> {
+  private async families(selection: Selection, scheduler: Scheduler): Promise<Family[]> {
     const { view } = this;
     const { topic, group, names, showsNames } = selection;
     if (!showsNames && (topic !== null || group !== null)) return [];
@@ -109,7 +110,7 @@ export class Scrapes {
     const families: Family[] = [];
     if (topic === null && group === null) {
       families.push(
-        ...await pacer.run(nodeFamilies(view)),
+        ...await scheduler.run(nodeFamilies(view)),
         ...diskFamilies(view),
         ...repairFamilies(view),
         ...metadataIntegrityFamilies(view),
@@ -120,29 +121,29 @@ export class Scrapes {
         ...securityFamilies(view),
         ...telemetryFamilies(view),
         ...shareStateFamilies(view),
-        ...await pacer.run(controllerFamilies(view)),
+        ...await scheduler.run(controllerFamilies(view)),
         ...brokerFamilies(view),
         ...quorumFamilies(view),
-        ...await pacer.run(replicaFamilies(view)),
+        ...await scheduler.run(replicaFamilies(view)),
         ...await groupTypeFamilies(view),
         ...connectFamilies(view, selection),
       );
     }
     if (isSelected(topic, group)) {
-      families.push(...await pacer.run(trafficFamilies(view, selection)));
-      families.push(...await pacer.run(tieringFamilies(view, selection)));
+      families.push(...await scheduler.run(trafficFamilies(view, selection)));
+      families.push(...await scheduler.run(tieringFamilies(view, selection)));
       const mirror = view.mirror();
-      if (mirror !== null) families.push(...await pacer.run(mirror.families(selection)));
-      if (showsNames) families.push(...await pacer.run(topicFamilies(view, selection)));
+      if (mirror !== null) families.push(...await scheduler.run(mirror.families(selection)));
+      if (showsNames) families.push(...await scheduler.run(topicFamilies(view, selection)));
     }
     families.push(...shareLeaderFamilies(view, selection));
     const groups = await groupFamilies(view, selection);
     families.push(...groups.sums);
     if (showsNames && isSelected(topic, group)) {
-      families.push(...await pacer.run(partitionFamilies(view, selection)));
+      families.push(...await scheduler.run(partitionFamilies(view, selection)));
     }
     families.push(...groups.partitions);
-    if (showsNames) families.push(...await pacer.run(sharePartitionFamilies(view, selection)));
+    if (showsNames) families.push(...await scheduler.run(sharePartitionFamilies(view, selection)));
     return names.length === 0 ? families : families.filter(({ name }) => names.includes(name));
   }
 }

@@ -11,7 +11,7 @@ import { isReplayGroupId } from "../../client/dead_letters.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { GroupShard } from "../../coordinator/group/group_shard.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type GroupLags, type LagOptions, UNKNOWN_LAG } from "./consumer_lag.ts";
 

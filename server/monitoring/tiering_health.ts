@@ -3,7 +3,7 @@ import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { TieringProblem } from "../../cluster/tiering/tiering_stats.ts";
 import type { TieredPartition } from "../../cluster/tiering/tiered_partition.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Problem } from "../../services/host.ts";
 

@@ -1,6 +1,6 @@
 /** Builds a node's report on tiered storage, for the console (ADR 23). */
 import type { TieringView } from "../../cluster/tiering/tiering.ts";
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { StoreRequests, TieredLeader, TieringReport } from "../../services/host.ts";
 
 export function storeRequests({ context: { stats } }: TieringView): StoreRequests[] {

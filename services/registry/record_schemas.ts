@@ -19,7 +19,7 @@ import {
   type SchemaValidator,
   type SchemaVerdict,
 } from "../host.ts";
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";

@@ -1,7 +1,7 @@
 import type { BatchJob, OnJobDone } from "../../broker/produce/pool/batch_job.ts";
 import { ThreadExecutor } from "../../broker/produce/pool/thread_executor.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { produceBatch, RECORD_TIME_MS } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
@@ -145,10 +145,10 @@ Deno.test("schema validation: a schema that another node has just registered is 
   const { node: { broker }, client, registry, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   await register(registry, "orders-value", record("First"));
-  const { clock, pacer, logger } = broker.serviceHost;
+  const { clock, scheduler, logger } = broker.serviceHost;
   const otherRegistry = new Registry({
     clock,
-    pacer,
+    scheduler,
     logger,
     replicationFactor: 1,
     connect: () => broker.serviceHost.internalClient("elsewhere"),

@@ -105,7 +105,7 @@ export class Registry implements SequencedReader {
     const currentView = () => {
       const { state, cache } = this;
       if (view?.state === state) return view;
-      const scans = new VersionScans(this.options.pacer);
+      const scans = new VersionScans(this.options.scheduler);
       return view = { state, parser: new SchemaParser(state, parserOf, cache, scans) };
     };
     return (compute) =>
@@ -239,11 +239,11 @@ const registries = new WeakMap<ServiceHost, Registry>();
 export function sharedRegistry(serviceHost: ServiceHost): Registry {
   let registry = registries.get(serviceHost);
   if (registry === undefined) {
-    const { clock, pacer, logger, config } = serviceHost;
+    const { clock, scheduler, logger, config } = serviceHost;
     registry = new Registry({
       connect: () => serviceHost.internalClient("schema-registry"),
       clock,
-      pacer,
+      scheduler,
       logger,
       stateBytesMax: config.number(REGISTRY_LIMIT_KEY),
       replicationFactor: config.number("offsets.topic.replication.factor"),

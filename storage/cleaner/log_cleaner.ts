@@ -9,7 +9,8 @@ import { type Clock, expiryTime, type Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure, isOutOfResources } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { DirectoryCheckpoints } from "../manager/directory_checkpoints.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";
@@ -41,7 +42,7 @@ export interface CleanerOptions {
 export interface CleanerContext {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: () => Iterable<PartitionLog>;
   /** Undefined if the log must not be compacted, because it is deleted or being moved. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
@@ -153,14 +154,14 @@ export class LogCleaner {
 
   /** Compacts logs one at a time until none is dirty enough. */
   private async cleanAll(): Promise<void> {
-    const { pacer } = this.context;
+    const { scheduler } = this.context;
     for (let cleaned = true; cleaned && !this.stopped;) {
-      const choice = pacer.run(this.chooseDirtiest());
+      const choice = scheduler.run(this.chooseDirtiest(), "background");
       const log = choice instanceof Promise ? await choice : choice;
       // The log may have changed while the others were inspected.
       const target = log === null || this.stopped ? null : this.evaluateLog(log);
       cleaned = target !== null && await this.clean(target);
-      const deletion = pacer.run(this.deleteExpired());
+      const deletion = scheduler.run(this.deleteExpired(), "background");
       if (deletion instanceof Promise) await deletion;
     }
     this.schedulePass();

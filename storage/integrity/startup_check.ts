@@ -22,6 +22,8 @@ import type { InventoriedSegment, Inventory } from "./inventory.ts";
 export interface CheckedDirectory {
   readonly directory: string;
   readonly logStartOffset: number;
+  /** Whether the caller has just read the log's topic ID from `partition.metadata`. */
+  readonly isTopicIdVerified?: boolean;
   readonly isReplicated?: boolean;
   readonly report: (message: string) => void;
 }
@@ -128,7 +130,7 @@ export function hasTopicId(files: FileSystem, directory: string, topicId: string
 }
 
 function restoreTopicId(files: FileSystem, { topicId }: Inventory, log: CheckedDirectory): boolean {
-  if (hasTopicId(files, log.directory, topicId)) return false;
+  if (log.isTopicIdVerified || hasTopicId(files, log.directory, topicId)) return false;
   log.report(`${PARTITION_METADATA} is missing or corrupt; restored it`);
   writePartitionMetadata(files, log.directory, topicId);
   return true;

@@ -1,5 +1,5 @@
 /** The dependencies, initial state and append result of a `PartitionLog`. */
-import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import type { Semaphore } from "../../lib/async/semaphore.ts";
 import type { Inventory } from "../integrity/inventory.ts";
 import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { PartitionLog } from "./log.ts";
@@ -25,7 +25,7 @@ export interface LogEnvironment extends SegmentEnvironment {
   /** Called once if a log goes offline because one of its disk operations failed. */
   readonly onFailure: (log: PartitionLog, error: Error) => void;
   /** The limit on concurrent fsyncs for the log at `path`. The metadata log has none. */
-  readonly syncLimitOf?: (path: string) => ConcurrencyLimit | undefined;
+  readonly syncLimitOf?: (path: string) => Semaphore | undefined;
   /**
    * Called when the directory of a new log is created at `path`. If the checkpoints still contain
    * offsets of an earlier partition with this name, returns a promise that resolves once they are

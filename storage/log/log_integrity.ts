@@ -164,16 +164,29 @@ export class LogIntegrity implements SegmentOwner {
 
   /** Saves the inventory once the current operation is complete. */
   saveSoon(): void {
-    const { segments: { count }, environment: { clock }, onFailure, isReleased } = this.parts;
+    const { segments: { count }, environment: { clock }, isReleased } = this.parts;
     if (this.isSaveQueued || isReleased) return;
     this.isSaveQueued = true;
     new Promise<void>((resolve) => {
       if (count <= PROMPT_SEGMENTS_MAX) resolve();
       else this.saveTimer = clock.schedule(count * SAVE_DELAY_MS_PER_SEGMENT, resolve);
-    }).then(() => {
-      this.isSaveQueued = false;
+    }).then(() => this.saveIfQueued());
+  }
+
+  /** Runs a save now that would otherwise follow in a microtask. No operation may be in progress. */
+  saveEarly(): void {
+    if (this.parts.segments.count <= PROMPT_SEGMENTS_MAX) this.saveIfQueued();
+  }
+
+  private saveIfQueued(): void {
+    if (!this.isSaveQueued) return;
+    this.isSaveQueued = false;
+    this.saveTimer?.cancel();
+    try {
       this.save();
-    }).catch(onFailure);
+    } catch (error) {
+      this.parts.onFailure(error);
+    }
   }
 
   /** Writes the inventory if it has changed. It needs no fsync, because a torn one is ignored. */

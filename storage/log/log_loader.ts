@@ -59,7 +59,11 @@ export interface LoadOptions {
   readonly partition: TopicPartition;
   /** The partition directory. */
   readonly directory: string;
+  /** Whether the directory is known to exist. */
+  readonly exists?: boolean;
   readonly topicId: string;
+  /** See `CheckedDirectory`. */
+  readonly isTopicIdVerified?: boolean;
   readonly config: LogConfig;
   /** Whether the parent log directory was shut down cleanly. */
   readonly clean: boolean;
@@ -96,7 +100,7 @@ export function tryLoadLog(
   onRepaired?: () => void,
 ): PartitionLog | RecoveryJob {
   const { files } = environment;
-  files.createDirectory(options.directory);
+  if (!options.exists) files.createDirectory(options.directory);
   // One listing is much cheaper than probing for each file that may be missing.
   let names = fileNames(files, options.directory);
   if (onRepaired !== undefined && names.has(REPAIR_MARKER)) {
@@ -110,7 +114,11 @@ export function tryLoadLog(
   if (options.isReplicated && inventory === null) requireSegments(files, names, options);
   const opened = openDirectory(environment, options, names, inventory);
   const { toRecover, end } = checkDirectory(opened, options);
-  if (toRecover.length > 0) return recoveryJob(environment, opened, options, toRecover);
+  if (toRecover.length > 0) {
+    const job = recoveryJob(environment, opened, options, toRecover);
+    // Without an inventory, opening may have created `partition.metadata`.
+    return inventory === null ? job : { ...job, names: opened.names };
+  }
   const state = completeState(environment, opened, options, end?.nextOffset);
   // The producer snapshot that a clean shutdown writes is missing or corrupt.
   if (state.producerState.endOffset < state.logEndOffset) {
@@ -145,8 +153,9 @@ export function loadRecovered(
   const { corruption, reports, recentBatches, rewritten, repair, unwrittenSnapshot } = result;
   if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
-  const names = fileNames(environment.files, options.directory);
+  const names = result.names ?? fileNames(environment.files, options.directory);
   const opened = openDirectory(environment, options, names, repair?.inventory ?? null, rewritten);
+  if (result.unwrittenIndexes) opened.segments.active.indexes.restore(result.unwrittenIndexes);
   if (repair !== undefined) applyRecovery(repair, opened.segments);
   const state = completeState(environment, opened, options, unwrittenSnapshot?.offset, result);
   state.staleProducersFrom = repair?.staleProducersFrom ?? null;

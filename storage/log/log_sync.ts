@@ -7,7 +7,7 @@
  * `partition.metadata` is fsynced before any record is considered durable. So a log whose topic ID
  * was lost in a power failure holds only records that the same failure was allowed to lose.
  */
-import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import type { Semaphore } from "../../lib/async/semaphore.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfSpace, joinPath, parentPath } from "../../lib/fs/files.ts";
@@ -24,7 +24,7 @@ export class LogSync {
   private directorySyncedOffset: number;
   /** How many writes must complete before appended records may be acknowledged. */
   private blockers = 0;
-  private readonly limit: ConcurrencyLimit | undefined;
+  private readonly limit: Semaphore | undefined;
 
   /** @param onFailure Called if an operation fails and no caller is awaiting it. */
   constructor(

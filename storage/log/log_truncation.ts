@@ -12,7 +12,7 @@
 import { sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfResources } from "../../lib/fs/files.ts";
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { OpenLogState } from "./open_log_state.ts";

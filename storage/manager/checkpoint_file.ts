@@ -9,7 +9,8 @@ import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfResources } from "../../lib/fs/files.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import {
@@ -25,7 +26,7 @@ export type Offsets = Map<string, number>;
 export interface CheckpointFileOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly path: string;
   /** The file's offsets at startup. */
   readonly loaded: Offsets;
@@ -135,11 +136,11 @@ export class CheckpointFile {
   }
 
   private async writeWithRetries(): Promise<void> {
-    const { clock, pacer, onFailure } = this.options;
+    const { clock, scheduler, onFailure } = this.options;
     try {
       for (;;) {
         this.requireWritable();
-        const prepared = pacer.run(this.prepare());
+        const prepared = scheduler.run(this.prepare());
         const content = prepared instanceof Promise ? await prepared : prepared;
         this.requireWritable();
         try {

@@ -9,7 +9,8 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import { CheckpointFile, type Offsets } from "./checkpoint_file.ts";
 import {
   CLEANER_CHECKPOINT,
@@ -37,7 +38,7 @@ const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[];
 export interface DirectoryCheckpointsOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   /** Takes the directory offline. */
   readonly onFailure: (directory: LogDirectory, error: Error) => void;

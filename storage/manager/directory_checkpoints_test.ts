@@ -2,7 +2,7 @@ import { offsetsText } from "../testing/checkpoint_text.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONCURRENT_SYNCS_MAX } from "./directory_io.ts";
 import { MalformedFileError } from "../text_formats.ts";

@@ -1,5 +1,6 @@
 /** The background I/O of a node's log directories: checkpoints, markers, writeback and fsync limits. */
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import type { Timer } from "../../lib/async/clock.ts";
 import type { Disks } from "../space/disks.ts";
@@ -39,7 +40,7 @@ export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
 
 export class DirectoryIo {
   private readonly checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
-  private readonly limits = new Map<LogDirectory | undefined, ConcurrencyLimit>();
+  private readonly limits = new Map<LogDirectory | undefined, Semaphore>();
   private readonly writebacks = new Map<LogDirectory | undefined, DirectoryWriteback>();
 
   constructor(private readonly options: DirectoryIoOptions) {
@@ -49,7 +50,7 @@ export class DirectoryIo {
     );
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
-      this.limits.set(directory, new ConcurrencyLimit(syncsPerDirectory, options.clock));
+      this.limits.set(directory, new Semaphore(syncsPerDirectory, schedulerOf(options.clock)));
       this.writebacks.set(directory, this.createWriteback(directory));
     }
   }
@@ -106,7 +107,7 @@ export class DirectoryIo {
     this.checkpoints.get(directory)!;
 
   /** See `LogEnvironment`. */
-  readonly syncLimitOf = (path: string): ConcurrencyLimit | undefined =>
+  readonly syncLimitOf = (path: string): Semaphore | undefined =>
     this.limits.get(this.parentOf(path));
 
   /** See `LogEnvironment`. */

@@ -3,7 +3,8 @@
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
@@ -24,7 +25,7 @@ export class LogClosing {
   constructor(
     private readonly files: FileSystem,
     private readonly logger: LogOutput,
-    private readonly pacer: Pacer,
+    private readonly scheduler: Scheduler,
   ) {}
 
   /**
@@ -34,7 +35,7 @@ export class LogClosing {
     const logs = new Set(directory.logs);
     // A truncation holds the epoch checkpoint until it is fsynced. Only `PartitionLog.close` waits.
     const open = [...logs].filter((log) => !log.isOffline && !log.leaderEpochs.isHeld);
-    await this.pacer.run(
+    await this.scheduler.run(
       this.forEach(open, (log) => log.leaderEpochs.truncateFromEnd(log.logEndOffset)),
     );
     // A log that still waits for its topic ID or a checkpoint is closed individually, after that.
@@ -43,10 +44,10 @@ export class LogClosing {
     if (this.files.canSyncDisk && modified.length >= DISK_SYNC_LOGS_MIN) {
       // Keeps the disk busy while the small files are written.
       const recordsSynced = this.syncDisk(directory);
-      const closing = await this.pacer.run(this.forEach(modified, (log) => log.beginClosing()));
+      const closing = await this.scheduler.run(this.forEach(modified, (log) => log.beginClosing()));
       // If this fails, each log is fsynced individually.
       if (await recordsSynced && await this.syncDisk(directory)) {
-        await this.pacer.run(this.forEach(closing, (log) => {
+        await this.scheduler.run(this.forEach(closing, (log) => {
           if (!log.leaderEpochs.canEndClosing) return;
           log.endClosing();
           logs.delete(log);
@@ -55,7 +56,7 @@ export class LogClosing {
       }
     }
     // An untouched log closes without waiting for the disk, and so would never yield the event loop.
-    await this.pacer.run(this.forEach(open, (log) => {
+    await this.scheduler.run(this.forEach(open, (log) => {
       if (!logs.has(log) || isModified(log)) return;
       log.beginClosing();
       log.endClosing();

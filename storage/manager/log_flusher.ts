@@ -76,9 +76,15 @@ export class LogFlusher {
   /** Issues one write per dirty log, and then runs the `whenFlushed` callbacks. */
   flush(): void {
     this.isScheduled = false;
-    const { dirty, afterFlush } = this;
-    this.dirty = new Set();
+    const { afterFlush } = this;
     this.afterFlush = [];
+    this.writeDirty();
+    for (const callback of afterFlush) callback();
+  }
+
+  writeDirty(): void {
+    const { dirty } = this;
+    this.dirty = new Set();
     const nowMs = this.clock.monotonic();
     for (const log of dirty) {
       if (log.isOffline) continue;
@@ -92,13 +98,17 @@ export class LogFlusher {
       if (log.mustSync) this.sync(log);
       else this.onFlushed(log, log.logEndOffset);
     }
-    for (const callback of afterFlush) callback();
+  }
+
+  /** Whether the log was not written recently. Its next write may then have to open files. */
+  isIdle(log: PartitionLog, nowMs = this.clock.monotonic()): boolean {
+    return nowMs - (this.cachedAtMs.get(log) ?? -Infinity) >= IDLE_MS_MIN;
   }
 
   /** Starts loading the last page of a log that was idle, if the write would have to read it. */
   private waitsForLastPage(log: PartitionLog, nowMs: number): boolean {
     if (!this.loading.has(log)) {
-      const isIdle = nowMs - (this.cachedAtMs.get(log) ?? -Infinity) >= IDLE_MS_MIN;
+      const isIdle = this.isIdle(log, nowMs);
       this.cachedAtMs.set(log, nowMs);
       const load = isIdle ? log.loadLastPage() : null;
       if (load === null) return false;

@@ -2,13 +2,13 @@
  * Manages a node's logs: directory placement, opening, deletion, periodic tasks and graceful
  * shutdown.
  */
-import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "../cleaner/log_cleaner.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import { caseVariantOf } from "../../lib/fs/letter_case.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { Pacer } from "../../lib/async/pacer.ts";
+import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CheckpointedTruncation } from "./checkpointed_truncation.ts";
@@ -76,7 +76,7 @@ export class LogManager {
   /** The future logs of replicas that are moving to another directory (KIP-113). */
   readonly futures: FutureLogs;
   readonly io: DirectoryIo;
-  private readonly pacer: Pacer;
+  private readonly scheduler: Scheduler;
   private readonly failures: DirectoryFailures;
   readonly truncation: CheckpointedTruncation;
   /** Notified of each log that `open` returns. */
@@ -97,12 +97,12 @@ export class LogManager {
       options.logger,
       (log, endOffset) => this.flushed.emit(log, endOffset),
     );
-    const pacer = this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
+    const scheduler = this.scheduler = schedulerOf(clock);
     const { files } = this.environment;
     const io = this.io = new DirectoryIo({
       ...options,
       files,
-      pacer,
+      scheduler,
       onFailure: takeOffline,
       onRetry: handleError,
     });
@@ -140,7 +140,7 @@ export class LogManager {
     this.work = new LogMaintenance(options, {
       clock,
       logger: options.logger,
-      pacer,
+      scheduler,
       logs: () => this.logs.values(),
       logsAndFutures: () => this.withFutures(),
       checkpoint: (kind) => io.checkpoint(kind),
@@ -176,11 +176,11 @@ export class LogManager {
   }
 
   private createCleaner(cleaner: CleanerOptions): LogCleaner {
-    const { options, pacer, io } = this;
+    const { options, scheduler, io } = this;
     return new LogCleaner(cleaner, {
       clock: options.clock,
       logger: cleaner.logger ?? options.logger,
-      pacer,
+      scheduler,
       logs: () => this.cleanable(),
       directoryOf: (log) => this.futures.of(log.partition) ? undefined : this.directoryOf.get(log),
       checkpointsOf: io.checkpointsOf,
@@ -245,6 +245,17 @@ export class LogManager {
    */
   whenFlushed(callback: () => void): void {
     this.flusher.whenFlushed(callback);
+  }
+
+  /** Writes the pending appends and the log's inventory, so that the time counts toward the caller's step. */
+  writeNow(log: PartitionLog): void {
+    this.flusher.writeDirty();
+    log.integrity?.saveEarly();
+  }
+
+  /** See `LogFlusher.isIdle`. */
+  isIdle(log: PartitionLog): boolean {
+    return this.flusher.isIdle(log);
   }
 
   /** Returns the ID of the directory that contains the log. */
@@ -460,7 +471,7 @@ export class LogManager {
     this.flusher.flush();
     for (const directory of this.directories) this.io.writebackOf(directory).stop();
     const incomplete = new Set(this.unopened.values());
-    const closing = new LogClosing(this.options.files, this.options.logger, this.pacer);
+    const closing = new LogClosing(this.options.files, this.options.logger, this.scheduler);
     await Promise.all(this.options.directories.map(async (directory) => {
       if (await closing.close(directory) && !incomplete.has(directory)) {
         await this.io.markClean(directory, brokerEpoch);

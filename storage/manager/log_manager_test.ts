@@ -84,6 +84,18 @@ Deno.test("flush: the appends of one event loop iteration take one write per fil
   assertEquals(writes, 2);
 });
 
+Deno.test("flush: writeNow() leaves no write for later, and the log is no longer idle", async () => {
+  const node = new TestManager();
+  node.manager.enableRepairs({ check() {}, leaderEpochOf: () => 1 });
+  const log = node.open("a");
+  await log.sync();
+  log.appendAsLeader(textBatch(["x"]), 1, "client");
+  assert(node.manager.isIdle(log));
+  node.manager.writeNow(log);
+  assertEquals([log.unwrittenBytes, node.manager.isIdle(log)], [0, false]);
+  assertMatch(log.integrity!.fileName!, /^segments-/);
+});
+
 Deno.test("flush: the bytes that wait for uncached last pages are limited in total", () => {
   const node = new TestManager();
   const logs = Array.from({ length: 200 }, (_, i) => node.open(`t${i}`));

@@ -30,6 +30,8 @@ const LOGS_PER_ITERATION = 50;
 export interface LogToOpen {
   readonly partition: TopicPartition;
   readonly topicId: string;
+  /** Whether the caller has just read this topic ID from `partition.metadata`. */
+  readonly isTopicIdVerified?: boolean;
   readonly config: LogConfig;
   readonly directory: LogDirectory;
   /** The path of the log's directory, if that is not named after the partition. */
@@ -208,7 +210,9 @@ export class LogOpener {
     return {
       partition,
       directory: path,
+      exists,
       topicId,
+      isTopicIdVerified: log.isTopicIdVerified,
       config,
       clean: state.clean,
       hasOtherReplicas,

@@ -4,7 +4,8 @@
  */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { CheckpointKind } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { RetentionWork } from "./retention_work.ts";
@@ -31,7 +32,7 @@ export interface WorkIntervals {
 export interface PeriodicWorkContext {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logs: () => Iterable<PartitionLog>;
   readonly logsAndFutures: () => Iterable<PartitionLog>;
   /** Starts writing a checkpoint in every directory that is online. */
@@ -82,11 +83,11 @@ export class LogMaintenance {
     logs: () => Iterable<PartitionLog>,
     visit: (log: PartitionLog) => void,
   ): Timer {
-    const { clock, pacer } = this.context;
+    const { clock, scheduler } = this.context;
     let isRunning = false;
     return every(clock, intervalMs, () => {
       if (isRunning) return;
-      const running = pacer.run(this.visitAll(logs(), visit));
+      const running = scheduler.run(this.visitAll(logs(), visit), "background");
       isRunning = running instanceof Promise;
       if (running instanceof Promise) running.finally(() => isRunning = false);
     });

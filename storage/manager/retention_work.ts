@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { schedulerOf, SLICE_MS } from "../../lib/async/scheduler.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { ExpiredSegments, RetentionReason } from "../log/retention.ts";
 import { type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
@@ -26,20 +26,20 @@ export class RetentionWork {
   enforce(logs: Iterable<PartitionLog>): void {
     if (this.isPassRunning) return;
     this.isPassRunning = true;
-    this.pass(logs[Symbol.iterator]());
+    this.pass(logs[Symbol.iterator](), this.clock.monotonic() + SLICE_MS.background);
   }
 
-  private pass(logs: Iterator<PartitionLog>): void {
-    const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
-    for (let i = 0; i < LOGS_PER_ITERATION && this.clock.monotonic() < deadlineMs; i++) {
+  private pass(logs: Iterator<PartitionLog>, deadlineMs: number): void {
+    for (let i = 0; i < LOGS_PER_ITERATION; i++) {
       const next = logs.next();
       if (next.done) {
         this.isPassRunning = false;
         return;
       }
       this.enforceOn(next.value);
+      if (this.clock.monotonic() >= deadlineMs) break;
     }
-    this.clock.schedule(0, () => this.pass(logs));
+    schedulerOf(this.clock).post("background", (untilMs) => this.pass(logs, untilMs));
   }
 
   /** Deletes a log's expired segments. The log reports its own disk failures. */
@@ -47,13 +47,12 @@ export class RetentionWork {
     if (!this.inProgress.has(log) && !this.loading.has(log)) this.step(log, new Map());
   }
 
-  /** One timer serves all logs, so that their deletions do not add up in one event loop iteration. */
+  /** One job serves all logs. */
   private resumeSoon(): void {
     if (this.isResumeScheduled) return;
     this.isResumeScheduled = true;
-    this.clock.schedule(0, () => {
+    schedulerOf(this.clock).post("background", (deadlineMs) => {
       this.isResumeScheduled = false;
-      const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
       for (const [log, deleted] of this.inProgress.entries().take(LOGS_PER_ITERATION)) {
         this.step(log, deleted);
         if (this.clock.monotonic() >= deadlineMs) break;

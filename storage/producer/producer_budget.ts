@@ -1,5 +1,5 @@
 /** Divides a node's memory for producer state among its logs. The logs that use the most shrink first. */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { ProducerTable } from "./producer_table.ts";
 
 /** The approximate heap size of an unpacked producer. */

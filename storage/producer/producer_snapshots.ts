@@ -41,6 +41,10 @@ export class ProducerSnapshots {
     return this.offsets.at(-1) ?? 0;
   }
 
+  get count(): number {
+    return this.offsets.length;
+  }
+
   write({ offset, entries }: ProducerSnapshot): void {
     writeProducerSnapshot(this.files, this.path(offset), entries);
     this.offsets.push(offset);

@@ -72,6 +72,10 @@ export class ProducerState {
     return this.producers;
   }
 
+  get snapshotCount(): number {
+    return this.snapshots.count;
+  }
+
   /** The producers that have an open transaction. */
   get openProducerIds(): number[] {
     return [...this.openTransactions.all.keys()];

@@ -54,6 +54,12 @@ export interface CheckStart extends OffsetRules {
   readonly leaderEpochMax?: number;
 }
 
+/** Allocating a buffer for each of thousands of small logs costs as much as reading them. */
+const SPARE_BUFFER_BYTES = 256 * 1024;
+
+/** Null while it is in use. */
+let spareBuffer: Uint8Array | null = null;
+
 /**
  * Visits the valid batches from `start`. Each batch is valid only during its visit. If only the
  * next batch reveals that a batch's offset is invalid, that batch has already been visited but is
@@ -72,8 +78,10 @@ export function checkBatches(
   let epoch = -1;
   /** The latest batch that started a leader epoch. */
   let first = { position: -1, end: -1, nextOffset };
+  const buffer = spareBuffer ?? new Uint8Array(SPARE_BUFFER_BYTES);
+  spareBuffer = null;
   try {
-    for (const { batch, position } of scanBatches(bytes, start.position)) {
+    for (const { batch, position } of scanBatches(bytes, start.position, undefined, buffer)) {
       const kind = faultOf(batch, nextOffset, start);
       if (kind === "offset" && jump !== null && batch.baseOffset >= jump.expectedOffset) {
         const fault = faultAt("offset", jump.position, jump.position + jump.size);
@@ -104,6 +112,8 @@ export function checkBatches(
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
     return { end, nextOffset, fault: faultAt("header", end, null) };
+  } finally {
+    spareBuffer = buffer;
   }
   return { end, nextOffset, fault: end < bytes.size ? faultAt("partial", end, null) : null };
 }

@@ -18,6 +18,7 @@ import { OpenFiles } from "../segment/open_files.ts";
 import { ProducerSnapshots, snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
 import { RELATIVE_OFFSET_MAX, Segment } from "../segment/segment.ts";
+import type { UnwrittenIndexes } from "../segment/segment_indexes.ts";
 import { readNextOffset } from "../segment/segment_scan.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName } from "../topic_partition.ts";
@@ -89,6 +90,8 @@ class LogRecovery {
   private hasProducers = false;
   /** The offset after the last segment, once that has been scanned. */
   private scannedEndOffset: number | null = null;
+  private unwrittenIndexes: UnwrittenIndexes | undefined;
+  private hasReplacedTransactions = false;
 
   constructor(
     private readonly files: FileSystem,
@@ -165,7 +168,8 @@ class LogRecovery {
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
     if (!defersEpochs) leaderEpochs.persist();
     // One listing is much cheaper than probing for each file that may be missing.
-    const names = new Set(this.files.list(this.job.directory).map(({ name }) => name));
+    const names = this.unchangedNames ??
+      new Set(this.files.list(this.job.directory).map(({ name }) => name));
     this.recoverTransactions(names);
     const result = this.recoverProducers(snapshotOffsetsAmong(names));
     if (defersEpochs && result.corruption === null && this.canDeferWrites) {
@@ -186,6 +190,13 @@ class LogRecovery {
 
   private get isIntact(): boolean {
     return !this.isTruncated && !this.hasLostBatches && this.damage.isEmpty;
+  }
+
+  /** The job's file names, unless a segment, a transaction index or the inventory has changed. */
+  private get unchangedNames(): ReadonlySet<string> | undefined {
+    const isUnchanged = this.isIntact && !this.hasReplacedTransactions &&
+      !this.damage.hasReplacedInventory;
+    return isUnchanged ? this.job.names : undefined;
   }
 
   /** Writing the epochs costs two fsyncs. Only those after the recovery point are found again. */
@@ -244,14 +255,19 @@ class LogRecovery {
     );
   }
 
-  /** Writes a segment's rebuilt indexes. */
+  /** Writes a segment's rebuilt indexes, unless the open log takes them over. */
   private finish(at: number, { nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
     this.damage.onScanned(at, nextOffset);
-    if (at === this.segments.length - 1) this.scannedEndOffset = nextOffset;
+    this.rewritten.push(segment.baseOffset);
+    if (at === this.segments.length - 1) {
+      this.scannedEndOffset = nextOffset;
+      const canDefer = this.canDeferWrites && nextOffset > this.damage.fsyncedOffset;
+      this.unwrittenIndexes = canDefer ? segment.indexes.unwrittenEntries() : undefined;
+      if (this.unwrittenIndexes !== undefined) return;
+    }
     segment.finalize();
     if (nextOffset <= this.job.recoveryPoint) this.sync(...segment.paths.slice(0, 3));
-    this.rewritten.push(segment.baseOffset);
   }
 
   /** Rebuilds the transaction indexes of the scanned segments. */
@@ -265,9 +281,11 @@ class LogRecovery {
       if (withMarkers.has(baseOffset) || integrity.isDamaged) rebuilt.push(baseOffset);
       else if (names.has(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))) {
         transactionIndex.replace([]);
+        this.hasReplacedTransactions = true;
       }
     }
     if (rebuilt.length === 0) return;
+    this.hasReplacedTransactions = true;
     const producers = this.createProducerState();
     producers.loadBefore(damage.replayStartFor(rebuilt[0]), this.logStartOffset);
     damage.rebuildTransactions(producers.endOffset, rebuilt, () => {
@@ -301,13 +319,13 @@ class LogRecovery {
   }
 
   private result(corruption: LogCorruption | null, producers?: ProducerState): RecoveryResult {
-    const { rewritten, reports, isTruncated, job, segments } = this;
+    const { rewritten, reports, isTruncated, job, segments, unwrittenIndexes } = this;
     const result = {
       corruption,
       reports,
       rewritten,
       recentBatches: producers?.recentBatches ?? [],
-      ...job.repair && { repair: this.damage.output },
+      ...job.repair && { repair: this.damage.output, unwrittenIndexes },
     };
     if (!job.isReplicated) return result;
     if (corruption === null) return { ...result, isTruncated };
@@ -423,6 +441,7 @@ class LogRecovery {
     const { logStartOffset, logEndOffset } = this;
     if (logEndOffset <= logStartOffset) return this.result(null);
     const producers = this.createProducerState(snapshotOffsets);
+    const { snapshotCount } = producers;
     producers.removeStraySnapshots(new Set(segments.map(({ baseOffset }) => baseOffset)));
     producers.reload(logStartOffset, logEndOffset, job.nowMs, job.producerIdExpirationMs);
     const onBatch = () => this.throwIfAborted();
@@ -445,7 +464,8 @@ class LogRecovery {
     }
     if (this.canDeferSnapshot(from, producers)) {
       const unwrittenSnapshot = { offset: logEndOffset, entries: producers.snapshotEntries };
-      return { ...this.result(null, producers), unwrittenSnapshot };
+      const names = producers.snapshotCount === snapshotCount ? this.unchangedNames : undefined;
+      return { ...this.result(null, producers), unwrittenSnapshot, names };
     }
     producers.takeSnapshot();
     return this.result(null, producers);

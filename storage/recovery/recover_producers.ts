@@ -1,5 +1,5 @@
 /** Rebuilds a log's producer state from its latest snapshot. */
-import type { Steps } from "../../lib/async/pacer.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Segment } from "../segment/segment.ts";
 import { intactBatches } from "../segment/segment_scan.ts";

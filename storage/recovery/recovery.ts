@@ -8,6 +8,7 @@ import type { ProducerSnapshot } from "../producer/producer_snapshots.ts";
 import type { EpochEntry } from "../text_formats.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { Inventory } from "../integrity/inventory.ts";
+import type { UnwrittenIndexes } from "../segment/segment_indexes.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { LogCorruption, ReadableEnd } from "./corruption.ts";
 
@@ -20,6 +21,8 @@ export interface RecoveryJob {
   readonly baseOffsets: readonly number[];
   /** The base offsets of the segments to validate and reindex. */
   readonly scanned: readonly number[];
+  /** The files in the directory, if they are known. A job that is run again must omit them. */
+  readonly names?: ReadonlySet<string>;
   /** The number of bytes to scan. */
   readonly bytes: number;
   /**
@@ -91,6 +94,10 @@ export interface RecoveryResult {
   readonly unwrittenEpochs?: readonly EpochEntry[];
   /** The producer state at the log end offset, if recovery has not written it to a file. */
   readonly unwrittenSnapshot?: ProducerSnapshot;
+  /** The index entries of the active segment, if recovery has not written them. */
+  readonly unwrittenIndexes?: UnwrittenIndexes;
+  /** The job's `names`, if the log has the same segments, snapshots and inventory as before. */
+  readonly names?: ReadonlySet<string>;
   /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
   /** The recent batches of each producer that the snapshot at the log end offset does not store. */

@@ -57,6 +57,10 @@ export class RecoveryDamage {
       !this.segments.some(({ integrity }) => integrity.isDamaged);
   }
 
+  get hasReplacedInventory(): boolean {
+    return this.inventory !== (this.job.repair?.inventory ?? null);
+  }
+
   /** Whether the inventory has an offset's leader epoch, which no CRC covers in the batch. */
   hasEpochAt(offset: number): boolean {
     const { inventory } = this;

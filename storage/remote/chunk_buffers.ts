@@ -1,6 +1,7 @@
 /** Reuses chunk-sized buffers, which the garbage collector would free too late, and limits their number. */
 import type { Clock } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
 import { CHUNK_BYTES } from "./data_object.ts";
 
 /** Holds a chunk whose last batch has the default maximum size. Untouched pages cost no memory. */
@@ -11,10 +12,10 @@ export type Allocate = (bytes: number) => Uint8Array<ArrayBuffer>;
 
 export class ChunkBuffers {
   private readonly free: Uint8Array<ArrayBuffer>[] = [];
-  private readonly limit: ConcurrencyLimit;
+  private readonly limit: Semaphore;
 
   constructor(buffersMax: number, clock: Clock) {
-    this.limit = new ConcurrencyLimit(buffersMax, clock);
+    this.limit = new Semaphore(buffersMax, schedulerOf(clock));
   }
 
   /** Runs `use` once a buffer is free. A failed request may still write to it, so it is then dropped. */

@@ -1,6 +1,7 @@
 /** Limits the reads that wait for a disk on other threads (ADR 2). */
 import type { Clock } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
 import { joinPath, parentPath } from "../../lib/fs/files.ts";
 
 /**
@@ -14,9 +15,9 @@ export type DiskClient = object | undefined;
 
 /** The reads of one log directory. */
 export interface DirectoryLoads {
-  readonly limit: ConcurrencyLimit;
+  readonly limit: Semaphore;
   /** Bulk reads pass this limit first, so only a few of them are ever ahead of another read. */
-  readonly bulkLimit: ConcurrencyLimit;
+  readonly bulkLimit: Semaphore;
   /** The number of bulk reads that are queued or running, for each client that has any. */
   readonly bulkCounts: Map<DiskClient, number>;
   /** The number of reads that are queued or running. */
@@ -73,7 +74,7 @@ export class DiskLoads {
     let directory = this.directories.get(key);
     if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
-      const newLimit = () => new ConcurrencyLimit(loadsMax, this.clock);
+      const newLimit = () => new Semaphore(loadsMax, schedulerOf(this.clock));
       directory = {
         limit: newLimit(),
         bulkLimit: newLimit(),

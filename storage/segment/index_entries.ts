@@ -40,7 +40,7 @@ export class IndexEntries {
   /** The number of valid entries in the file, or -1 until it is first needed. */
   private fileCount = -1;
   /** Entries that have not been written to the file yet. */
-  protected added = NO_ENTRIES;
+  protected added: DataView = NO_ENTRIES;
   private addedCount = 0;
   private key: number;
 
@@ -236,6 +236,19 @@ export class IndexEntries {
     this.checksum = 0;
     this.addedCount = 0;
     this.key = this.pages.newKey();
+  }
+
+  /** Returns all entries if they are in memory and the file is empty, and otherwise null. */
+  unwrittenEntries(): ArrayBufferLike | null {
+    if (this.persistedCount > 0 || this.files.status(this.path)?.size !== 0) return null;
+    return this.added.buffer.slice(0, this.addedCount * this.format.bytes);
+  }
+
+  /** Takes over the result of `unwrittenEntries`. */
+  restore(entries: ArrayBufferLike): void {
+    this.reset();
+    this.added = new DataView(entries);
+    this.addedCount = entries.byteLength / this.format.bytes;
   }
 
   /** Writes pending changes. Throws `CorruptIndexError` if the file was truncated or deleted. */

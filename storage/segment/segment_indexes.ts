@@ -33,6 +33,12 @@ export interface IndexedBatches extends MonitoredBatches {
   requireCached(position: number, length: number): void;
 }
 
+/** The entries of a segment whose index files are empty. */
+export interface UnwrittenIndexes {
+  readonly offsets: ArrayBufferLike;
+  readonly times: ArrayBufferLike;
+}
+
 /** Returns the log message for an index rebuild. */
 export function describeRebuild({ message }: CorruptIndexError, baseOffset: number): string {
   return `${message}; rebuilding the indexes of segment ${baseOffset}`;
@@ -263,6 +269,21 @@ export class SegmentIndexes {
     this.times.maybeAppend(this.largestTime.timestamp, this.largestTime.offset);
     this.offsets.persist();
     this.times.persist();
+  }
+
+  /** Returns the entries that `finalize` would write, unless a file is missing or has content. */
+  unwrittenEntries(): UnwrittenIndexes | undefined {
+    this.times.maybeAppend(this.largestTime.timestamp, this.largestTime.offset);
+    const offsets = this.offsets.unwrittenEntries();
+    const times = offsets && this.times.unwrittenEntries();
+    return offsets && times ? { offsets, times } : undefined;
+  }
+
+  /** Takes over the result of `unwrittenEntries`. */
+  restore({ offsets, times }: UnwrittenIndexes): void {
+    this.reset();
+    this.offsets.restore(offsets);
+    this.times.restore(times);
   }
 
   /** Updates paths after the files have been moved. */

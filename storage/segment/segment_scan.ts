@@ -1,5 +1,5 @@
 /** Scans the batches of a segment, reading either only the headers or entire batches. */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,
@@ -158,13 +158,18 @@ export function readNextOffset(segment: Segment): number {
 /**
  * Yields the complete batches from `position`, stopping at a partial batch. Each view is valid
  * until the next iteration. Throws `CorruptBatchError` for an invalid header.
+ * @param buffer Is used for reading if it is large enough.
  */
 export function* scanBatches(
   segment: BatchBytes,
   position: number,
   readBytes = BATCH_SCAN_BYTES,
+  buffer?: Uint8Array,
 ): Generator<{ batch: BatchView; position: number }> {
-  let scratch: Uint8Array = new Uint8Array(Math.min(readBytes, segment.size - position));
+  const length = Math.min(readBytes, segment.size - position);
+  let scratch = buffer !== undefined && length <= buffer.length
+    ? buffer.subarray(0, length)
+    : new Uint8Array(length);
   let at = position;
   while (at < segment.size) {
     const bytes = scratch.subarray(0, segment.readInto(scratch, at));

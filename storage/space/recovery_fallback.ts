@@ -1,9 +1,14 @@
 /** A worker can neither release spare space nor see held files, so a full disk is recovered in process. */
 import { isOutOfSpace } from "../../lib/fs/files.ts";
 import type { JobRunner } from "../../lib/async/jobs.ts";
+import type { RecoveryJob } from "../recovery/recovery.ts";
 import type { Disks } from "./disks.ts";
 
-export function withFullDiskFallback<Job extends { readonly directory: string }, Event, Result>(
+export function withFullDiskFallback<
+  Job extends Pick<RecoveryJob, "directory" | "names">,
+  Event,
+  Result,
+>(
   worker: JobRunner<Job, Event, Result>,
   inProcess: JobRunner<Job, Event, Result>,
   disks: Disks,
@@ -17,7 +22,8 @@ export function withFullDiskFallback<Job extends { readonly directory: string },
       let running = worker.run(job, onEvent);
       const done = running.done.catch((error) => {
         if (!isOutOfSpace(error)) throw error;
-        running = inProcess.run(job, onEvent);
+        // The worker may have created or removed files.
+        running = inProcess.run({ ...job, names: undefined }, onEvent);
         return running.done;
       });
       return { done, abort: () => running.abort() };

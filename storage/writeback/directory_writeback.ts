@@ -7,7 +7,8 @@
  * rounds. Above either, bulk writers wait in FIFO order after each write.
  */
 import { type Clock, sleep, type Timer } from "../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { Semaphore } from "../../lib/async/semaphore.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { BacklogLimit, ROUND_BYTES_MIN } from "./backlog_limit.ts";
 import {
@@ -74,7 +75,7 @@ interface Write {
 export class DirectoryWriteback {
   private readonly dirty = new DirtyRanges<WritebackFile>();
   private readonly backlog: BacklogLimit;
-  private readonly calls: ConcurrencyLimit;
+  private readonly calls: Semaphore;
   private readonly waiters = new Set<Waiter>();
   private readonly pendingSyncs = new Set<PendingSync>();
   private memoryBytesMax = MEMORY_BYTES_MIN;
@@ -87,7 +88,7 @@ export class DirectoryWriteback {
 
   constructor(private readonly options: DirectoryWritebackOptions) {
     this.backlog = new BacklogLimit(options.backlogMs);
-    this.calls = new ConcurrencyLimit(options.callsMax, options.clock);
+    this.calls = new Semaphore(options.callsMax, schedulerOf(options.clock));
   }
 
   get dirtyBytes(): number {

@@ -1,7 +1,7 @@
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { METADATA_LIMIT_KEY, MetadataLimits } from "../../cluster/metadata/metadata_limits.ts";
-import { runToCompletion } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { GROUP_RECORDS } from "../../protocol/group_records/mod.ts";

@@ -1,5 +1,6 @@
 /** Generates the table of `docs/reference/protocol.md` from the API declarations and the API table. */
-import { API_TABLE, apiEntry } from "../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../broker/dispatch/preload_handlers.ts";
+import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { APIS } from "../../protocol/messages/mod.ts";
 import type { Api } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";

@@ -2,7 +2,7 @@
 import { COMMAND_TABLE } from "../../cli/command_table.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { CLIENT_LIBRARIES } from "../../npm/contents.js";
-import { parseSourceFile } from "./import_graph.ts";
+import { loadedBy } from "./loaded_modules.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -17,23 +17,6 @@ const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$|lmdb$)/;
 const COMPLETION = "cli/completion/respond.ts";
 
 const MODULES_FOR_HELP_MAX = 25;
-
-/** Maps each module and package that `entry` loads to the chain of imports that leads to it. */
-function loadedBy(entry: string, { followsDynamic = false } = {}): Map<string, string> {
-  const chains = new Map([[entry, entry]]);
-  for (const [path, chain] of chains) {
-    if (!path.endsWith(".ts")) continue;
-    const text = Deno.readTextFileSync(new URL(path, ROOT));
-    const { imports } = parseSourceFile(
-      path,
-      followsDynamic ? text : text.replace(/\bimport\(/g, "("),
-    );
-    for (const { target, isTypeOnly } of imports) {
-      if (!isTypeOnly && !chains.has(target)) chains.set(target, `${chain} > ${target}`);
-    }
-  }
-  return chains;
-}
 
 function moduleOf(name: string): string {
   const { load } = COMMAND_TABLE.find((entry) => entry.name === name)!;
@@ -88,8 +71,8 @@ Deno.test("startup: a node loads the mirror's code only on demand", () => {
 });
 
 /** From source, each module costs about 0.3 ms and 40 KiB. Prefer a `LazyModule` to raising these. */
-const NODE_MODULES_MAX = 1_020;
-const NODE_BYTES_MAX = 4_250_000;
+const NODE_MODULES_MAX = 930;
+const NODE_BYTES_MAX = 3_980_000;
 
 const DEFAULT_START = ["main.ts", "cli/program.ts", moduleOf("start"), "cli/node/run_node.ts"];
 
@@ -104,6 +87,13 @@ Deno.test("startup: a default start stays within its budget of modules and bytes
 Deno.test("startup: a default start loads no group protocol, TLS, ACL guard or metric family", () => {
   const optional =
     /^(?:coordinator\/group\/(?:classic|consumer|streams)|lib\/tls)\/|\/(?:guards|scrapes|share_leader)\.ts$/;
+  for (const entry of DEFAULT_START) {
+    assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
+  }
+});
+
+Deno.test("startup: a default start loads no YAML parser, RE2 or schema of a group API", () => {
+  const optional = /^(?:@std\/yaml|re2js)$|^protocol\/messages\/.*(?:join_group|group_heartbeat)/;
   for (const entry of DEFAULT_START) {
     assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
   }

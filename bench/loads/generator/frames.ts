@@ -4,6 +4,8 @@
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { decodeFrame, encodeFrame } from "../../../peers/frames.ts";
+import { encode } from "../../../protocol/codec/codec.ts";
+import { ResponseHeader } from "../../../protocol/headers.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -77,6 +79,17 @@ function framesOf(
     frames.push(writer.copy());
   }
   return frames;
+}
+
+/** Returns a successful response to a Produce request for one partition. */
+export function producedFrame(): Uint8Array {
+  const writer = new Writer();
+  writer.int32(0);
+  const bodyStart = writer.pos;
+  encode(ResponseHeader, 1, HEADER, writer);
+  encode(Produce.response, PRODUCE_VERSION, { responses: [{ partitionResponses: [{}] }] }, writer);
+  writer.setInt32(0, writer.pos - bodyStart);
+  return writer.copy();
 }
 
 /** Throws `KafkaError` if any partition in a Produce response has an error. */

@@ -16,7 +16,7 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
   const { connections, partitionsPerRequest, recordBytes, recordsPerBatch } = spec;
   const frames = await produceFrames(spec, partitionsPerRequest);
   const sockets = await Promise.all(
-    Array.from({ length: connections }, () => RawConnection.connect(spec.port)),
+    Array.from({ length: connections }, () => RawConnection.connect(spec.producePort ?? spec.port)),
   );
   // Each partition is written by one connection, unless there are more connections than requests.
   const framesBySocket = sockets.map((_, i) => {

@@ -38,6 +38,8 @@ export interface EndToEndSpec extends TimedTarget {
 /** Closed loop: each connection keeps `inFlight` requests in flight. */
 export interface ProduceSpec extends TimedTarget {
   readonly mode: "produce";
+  /** Receives the Produce requests, if `port` only provides the topic IDs. */
+  readonly producePort?: number;
   readonly connections: number;
   readonly inFlight: number;
   /** The number of batches per request, each for a different partition. */

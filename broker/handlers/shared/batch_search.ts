@@ -1,5 +1,6 @@
 /** Searches the batches of a timestamp lookup without letting a large one block the event loop. */
-import { type Pacer, runToCompletion } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   type BatchSearch,
@@ -21,7 +22,7 @@ type Outcome = { readonly found: TimestampedOffset | null } | { readonly error: 
 
 /** Returns the search for all attempts of one lookup. It throws `SearchPendingError`. */
 export function nonblockingSearch(
-  { batchPool, pacer }: { readonly batchPool: BatchPool; readonly pacer: Pacer },
+  { batchPool, scheduler }: { readonly batchPool: BatchPool; readonly scheduler: Scheduler },
 ): BatchSearch {
   const outcomes = new Map<string, Outcome>();
   return (batch, test) => {
@@ -38,7 +39,7 @@ export function nonblockingSearch(
       if (found === null || test(found.timestamp, found.offset)) return found;
     }
     const done = batchPool
-      .withDecompressed(batch, (large) => pacer.runLater(findRecord(large, test)))
+      .withDecompressed(batch, (large) => scheduler.runLater(findRecord(large, test)))
       .then((found) => outcomes.set(key, { found }), (error) => outcomes.set(key, { error }));
     throw new SearchPendingError(done);
   };

@@ -2,7 +2,7 @@
  * Some responses contain the full state of a resource each time the request names it. Limiting the repetitions
  * keeps such a response proportional to the state that the client may describe.
  */
-import { forEachInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 
 /** How often a request may name the same resource. Kafka responds to duplicates, so a few are accepted. */

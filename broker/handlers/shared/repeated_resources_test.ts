@@ -1,6 +1,6 @@
 /** A small request cannot make the node build a huge response. */
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";

@@ -9,7 +9,7 @@ import {
   type StoredState,
 } from "../../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
-import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { inSteps, mapAsyncInSteps, type StepContext } from "../../dispatch/incremental.ts";
 import type { Services } from "../../dispatch/services.ts";

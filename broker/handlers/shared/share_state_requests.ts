@@ -4,7 +4,7 @@
  */
 import type { SharePartitionKey } from "../../../coordinator/share/persister.ts";
 import { StateRequestError } from "../../../coordinator/share/state/share_states.ts";
-import { forEachInSteps, mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { errorMessage, KafkaError } from "../../../protocol/errors.ts";
 import type { Failure, RequestContext } from "../../dispatch/api_handler.ts";
 import { inSteps, mapAsyncInSteps } from "../../dispatch/incremental.ts";

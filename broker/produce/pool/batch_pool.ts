@@ -3,7 +3,8 @@
  * result until its append (ADR 27).
  */
 import type { Clock } from "../../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
+import { Semaphore } from "../../../lib/async/semaphore.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { Compression, DecompressError } from "../../../protocol/records/compression/compression.ts";
@@ -110,7 +111,7 @@ export class BatchPool {
   /** The number of offsets that started tasks will take in each encrypted partition. */
   private readonly expectedOffsets = new Map<Destination, number>();
   private readonly expansions = new WeakMap<Destination, number>();
-  private readonly reads: ConcurrencyLimit;
+  private readonly reads: Semaphore;
   /** Each starts the job of a read. They go first, because there are at most `READS_MAX`. */
   private readonly queuedReads: (() => void)[] = [];
   /** Totals for metrics. */
@@ -121,7 +122,7 @@ export class BatchPool {
     private readonly cipher: BatchCipher,
     private readonly clock: Clock,
   ) {
-    this.reads = new ConcurrencyLimit(READS_MAX, clock);
+    this.reads = new Semaphore(READS_MAX, schedulerOf(clock));
     this.inputs = new RecordBuffers(clock, INPUT_BYTES_MAX, CLIENT_INPUT_BYTES_MAX);
     this.outputs = new RecordBuffers(clock, OUTPUT_BYTES_MAX, CLIENT_OUTPUT_BYTES_MAX);
   }

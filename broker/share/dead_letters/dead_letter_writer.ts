@@ -13,7 +13,8 @@ import type {
 import type { SharePartitionKey } from "../../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
-import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
+import { Semaphore } from "../../../lib/async/semaphore.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -98,7 +99,7 @@ export class DeadLetterWriter implements DeadLetterSink {
   /** Totals since the node started. */
   readonly stats = { records: 0, omittedCopies: 0, failedWrites: 0 };
   readonly failures: DeadLetterFailures;
-  private readonly jobs: ConcurrencyLimit;
+  private readonly jobs: Semaphore;
   /** The jobs that still accept ranges. */
   private readonly gathering = new Map<string, Job>();
   private readonly omissions: RateLimitedWarning;
@@ -108,7 +109,7 @@ export class DeadLetterWriter implements DeadLetterSink {
 
   constructor(private readonly options: DeadLetterWriterOptions) {
     const { clock, logger } = options;
-    this.jobs = new ConcurrencyLimit(JOBS_MAX, clock);
+    this.jobs = new Semaphore(JOBS_MAX, schedulerOf(clock));
     this.failures = new DeadLetterFailures(clock, (groupId) => this.isEnabled(groupId));
     this.omissions = new RateLimitedWarning("dead letter written without a copy", logger, clock);
     this.failedUpdates = new RateLimitedWarning(
@@ -245,7 +246,7 @@ export class DeadLetterWriter implements DeadLetterSink {
   ): Promise<void> {
     const services = this.options.services();
     signal.throwIfAborted();
-    if (batch.recordCount === 0) return await services.pacer.yield();
+    if (batch.recordCount === 0) return await services.scheduler.yield();
     const current = findDestination(name, services);
     authorizeCopy(groupId, source, name, services);
     const isConfigured = deadLetterTopicOf(groupId, services.image) === name;

@@ -3,7 +3,8 @@ import type { Partition } from "../../../cluster/replicas/partition.ts";
 import { NO_LEADER_EPOCH } from "../../../cluster/replicas/partition.ts";
 import type { DeadLetterRange } from "../../../coordinator/share/dead_letter_sink.ts";
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
-import type { Pacer, Steps } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
@@ -36,7 +37,7 @@ export type SourceRecord =
 
 export interface ReaderServices {
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly batchPool: BatchPool;
   readonly logs: LogManager;
 }
@@ -90,7 +91,7 @@ export class OriginalRecordReader {
   private async batchAt(offset: number): Promise<BatchView | "deleted" | null> {
     while (this.batches.length > 0 && this.batches.at(-1)!.lastOffset < offset) this.batches.pop();
     if (this.batches.length > 0) return this.batches.at(-1)!;
-    const { partition, signal, services: { clock, pacer } } = this.options;
+    const { partition, signal, services: { clock, scheduler } } = this.options;
     const deadlineMs = clock.monotonic() + REMOTE_WAIT_MS_MAX;
     while (clock.monotonic() < deadlineMs) {
       signal.throwIfAborted();
@@ -98,7 +99,7 @@ export class OriginalRecordReader {
       if (bytes === "deleted" || bytes === null) return bytes;
       if (bytes === "pending") await sleep(clock, REMOTE_POLL_MS);
       else {
-        await pacer.yield();
+        await scheduler.yield();
         this.batches = [...batchesOf(bytes)].filter((each) => each.lastOffset >= offset).reverse();
         if (this.batches.length > 0) return this.batches.at(-1)!;
         throw new Error(`failed to read a complete batch at offset ${offset}`);
@@ -135,9 +136,9 @@ export class OriginalRecordReader {
   }
 
   private open(batch: BatchView, from: number, fixed?: Omission | null): Promise<Collected> {
-    const { signal, services: { batchPool, pacer, logs } } = this.options;
+    const { signal, services: { batchPool, scheduler, logs } } = this.options;
     const decrypted = (logs.logEnvironment.cipher ?? KEYLESS).decrypted(batch);
-    const collect = (plain: BatchView) => pacer.runLater(this.collect(plain, from, fixed));
+    const collect = (plain: BatchView) => scheduler.runLater(this.collect(plain, from, fixed));
     return batchPool.withDecompressed(decrypted, collect, signal);
   }
 

@@ -4,7 +4,7 @@ import {
   isWellFormed,
   nothingInFlightError,
 } from "../../../coordinator/share/partition/acknowledgements.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareAcknowledgeRequest } from "../../../protocol/messages/79_share_acknowledge.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";

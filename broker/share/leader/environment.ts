@@ -5,8 +5,8 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { DeadLetterSink } from "../../../coordinator/share/dead_letter_sink.ts";
 import type { ShareStatePersister } from "../../../coordinator/share/persister.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
-import { PacedLimit } from "../../../lib/async/paced_limit.ts";
-import type { Pacer } from "../../../lib/async/pacer.ts";
+import { Semaphore } from "../../../lib/async/semaphore.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { parentPath } from "../../../lib/fs/files.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../../../storage/log/log.ts";
@@ -27,7 +27,7 @@ const DISK_LOADS_MAX = 16;
 export interface ShareLeaderOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   readonly image: () => MetadataImage;
   readonly replicas: Pick<ReplicaManager, "find" | "require">;
@@ -41,16 +41,16 @@ export interface ShareLeaderOptions {
 export class ShareEnvironment {
   readonly stats = new ShareStats();
   readonly queue: WorkQueue;
-  readonly stateReads: PacedLimit;
+  readonly stateReads: Semaphore;
   private readonly configs: ShareGroupConfigs;
   /** By log directory. */
-  private readonly diskLoads = new Map<string, PacedLimit>();
+  private readonly diskLoads = new Map<string, Semaphore>();
   private trimmerIfAny: BatchTrimmer | null = null;
   private batchIndexIfAny: BatchIndex | null = null;
 
   constructor(readonly options: ShareLeaderOptions) {
-    this.queue = new WorkQueue(options.pacer, (error) => this.logUnexpected(error));
-    this.stateReads = new PacedLimit(STATE_READS_MAX, options.pacer);
+    this.queue = new WorkQueue(options.scheduler, (error) => this.logUnexpected(error));
+    this.stateReads = new Semaphore(STATE_READS_MAX, options.scheduler);
     this.configs = new ShareGroupConfigs(options.config);
   }
 
@@ -66,11 +66,11 @@ export class ShareEnvironment {
     return this.configs.of(this.options.image(), groupId);
   }
 
-  diskLoadsOf(log: PartitionLog): PacedLimit {
+  diskLoadsOf(log: PartitionLog): Semaphore {
     const disk = parentPath(log.directory);
     let limit = this.diskLoads.get(disk);
     if (limit === undefined) {
-      this.diskLoads.set(disk, limit = new PacedLimit(DISK_LOADS_MAX, this.options.pacer));
+      this.diskLoads.set(disk, limit = new Semaphore(DISK_LOADS_MAX, this.options.scheduler));
     }
     return limit;
   }

@@ -2,7 +2,7 @@
 import { ConfigResourceType } from "../../../cluster/image/metadata_image.ts";
 import { isFinal, NO_DEADLINE, type Run } from "../../../coordinator/share/partition/runs.ts";
 import { DeliveryState } from "../../../coordinator/share/persister.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,

@@ -22,7 +22,7 @@ import { SharePartition } from "../../../coordinator/share/partition/share_parti
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
 import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
 import { sleep, type Timer } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { LogSlice } from "../../../storage/log/log_slice.ts";
 import type { ShareEnvironment } from "./environment.ts";
@@ -128,7 +128,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     const { environment: { options, stats, stateReads }, key, leaderEpoch } = this;
     const startMs = options.clock.monotonic();
     try {
-      const stored = await stateReads.whenFree(async () => {
+      const stored = await stateReads.run(async () => {
         this.requireOpen();
         return await options.persister.read(key, leaderEpoch).catch((error) => {
           throw toClientError(error);
@@ -246,7 +246,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     const { environment: { options: { persister, logger }, stateReads }, key } = this;
     this.isVerifying = true;
     try {
-      const stored = await stateReads.whenFree(() => persister.readSummary(key));
+      const stored = await stateReads.run(() => persister.readSummary(key));
       const isStale = stored.stateEpoch !== stateEpoch || stored.startOffset < storedStartOffset;
       if (isStale && this.loaded === loaded) this.close();
     } catch (error) {

@@ -126,7 +126,7 @@ export class RecordReader {
       if (slice !== null) log.requireCached(slice);
     };
     try {
-      await environment.diskLoadsOf(log).whenFree(async () => {
+      await environment.diskLoadsOf(log).run(async () => {
         if (this.isWanted()) await read.resume(miss, preload);
       });
     } catch (error) {

@@ -1,5 +1,6 @@
 /** Spreads the work of many share-partitions over time, so that it never blocks other clients. */
-import type { Pacer, Steps } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 
 export interface Task {
   run(): Steps<void>;
@@ -10,7 +11,10 @@ export class WorkQueue {
   private readonly tasks = new Set<Task>();
   private isDraining = false;
 
-  constructor(private readonly pacer: Pacer, private readonly onError: (error: unknown) => void) {}
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly onError: (error: unknown) => void,
+  ) {}
 
   has(task: Task): boolean {
     return this.tasks.has(task);
@@ -20,7 +24,7 @@ export class WorkQueue {
     this.tasks.add(task);
     if (this.isDraining) return;
     this.isDraining = true;
-    queueMicrotask(() => void this.pacer.run(this.drain()));
+    queueMicrotask(() => void this.scheduler.runShared(this.drain()));
   }
 
   private *drain(): Steps<void> {

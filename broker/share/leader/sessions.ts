@@ -3,7 +3,7 @@
  * connection that opened it. As in Kafka, neither membership nor assignment is checked.
  */
 import type { LockOwner } from "../../../coordinator/share/partition/runs.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ShareFetchRequest } from "../../../protocol/messages/78_share_fetch.ts";
 import type { Client } from "../../network/client.ts";

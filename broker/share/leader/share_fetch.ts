@@ -6,7 +6,7 @@
  */
 import type { AcquireLimits } from "../../../coordinator/share/partition/acquisition.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareFetchRequest } from "../../../protocol/messages/78_share_fetch.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";

@@ -5,7 +5,7 @@ import {
   ConfigResourceType,
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
-import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { ShareEnvironment, type ShareLeaderOptions } from "./environment.ts";
 import { LeaderPartitions } from "./leader_partitions.ts";
 import { ShareSessions } from "./sessions.ts";

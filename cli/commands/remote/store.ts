@@ -11,7 +11,8 @@ import { ArgumentError, type Arguments, type Options } from "../../../lib/text/a
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { DirectIo } from "../../../storage/remote/direct_io.ts";
 import { InputError } from "../../command.ts";
-import { CONFIG_OPTIONS, configFrom } from "../../config/options.ts";
+import { configFrom } from "../../config/load.ts";
+import { CONFIG_OPTIONS } from "../../config/options.ts";
 
 export const STORE_OPTIONS = {
   url: {

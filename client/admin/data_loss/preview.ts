@@ -1,6 +1,6 @@
 /** Previews data loss using only Kafka requests. It covers the topics and groups that the caller may describe. */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import type { MonitoredCluster } from "../../availability.ts";
 import { type Node, requireNoError } from "../../cluster.ts";
 import { EARLIEST, EARLIEST_LOCAL, LATEST } from "../../consumer/reader.ts";

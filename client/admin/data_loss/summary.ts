@@ -1,5 +1,5 @@
 /** Sums up the records and bytes that a change deletes, and finds the groups that have not consumed them. */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { lowerBound } from "../../lower_bound.ts";
 
 /** The admin API's schema of the same name documents the fields. Null means unknown. */

@@ -1,6 +1,6 @@
 /** Imports the records of a file into a topic, or checks them in a dry run. The CLI and the API share it. */
 import type { Clock } from "../../../lib/async/clock.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { BatchWriter } from "../../producer/batch_writer.ts";
 import { partitionName } from "../../admin/group_offsets.ts";
@@ -57,7 +57,7 @@ export interface ImportOptions {
   /** How messages spell the option that keeps partitions. */
   readonly keepPartitionsName?: string;
   readonly clock: Clock;
-  readonly yielder: Pick<EventLoopYielder, "yieldIfDue">;
+  readonly scheduler: Pick<Scheduler, "yieldIfDue">;
   readonly onRejected?: (problem: ImportProblem) => void;
   readonly onProgress?: () => void;
 }
@@ -133,7 +133,7 @@ export class RecordImport {
   }
 
   private async prepare(): Promise<void> {
-    const { cluster, topic, dryRun, compression, clock, yielder, onProgress } = this.options;
+    const { cluster, topic, dryRun, compression, clock, scheduler, onProgress } = this.options;
     const { report, ledger } = this;
     if (dryRun) {
       if (this.options.predictsRejections === false) return;
@@ -147,7 +147,7 @@ export class RecordImport {
     this.writer = new ImportWriter({
       ledger,
       clock,
-      yielder,
+      scheduler,
       stop: this.stopped,
       batches: new BatchWriter({ cluster, topic, identity, compression }),
       onWritten(count) {
@@ -178,25 +178,25 @@ export class RecordImport {
   }
 
   private async *chunksOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { isPrefix, yielder, onProgress } = this.options;
+    const { isPrefix, scheduler, onProgress } = this.options;
     for await (const chunk of input) {
       this.stopped.signal.throwIfAborted();
       this.report.bytesRead += chunk.length;
       onProgress?.();
       yield chunk;
-      await yielder.yieldIfDue();
+      await scheduler.yieldIfDue("service");
     }
     if (isPrefix) throw new EndOfPrefix();
   }
 
   private async readAll(input: AsyncIterable<Uint8Array>): Promise<void> {
-    const { read, yielder } = this.options;
+    const { read, scheduler } = this.options;
     try {
       for await (const item of read(this.chunksOf(input))) {
         this.stopped.signal.throwIfAborted();
         const busy = this.handle(item);
         if (busy !== undefined) await busy;
-        const yielded = yielder.yieldIfDue();
+        const yielded = scheduler.yieldIfDue("service");
         if (yielded !== undefined) await yielded;
       }
     } catch (error) {

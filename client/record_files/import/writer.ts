@@ -3,7 +3,7 @@
  * the previous one is complete, so memory is bounded and a failure leaves at most one window partly written.
  */
 import { awaitWithTimeout, type Clock, type Timer } from "../../../lib/async/clock.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { ErrorCode, type KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { BatchWriter } from "../../producer/batch_writer.ts";
@@ -49,7 +49,7 @@ export interface ImportWriterOptions {
   readonly batches: Pick<BatchWriter, "write">;
   readonly ledger: ImportLedger;
   readonly clock: Clock;
-  readonly yielder: Pick<EventLoopYielder, "yieldIfDue">;
+  readonly scheduler: Pick<Scheduler, "yieldIfDue">;
   /** Stops the writer. The writer aborts it if a write fails. */
   readonly stop: AbortController;
   readonly onWritten: (count: number) => void;
@@ -160,7 +160,7 @@ export class ImportWriter {
   }
 
   private async writePartition(partition: number, records: readonly QueuedRecord[]): Promise<void> {
-    const { batches, yielder, stop, onWritten, onRejected } = this.options;
+    const { batches, scheduler, stop, onWritten, onRejected } = this.options;
     const mark = (marked: readonly QueuedRecord[], state: QueuedRecord["state"]) => {
       // Throwing also keeps the batch writer from sending the rest of a split batch.
       if (this.isAbandoned) throw stop.signal.reason;
@@ -168,7 +168,7 @@ export class ImportWriter {
     };
     try {
       for (const batch of splitIntoBatches(records)) {
-        await yielder.yieldIfDue();
+        await scheduler.yieldIfDue("service");
         if (stop.signal.aborted) return;
         await batches.write(partition, batch, {
           inDoubt: (sent, isInDoubt) => mark(sent, isInDoubt ? "sent" : "queued"),

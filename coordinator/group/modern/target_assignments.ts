@@ -4,7 +4,7 @@
  * background, member by member. The assignment epoch is stored last; until then, and after a
  * failover in between, the group has a mix of old and new targets.
  */
-import { runToCompletion, type Steps } from "../../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../../lib/async/steps.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { GroupClass, GroupEnvironment } from "../group_store.ts";
 import { appendTargetRecords, changedTargetRecord, type TargetFormat } from "./epochs.ts";

@@ -1,6 +1,7 @@
 /** Handles OffsetCommit (8): validates the committer and builds the offset records. */
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
-import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
+import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
@@ -62,6 +63,57 @@ export function isMetadataTooLong(
   return metadata !== null && metadata.length > settings.offsetMetadataBytesMax;
 }
 
+type CommitPartition = OffsetCommitRequest["topics"][number]["partitions"][number];
+
+/** Encoded records by topic ID, so that those of a topic that is re-created meanwhile are not used. */
+export type PreparedCommit = ReadonlyMap<string, ReadonlyMap<CommitPartition, GroupRecord>>;
+
+/** Each record repeats the group ID, so the records can be far larger than the request. */
+const PREPARED_BYTES_MAX = 2 * 1024 * 1024;
+
+/** Longer metadata is encoded only after it has been validated. */
+const PREPARED_METADATA_LENGTH_MAX = 4096;
+
+function recordOf(
+  { groupId, retentionTimeMs }: OffsetCommitRequest,
+  topic: string,
+  topicId: string,
+  partition: CommitPartition,
+  commitTimeMs: number,
+): GroupRecord {
+  return offsetRecord(groupId, topic, partition.partitionIndex, {
+    offset: partition.committedOffset,
+    leaderEpoch: partition.committedLeaderEpoch,
+    metadata: partition.committedMetadata ?? "",
+    commitTimeMs,
+    expireTimeMs: retentionTimeMs === BROKER_RETENTION ? NO_EXPIRY : commitTimeMs + retentionTimeMs,
+    topicId,
+  });
+}
+
+/** Encodes the records of a large commit in advance, because `commitOffsets` is atomic and cannot yield. */
+export function* prepareCommit(
+  request: OffsetCommitRequest,
+  commitTimeMs: number,
+): Steps<PreparedCommit> {
+  const prepared = new Map<string, Map<CommitPartition, GroupRecord>>();
+  let bytes = 0;
+  for (const { name, topicId, partitions } of request.topics) {
+    const records = prepared.get(topicId) ?? new Map<CommitPartition, GroupRecord>();
+    prepared.set(topicId, records);
+    for (const each of partitions) {
+      if (bytes > PREPARED_BYTES_MAX) return prepared;
+      if ((each.committedMetadata?.length ?? 0) > PREPARED_METADATA_LENGTH_MAX) continue;
+      const record = recordOf(request, name, topicId, each, commitTimeMs);
+      const encoded = groupRecords.encode(record);
+      bytes += encoded.key.length + encoded.value!.length;
+      records.set(each, Object.assign(record, { encoded }));
+      yield;
+    }
+  }
+  return prepared;
+}
+
 /**
  * Commits the offsets in a request whose topics have both names and IDs (see `topics.ts`). Throws
  * the group's validation error, GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION.
@@ -71,35 +123,28 @@ export function commitOffsets(
   hooks: OffsetHooks,
   origin: RequestOrigin,
   request: OffsetCommitRequest,
+  prepared?: PreparedCommit,
 ): CoordinatorResult<GroupRecord, OffsetCommitResponse> {
-  const { groupId, retentionTimeMs } = request;
+  const { groupId } = request;
   const group = environment.groups.find(groupId);
   const check = group === undefined
     ? validateUnknownGroup(origin, request)
     : validateCommit(group, hooks, origin, request);
   if (group === undefined) environment.context.budget?.admitNewId();
   const commitTimeMs = environment.context.now();
-  const expireTimeMs = retentionTimeMs === BROKER_RETENTION
-    ? NO_EXPIRY
-    : commitTimeMs + retentionTimeMs;
   const records: GroupRecord[] = [];
   const topics = request.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
     partitions: partitions.map((each) => {
-      const { partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata } = each;
+      const { partitionIndex, committedMetadata } = each;
       if (isMetadataTooLong(committedMetadata, environment)) {
         return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE };
       }
       check(name, topicId, partitionIndex);
-      records.push(offsetRecord(groupId, name, partitionIndex, {
-        offset: committedOffset,
-        leaderEpoch: committedLeaderEpoch,
-        metadata: committedMetadata ?? "",
-        commitTimeMs,
-        expireTimeMs,
-        topicId,
-      }));
+      records.push(
+        prepared?.get(topicId)?.get(each) ?? recordOf(request, name, topicId, each, commitTimeMs),
+      );
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
   }));

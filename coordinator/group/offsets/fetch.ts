@@ -1,5 +1,5 @@
 /** Handles OffsetFetch (9). */
-import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupEnvironment, GroupStore } from "../group_store.ts";

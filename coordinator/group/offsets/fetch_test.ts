@@ -1,6 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { GROUP, lines, TestOffsets } from "./testing/test_offsets.ts";
 

@@ -5,7 +5,7 @@
  * Requests arrive with their topics already resolved (see `topics.ts`). Offsets from
  * TxnOffsetCommit (28) are pending until their transaction ends.
  */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -24,7 +24,7 @@ import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { type FetchedGroup, fetchFailure, type RequestedGroup } from "./responses.ts";
-import { commitOffsets, type OffsetHooks } from "./commit.ts";
+import { commitOffsets, type OffsetHooks, type PreparedCommit } from "./commit.ts";
 import type { CommittedOffset, OffsetRecord } from "./committed_offset.ts";
 import {
   deleteAllOffsets,
@@ -85,8 +85,9 @@ export class OffsetManager {
   commit(
     origin: RequestOrigin,
     request: OffsetCommitRequest,
+    prepared?: PreparedCommit,
   ): CoordinatorResult<GroupRecord, OffsetCommitResponse> {
-    return commitOffsets(this.environment, this.hooks, origin, request);
+    return commitOffsets(this.environment, this.hooks, origin, request, prepared);
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Manages the share groups of one shard (KIP-932). */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ShareGroupDescribeResponse } from "../../../protocol/messages/77_share_group_describe.ts";
 import type { GroupEnvironment, GroupStore } from "../group_store.ts";

@@ -1,4 +1,4 @@
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { GROUP_ID, TestShareGroups } from "./testing/test_share_groups.ts";

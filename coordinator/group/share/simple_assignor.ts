@@ -3,7 +3,7 @@
  * goes to ceil(M / P) members, and the members' partition counts differ by at most one. Members keep
  * their partitions if possible. With different subscriptions, each topic is assigned separately.
  */
-import { forEachInSteps, mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps, mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { type Target, targetOf } from "../modern/assignment.ts";
 
 export const SIMPLE_ASSIGNOR = "simple";

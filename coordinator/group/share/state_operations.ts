@@ -6,7 +6,8 @@
  * initialization that follows it, and members would be assigned partitions without state.
  */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Pacer } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import { mapInSteps } from "../../../lib/async/steps.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -48,7 +49,7 @@ export interface ShareStateOperationsOptions {
   readonly write: <R>(groupId: string, command: Command<R>) => Promise<R>;
   readonly persister: ShareStatePersister;
   readonly image: () => MetadataImage;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
 }
 
@@ -143,7 +144,7 @@ export class ShareStateOperations {
    * a request that was delayed in the network can delete newer state. Every fetch would then fail.
    */
   private async repair(groupId: string, write: Write): Promise<void> {
-    const { persister, pacer, image, logger } = this.options;
+    const { persister, scheduler, image, logger } = this.options;
     const initialized = await write(({ share }) =>
       withoutRecords(share.initializedPartitions(groupId))
     );
@@ -161,7 +162,7 @@ export class ShareStateOperations {
       if (checks.push(check(key)) < CHECKED_PARTITIONS_MAX) continue;
       await Promise.all(checks);
       checks = [];
-      await pacer.yield();
+      await scheduler.yield();
     }
     await Promise.all(checks);
     if (lost.size === 0) return;
@@ -310,7 +311,7 @@ export class ShareStateOperations {
     call: (key: SharePartitionKey) => Promise<void>,
   ): Promise<PartitionErrors> {
     const errors = new Map<string, Map<number, KafkaError>>();
-    const calls = await this.options.pacer.run(
+    const calls = await this.options.scheduler.run(
       mapInSteps(keysOf(groupId, topics), (key) =>
         call(key).catch((cause) => {
           const error = cause instanceof KafkaError

@@ -3,7 +3,7 @@
  * possible, and never gives a process the same task twice. Ties are broken by ID, so the result has
  * the properties of Kafka's but can differ from it.
  */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
 import type { TaskOffset } from "./task_offsets.ts";
 import type { TargetTasks, Tasks } from "./tasks.ts";

@@ -1,4 +1,4 @@
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { assignTasks } from "./sticky_assignor.ts";

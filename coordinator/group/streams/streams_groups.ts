@@ -4,7 +4,7 @@
  */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { codeOf, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { StreamsGroupHeartbeatRequest } from "../../../protocol/messages/88_streams_group_heartbeat.ts";

@@ -1,4 +1,4 @@
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { groupRecords } from "../../../protocol/group_records/mod.ts";

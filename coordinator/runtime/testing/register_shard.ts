@@ -3,7 +3,7 @@ import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
-import { Pacer, STEP_MS_MAX } from "../../../lib/async/pacer.ts";
+import { Scheduler, STEP_MS_MAX } from "../../../lib/async/scheduler.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { UnknownCoordinatorRecordError } from "../../../protocol/coordinator_record.ts";
@@ -103,14 +103,14 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
     return shard;
   };
   readonly defer = (run: () => void) => void this.deferred.push(run);
-  /** Advances by a full step on every read, so that the pacer always yields. */
+  /** Advances by a full step on every read, so that the scheduler always yields. */
   private readonly pacedClock: Clock = {
     now: () => this.clock.now(),
     monotonic: () => this.pacedMs += STEP_MS_MAX,
     schedule: (delayMs, run) => this.clock.schedule(delayMs, run),
   };
   private pacedMs = 0;
-  readonly pacer = new Pacer(this.pacedClock, this.defer);
+  readonly scheduler = new Scheduler(this.pacedClock, this.defer);
   lingerMs = -1;
   readonly appendLingerMs = () => this.lingerMs;
   codec: CompressionId = Compression.NONE;

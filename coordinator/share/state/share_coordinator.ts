@@ -28,7 +28,7 @@ import { StateRequestError, type StateResult } from "./share_states.ts";
 export interface ShareCoordinatorOptions extends
   Pick<
     RuntimeEnvironment<ShareRecord, ShareShard>,
-    "image" | "clock" | "random" | "logger" | "pacer" | "defer"
+    "image" | "clock" | "random" | "logger" | "scheduler" | "defer"
   > {
   readonly config: BrokerConfig;
   /** The limit of the `StateBudget` (default: none). */

@@ -3,7 +3,8 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { fetchBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
-import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
+import { Semaphore } from "../../../lib/async/semaphore.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import { TopologyError } from "../model/errors.ts";
@@ -37,12 +38,12 @@ interface Changelog {
 export class Restorer {
   /** The number of changelog records that were read. */
   restored = 0;
-  private readonly fetches: ConcurrencyLimit;
+  private readonly fetches: Semaphore;
   /** By changelog partition. */
   private readonly incompleteAttempts = new Map<string, number>();
 
   constructor(private readonly cluster: ClusterClient, private readonly context: Context) {
-    this.fetches = new ConcurrencyLimit(CONCURRENT_FETCHES_MAX, cluster.clock);
+    this.fetches = new Semaphore(CONCURRENT_FETCHES_MAX, schedulerOf(cluster.clock));
   }
 
   /**

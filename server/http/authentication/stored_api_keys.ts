@@ -9,7 +9,8 @@ import {
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../../config/api_keys.ts";
-import type { Pacer, Steps } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../../protocol/records/read.ts";
 import type { RaftNode } from "../../../raft/raft_node.ts";
@@ -50,7 +51,7 @@ function* keyValues(
 interface Sources {
   readonly raft: Pick<RaftNode, "storedBatches" | "logEndOffset">;
   readonly image: MetadataImage;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
 }
 
 interface CachedRead {
@@ -69,13 +70,13 @@ export class StoredApiKeys {
    * retried on the next call.
    */
   get(): Promise<KeyValues> {
-    const { raft, image, pacer } = this.sources;
+    const { raft, image, scheduler } = this.sources;
     const endOffset = raft.logEndOffset;
     const previous = this.cached;
     // The log is opened before the preceding snapshot is loaded, so the image is part of the cache
     // key.
     if (previous?.endOffset === endOffset && previous.image === image) return previous.values;
-    const values = Promise.resolve(pacer.run(keyValues(raft, image)));
+    const values = Promise.resolve(scheduler.run(keyValues(raft, image)));
     const cached = this.cached = { endOffset, image, values };
     values.catch(() => {
       if (this.cached === cached) this.cached = null;

@@ -3,7 +3,7 @@ import { ConfigResourceType, EMPTY_IMAGE } from "../../../cluster/image/metadata
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { encodeMetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
@@ -23,7 +23,7 @@ const keyRecord = (name: string) =>
  */
 class StartingNode {
   private readonly clock = new ManualClock();
-  readonly pacer = new Pacer(this.clock, queueMicrotask);
+  readonly scheduler = new Scheduler(this.clock, queueMicrotask);
   image = EMPTY_IMAGE;
   isReadable = true;
   readonly raft = { logEndOffset: 5, storedBatches: () => this.batches() };

@@ -4,7 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
-import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -75,8 +75,8 @@ export class CopyRound {
   }
 
   private async copyAll(): Promise<void> {
-    const { image, services: { groups, pacer, autoTopics } } = this;
-    await pacer.run(forEachInSteps(image.topicsByName.keys(), (name) => {
+    const { image, services: { groups, scheduler, autoTopics } } = this;
+    await scheduler.run(forEachInSteps(image.topicsByName.keys(), (name) => {
       const topic = mirrorTopicOf(image, name);
       if (topic?.state === "sealed" && !topic.isForced) this.sealed.add(name);
       if (topic?.state === "mirroring" || this.sealed.has(name)) this.topics.add(name);
@@ -131,7 +131,7 @@ export class CopyRound {
     groups: readonly SourceGroup[],
     stable: StablePartitions | null,
   ): Promise<void> {
-    const { source, writer, services: { pacer } } = this;
+    const { source, writer, services: { scheduler } } = this;
     const [{ isShare }] = groups;
     if (isShare) await this.limits.load(this.sealed);
     const found = isShare
@@ -140,10 +140,10 @@ export class CopyRound {
         groups,
         (topic, partition) => this.sealed.has(topic) ? this.limits.of(topic, partition) : undefined,
       )
-      : await readCommittedOffsets(source, pacer, groups, stable);
+      : await readCommittedOffsets(source, scheduler, groups, stable);
     if (found.length < groups.length) this.fail("read group offsets", "the source omitted a group");
     const topics = new Set<string>();
-    await pacer.run(forEachInSteps(found, ({ offsets }) => {
+    await scheduler.run(forEachInSteps(found, ({ offsets }) => {
       for (const { topic } of offsets) if (this.topics.has(topic)) topics.add(topic);
     }));
     await this.limits.load(topics);
@@ -162,7 +162,7 @@ export class CopyRound {
       }
       if ((offsetsInStep += group.offsets.length) < OFFSETS_PER_STEP) continue;
       offsetsInStep = 0;
-      await pacer.yield();
+      await scheduler.yield();
     }
     await Promise.all(writes);
   }

@@ -74,7 +74,7 @@ export class OffsetWriter {
         }
         return { records, response: undefined, nonAtomic: true };
       });
-      if (chunk.length === OFFSETS_PER_STEP) await this.services.pacer.yield();
+      if (chunk.length === OFFSETS_PER_STEP) await this.services.scheduler.yield();
     }
   }
 
@@ -112,7 +112,7 @@ export class OffsetWriter {
     groupId: string,
     offsets: readonly SourceOffset[],
   ): Promise<SourceOffset[]> {
-    const { groups, sharePersister, pacer } = this.services;
+    const { groups, sharePersister, scheduler } = this.services;
     const initialized = await groups.read(
       groupId,
       ({ share }) => share.initializedPartitions(groupId),
@@ -125,7 +125,7 @@ export class OffsetWriter {
           (await sharePersister.readSummary(key)).startOffset === each.offset;
         if (!isStored) changed.push(each);
       }));
-      await pacer.yield();
+      await scheduler.yield();
     }
     return changed;
   }

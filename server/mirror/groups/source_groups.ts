@@ -5,7 +5,8 @@ import { resumeOffset, shareOffsetsOn } from "../../../client/admin/share_groups
 import { coordinatorsUnavailableError } from "../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
 import { UNINITIALIZED_START_OFFSET } from "../../../coordinator/share/persister.ts";
-import { mapInSteps, type Pacer } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import { mapInSteps } from "../../../lib/async/steps.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
@@ -116,7 +117,7 @@ function* namedQueries(
 /** @param stable Null to accept unstable offsets. */
 export async function readCommittedOffsets(
   source: ClusterClient,
-  pacer: Pacer,
+  scheduler: Scheduler,
   groups: readonly SourceGroup[],
   stable: StablePartitions | null,
 ): Promise<GroupOffsets[]> {
@@ -125,7 +126,7 @@ export async function readCommittedOffsets(
       groups: queries,
       requireStable: stable !== null,
     }, TOPIC_NAMES_VERSION_MAX);
-    return pacer.run(mapInSteps(response.groups, ({ groupId, errorCode, topics }) => {
+    return scheduler.run(mapInSteps(response.groups, ({ groupId, errorCode, topics }) => {
       const offsets = topics.flatMap(({ name: topic, partitions }) =>
         partitions
           .filter((each) => each.committedOffset >= 0 || each.errorCode !== ErrorCode.NONE)

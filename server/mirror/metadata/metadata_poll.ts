@@ -122,7 +122,7 @@ export class MetadataPoll {
 
   /** The operation runs twice, so it must have no side effects. */
   private async submit<R>(operation: ControllerOperation<R>): Promise<R> {
-    const { controller, pacer } = this.context.services;
+    const { controller, scheduler } = this.context.services;
     const guarded: ControllerOperation<R> = (context) => {
       const isCurrent =
         JSON.stringify(mirrorSettingsOf(context.image)) === JSON.stringify(this.settings);
@@ -131,7 +131,7 @@ export class MetadataPoll {
     };
     try {
       // Submitting no records would append a NoOpRecord, so the metadata log would never be idle.
-      const trial = await pacer.run(
+      const trial = await scheduler.run(
         controller.inspect((context) => runOperationInSteps(guarded, context)),
       );
       return trial.records.length === 0 ? trial.response : await controller.submit(guarded);
@@ -147,7 +147,7 @@ export class MetadataPoll {
     const listed = topicsByName((await this.source.metadata(null)).topics);
     const isSelected = topicSelector(this.settings);
     const retried = new Set(problems.map(({ resource }) => resource));
-    const { due, missing, hasNewTopics } = await this.context.services.pacer
+    const { due, missing, hasNewTopics } = await this.context.services.scheduler
       .run(planPoll({ image, listed, isSelected, pollCount, retried }));
     const isLocalTopic = (name: string): boolean =>
       image.topicsByName.has(name) && revisionOf(image, name) === null &&

@@ -8,7 +8,7 @@ import {
   mirrorTopicsOf,
 } from "../../../cluster/image/mirror_topics.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 
 /** With more topics, the polls take turns, which bounds the cost of an idle mirror. */

@@ -2,7 +2,7 @@
 import { stallReason } from "../../../client/mirror/status/lag.ts";
 import { awaitsPromotion } from "../../../cluster/image/mirror_topics.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import type { Problem } from "../../../services/host.ts";

@@ -1,5 +1,5 @@
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import {

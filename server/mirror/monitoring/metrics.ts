@@ -1,7 +1,7 @@
 /** The mirror's metrics. An unknown value has no series. */
 import { partitionLag, totalLag } from "../../../client/mirror/status/lag.ts";
 import { MIRROR_STATES, type MirrorTopic } from "../../../config/mirror/model.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import {
   counter,
   type Descriptor,

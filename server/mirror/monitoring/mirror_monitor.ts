@@ -3,7 +3,7 @@ import type { Services } from "../../../broker/dispatch/services.ts";
 import { mirrorTopicsOf } from "../../../cluster/image/mirror_topics.ts";
 import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { Family } from "../../../metrics/family.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import type { Problem } from "../../../services/host.ts";

@@ -10,7 +10,7 @@ import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_t
 import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
 import { topicSelector } from "../../../config/mirror/topic_selection.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
@@ -113,8 +113,8 @@ export class SourceWatch implements MirrorLoop {
   private async check(startMs: number): Promise<string | null> {
     const { brokers, topics } = await this.source.metadata(null);
     if (this.source.isClosed) return null;
-    const { image, pacer } = this.context.services;
-    const found = await pacer.run(compare(image, topics));
+    const { image, scheduler } = this.context.services;
+    const found = await scheduler.run(compare(image, topics));
     this.listedMs = startMs;
     this.sourcePartitions = found.sourcePartitions;
     this.localPartitions = found.localPartitions;

@@ -19,7 +19,7 @@ import {
 } from "../../../cluster/mirror/source_batches.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { MirrorPartitionReport } from "../../../protocol/mirror_report.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { MirrorContext } from "../context.ts";

@@ -5,7 +5,7 @@ import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_t
 import { abortOpenTransactions } from "../../../cluster/mirror/mirror_log.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import type { MirrorContext, MirrorLoop } from "../context.ts";
@@ -111,7 +111,7 @@ export class RecordCopier implements MirrorLoop {
     for (const id of topicIds) this.changed.add(id);
     if (this.isUpdating || this.changed.size === 0) return;
     this.isUpdating = true;
-    void this.context.services.pacer.runLater(this.updateInSteps());
+    void this.context.services.scheduler.runLater(this.updateInSteps());
   }
 
   private *updateInSteps(): Steps<void> {

@@ -9,7 +9,7 @@ import {
   requireNoError,
 } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
@@ -151,8 +151,8 @@ export class SourceFetcher {
   }
 
   private async fetch(copies: readonly PartitionCopy[], waitMs: number): Promise<number> {
-    const { session, context: { clock, services: { pacer } } } = this;
-    const request = await pacer.run(session.next(copies));
+    const { session, context: { clock, services: { scheduler } } } = this;
+    const request = await scheduler.run(session.next(copies));
     const hasIds = copies.every(({ sourceTopicId }) => sourceTopicId !== ZERO_UUID);
     const sentAt = { monotonicMs: clock.monotonic(), unixMs: clock.now() };
     // The default isolation level is read_uncommitted, which withholds no marker.
@@ -167,7 +167,7 @@ export class SourceFetcher {
       return SHORT_WAIT_MS;
     }
     requireNoError(response.errorCode);
-    await pacer.run(session.onResponse(response));
+    await scheduler.run(session.onResponse(response));
     // The response to a client that exceeds its quota is empty, whatever has changed (KIP-219).
     if (response.throttleTimeMs > 0 && response.responses.length === 0) {
       return response.throttleTimeMs;
@@ -175,7 +175,7 @@ export class SourceFetcher {
     this.fetchesByName ||= !!response.responses[0]?.topic;
     if (this.fetchesByName) await this.identifyTopics(copies, sentAt);
     const outOfRange: PartitionCopy[] = [];
-    const hasMore = await pacer.run(this.deliver(sentAt, outOfRange));
+    const hasMore = await scheduler.run(this.deliver(sentAt, outOfRange));
     if (outOfRange.length > 0) await this.findRanges(outOfRange);
     return hasMore ? 0 : LINGER_MS + copies.length * LINGER_MS_PER_PARTITION;
   }

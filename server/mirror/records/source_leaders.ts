@@ -1,7 +1,7 @@
 /** Looks up the leaders of a source's partitions. */
 import type { ClusterClient, Node } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";

@@ -2,7 +2,7 @@
 import { addressKey } from "../../../client/address.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
-import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { type CopyContext, messageOf, type PartitionCopy } from "./partition_copy.ts";
@@ -122,14 +122,14 @@ export class SourceRouter implements FetcherOwner {
     confirms: boolean,
     visit: (copy: PartitionCopy, topic: SourceTopic | undefined) => void,
   ): Promise<void> {
-    const { pacer } = this.context.services;
+    const { scheduler } = this.context.services;
     const byTopic = [...Map.groupBy(copies, ({ partition }) => partition.topic)];
     while (byTopic.length > 0) {
       const batch = byTopic.splice(0, TOPICS_PER_REQUEST);
       const ids = new Map(batch.map(([name, [copy]]) => [name, copy.topic.sourceTopicId]));
       const views = await readViews(this.client, [...ids.keys()], confirms);
-      const topics = await pacer.run(mergeViews(views, ids));
-      await pacer.run(forEachInSteps(batch.flatMap(([, all]) => all), (copy) => {
+      const topics = await scheduler.run(mergeViews(views, ids));
+      await scheduler.run(forEachInSteps(batch.flatMap(([, all]) => all), (copy) => {
         if (copy.isCurrent) visit(copy, topics.get(copy.partition.topic));
       }));
     }

@@ -1,5 +1,5 @@
 /** An incremental fetch session with a source broker (KIP-227), in which idle partitions cost no bytes. */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import type { Decoded, Draft } from "../../../protocol/schema/schema.ts";
 import type { PartitionCopy } from "./partition_copy.ts";

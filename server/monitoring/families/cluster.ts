@@ -1,6 +1,6 @@
 /** Metrics of the controller, the metadata quorum, and this node's replicas. */
 import { isActive, type MetadataImage, NO_LEADER } from "../../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import { countLedPartitions } from "../leader_partitions.ts";
 import type { NodeView } from "../node_view.ts";

@@ -2,7 +2,7 @@
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import { SHARE_GROUP_STATES } from "../../../coordinator/group/share/share_group.ts";
 import { STREAMS_GROUP_STATES } from "../../../coordinator/group/streams/streams_group.ts";
-import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { NodeView } from "../node_view.ts";

@@ -1,7 +1,7 @@
 /** The counts and lag of groups of all types, with the metric names of kafka_exporter. */
 import { isReadOnlyCluster } from "../../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { type Family, gauge, indexed, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../consumer_lag.ts";
@@ -67,7 +67,7 @@ async function readGroups(
   selection: Selection,
 ): Promise<GroupSnapshot | null> {
   const { group, topic, showsNames } = selection;
-  const { groups, pacer, config, image } = services;
+  const { groups, scheduler, config, image } = services;
   try {
     const counts = await groups.readAll(countOffsets);
     const shared: OffsetLookup[] = [];
@@ -80,7 +80,7 @@ async function readGroups(
     // With more partitions, the per-partition families would exceed the series limit anyway.
     const withPartitions = showsNames &&
       (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
-    const logs = await pacer.run(logsByTopic(services));
+    const logs = await scheduler.run(logsByTopic(services));
     const remote = new Map<string, Set<number>>();
     if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
@@ -89,7 +89,7 @@ async function readGroups(
     const options = { logs, remoteEnds: ends, group, topic, withPartitions };
     const lags = new GroupLags();
     await groups.readAll((shard) => readLags(shard, options, lags));
-    await pacer.run(addShareLags(shared, withPartitions, lags));
+    await scheduler.run(addShareLags(shared, withPartitions, lags));
     return { lags, partitionCount: isDetail ? lags.partitions.lags.length : partitionCount };
   } catch (error) {
     if (error instanceof KafkaError) return null;

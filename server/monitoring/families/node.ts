@@ -1,6 +1,6 @@
 /** Metrics of the node itself: its state, event loop, memory, disks and process. */
 import { isDiskFailure } from "../../../lib/fs/files.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { processUsage } from "../../../lib/os/process_usage.ts";
 import { VERSION } from "../../../lib/version.ts";
 import {

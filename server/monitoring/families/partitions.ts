@@ -4,7 +4,7 @@
  */
 import type { PartitionImage } from "../../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { type Family, gauge, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Selection } from "../selection.ts";

@@ -2,7 +2,7 @@
 import type { TopicShareStats } from "../../../broker/share/leader/stats.ts";
 import { AcknowledgeType } from "../../../coordinator/share/partition/acknowledgements.ts";
 import type { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import {
   counter,
   type Descriptor,

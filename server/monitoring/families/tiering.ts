@@ -2,7 +2,7 @@
 import type { TierStatus } from "../../../cluster/tiering/tier_status.ts";
 import type { TieringView } from "../../../cluster/tiering/tiering.ts";
 import type { TopicTieringCounts } from "../../../cluster/tiering/tiering_stats.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import {
   counter,
   type Descriptor,

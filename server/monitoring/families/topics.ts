@@ -1,7 +1,7 @@
 /** Topic throughput (`BrokerTopicMetrics` in Kafka) and partition counts. */
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { NO_LEADER } from "../../../cluster/image/metadata_image.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import {
   counter,
   type Descriptor,

@@ -1,8 +1,8 @@
 /** The `ServiceHost` of the service process: it reads mirrored state, and calls the node for the rest. */
 import { type Address, ClusterClient, type ClusterOptions } from "../../../client/cluster.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import { afterIoPoll, type Clock } from "../../../lib/async/clock.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
+import { type Scheduler, schedulerOf } from "../../../lib/async/scheduler.ts";
 import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
 import { forwardingLog } from "../../../lib/logging/forwarding_log.ts";
 import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
@@ -64,7 +64,7 @@ export class RemoteHost implements ServiceHost {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly config: BrokerConfig;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
   readonly logger: LogOutput;
   readonly reports: ClusterReports;
   readonly connect: ConnectHost;
@@ -84,7 +84,7 @@ export class RemoteHost implements ServiceHost {
     this.clusterId = settings.clusterId;
     this.state = new MirroredState(settings);
     this.config = this.state.config;
-    this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
+    this.scheduler = schedulerOf(clock);
     this.logger = forwardingLog((...line) => channel.notify("log", ...line));
     this.credentials = new CredentialHandles(channel);
     this.reports = remoteReports(channel, this.credentials);

@@ -12,6 +12,7 @@ import type { CallerRef, ChildCalls, NodeCalls } from "../protocol.ts";
 import { CredentialTable } from "./credentials.ts";
 import { NodeExchanges } from "./exchanges.ts";
 import { StateMirror, withoutSecrets } from "./state_mirror.ts";
+import "../../host/preload_callers.ts";
 
 export interface SessionOptions {
   readonly services: Services;

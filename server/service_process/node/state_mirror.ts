@@ -11,7 +11,7 @@ import {
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
 import { brokerConfigKey, type ConfigValues } from "../../../config/broker_config.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
 import { MASK_SOURCES } from "../../../protocol/derived_topic.ts";
 import type { ChildCalls, StateChange } from "../protocol.ts";
@@ -78,7 +78,7 @@ export class StateMirror {
 
   constructor(
     private readonly channel: Channel<ChildCalls>,
-    private readonly services: Pick<Services, "image" | "config" | "pacer">,
+    private readonly services: Pick<Services, "image" | "config" | "scheduler">,
   ) {
     this.queueUpdate();
   }
@@ -106,7 +106,7 @@ export class StateMirror {
     this.isUpdateQueued = true;
     this.sent = this.sent.then(() => this.acknowledged).then(() => {
       this.isUpdateQueued = false;
-      return this.services.pacer.run(this.update());
+      return this.services.scheduler.run(this.update());
     });
   }
 

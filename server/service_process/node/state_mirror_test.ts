@@ -6,7 +6,7 @@ import {
 } from "../../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { inNextIteration, systemClock } from "../../../lib/async/clock.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { Channel } from "../../../lib/ipc/channel.ts";
 import { memoryPipes } from "../../../lib/ipc/pipe.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
@@ -47,7 +47,11 @@ function mirrorOf(topics: readonly TopicImage[]) {
     acknowledge() {},
   });
   const config = new BrokerConfig(new Map());
-  const node = { image: imageOf(topics), config, pacer: new Pacer(systemClock, inNextIteration) };
+  const node = {
+    image: imageOf(topics),
+    config,
+    scheduler: new Scheduler(systemClock, inNextIteration),
+  };
   const mirror = new StateMirror(channel, node);
   return {
     state,

@@ -45,10 +45,10 @@ export class ConnectState {
   private readonly locks = new Map<string, { readonly queue: SerialQueue; users: number }>();
 
   constructor(private readonly host: ServiceHost) {
-    const { clock, pacer, logger, config } = host;
+    const { clock, scheduler, logger, config } = host;
     const connect = () => host.internalClient(CLIENT_ID);
     const replicationFactor = config.number("offsets.topic.replication.factor");
-    this.configs = new ConfigStore({ connect, clock, pacer, logger, replicationFactor });
+    this.configs = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor });
     this.descriptions = new DescriptionCache(clock);
     this.statusClient = connect();
     this.offsetClient = connect();

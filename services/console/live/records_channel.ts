@@ -7,7 +7,7 @@ import { RecordTail, type TailChunk } from "../records/record_tail.ts";
 import type { RecordView } from "../../records/record_view.ts";
 import { partitionsOf, startOffsets } from "../../../client/consumer/start_offsets.ts";
 import { storedBatches } from "../../../client/consumer/stored_records.ts";
-import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { createMaskingClient, createRecordView, topicMasks } from "../records/view_of.ts";
 import { Matcher, type PatternWorker } from "../../records/scan/matcher.ts";
 import { getSearches } from "../search/searches.ts";
@@ -22,7 +22,7 @@ export class RecordsChannel implements Channel {
   private readonly client: ClusterClient;
   private readonly view: RecordView;
   private readonly matcher: Matcher;
-  private readonly yielder: EventLoopYielder;
+  private readonly scheduler: Scheduler;
   private readonly worker: PatternWorker = {
     test: (tests) => getSearches(this.context.serviceHost).worker.test(tests, () => this.closed),
   };
@@ -41,7 +41,7 @@ export class RecordsChannel implements Channel {
     const formats = { keyFormat: keyAs, valueFormat: valueAs };
     this.matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic), formats);
     this.view = createRecordView(serviceHost, caller, topic, formats);
-    this.yielder = new EventLoopYielder(serviceHost);
+    this.scheduler = serviceHost.scheduler;
     this.client = createMaskingClient(serviceHost, caller);
   }
 
@@ -124,7 +124,6 @@ export class RecordsChannel implements Channel {
   private async take({ partition, fetched, offset, skipped: gap }: TailChunk): Promise<number> {
     const { receiver } = this.context;
     const hidesAborted = this.request.filter?.isolation === "committed";
-    this.yielder.resetSlice();
     let next = offset;
     let skipped = gap;
     let items: Record[] = [];
@@ -135,7 +134,6 @@ export class RecordsChannel implements Channel {
       items = [];
       if (receiver.hasCapacity) return;
       await receiver.ready();
-      this.yielder.resetSlice();
     };
     for (const batch of storedBatches(fetched, offset)) {
       for (const record of batch.records) {
@@ -151,7 +149,7 @@ export class RecordsChannel implements Channel {
           next = record.offset + 1;
           if (characters >= MESSAGE_CHARACTERS) await flush();
         }
-        await this.yielder.yieldIfDue();
+        await this.scheduler.yieldIfDue();
       }
       next = batch.nextOffset;
     }

@@ -15,7 +15,6 @@ import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text/text_encoding.ts";
-import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
 import { ConsoleError } from "../http/console_error.ts";
@@ -125,7 +124,7 @@ export async function createImport(
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
       keepPartitionsName: "keepPartitions=true",
       clock: serviceHost.clock,
-      yielder: new EventLoopYielder(serviceHost),
+      scheduler: serviceHost.scheduler,
     });
   } catch (error) {
     throw asConsoleError(error);

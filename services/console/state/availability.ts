@@ -2,7 +2,7 @@
 import type { Caller, IsolatedLeaders, Problem, ServiceHost, TopicImage } from "../../host.ts";
 import { brokerMetadata, describeCluster } from "../../../client/admin/brokers.ts";
 import { ascending } from "../../../client/availability.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { Availability } from "../api/cluster.ts";
 import { getClusterState } from "./cluster_state.ts";
 
@@ -91,7 +91,7 @@ export async function getAvailability(
   return {
     hasController: liveness.hasController,
     unavailableBrokers: [...liveness.down],
-    unavailablePartitionCount: await serviceHost.pacer.run(
+    unavailablePartitionCount: await serviceHost.scheduler.run(
       countUnavailable(serviceHost, liveness, serviceHost.describeFilter(caller, "TOPIC")),
     ),
   };

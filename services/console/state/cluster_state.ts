@@ -47,11 +47,11 @@ export class ClusterState {
   readonly replayingGroups = new Set<string>();
 
   constructor(private readonly serviceHost: ServiceHost) {
-    const { clock, pacer } = serviceHost;
+    const { clock, scheduler } = serviceHost;
     this.client = serviceHost.internalClient("console");
     const open = () => serviceHost.internalClient("console");
     const monitor = new BrokerMonitor({ open, clock, localId: serviceHost.nodeId });
-    const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock, open);
+    const nodes = this.nodes = new Nodes(this.client, monitor, scheduler, clock, open);
     const sizeOf = ({ size }: { readonly size: number }) => size;
     const hasAllGroups = ({ unavailableCoordinators }: GroupListing | TopicConsumers) =>
       unavailableCoordinators.length === 0;

@@ -280,7 +280,7 @@ export async function allConfigs(
   serviceHost: ServiceHost,
 ): Promise<FoundConfig[]> {
   const entities = await listEntities(client, kinds, serviceHost);
-  const { pacer, config: broker } = serviceHost;
+  const { scheduler, config: broker } = serviceHost;
   const found: FoundConfig[] = [];
   // Each broker is queried separately, because only it knows its configs.
   const perBroker = entities.filter(({ kind }) => kind === "broker" || kind === "broker-logger");
@@ -313,7 +313,7 @@ export async function allConfigs(
         if (config.isSet || perBroker.includes(chunk[0])) found.push({ ...config, kind, entity });
       }
     }
-    await pacer.yield();
+    await scheduler.yield();
   }
   return found;
 }

@@ -13,7 +13,7 @@ export interface ListOptions<T> extends PageOptions {
 }
 
 export async function listPage<T>(
-  { pacer }: ServiceHost,
+  { scheduler }: ServiceHost,
   items: readonly T[],
   { q, textOf, nameOf, valueOf, ...options }: ListOptions<T>,
 ): Promise<Page<T>> {
@@ -24,5 +24,5 @@ export async function listPage<T>(
       yield { item, name: nameOf(item), value: valueOf(item) };
     }
   }
-  return await pacer.run(paginate(entries(), options));
+  return await scheduler.run(paginate(entries(), options));
 }

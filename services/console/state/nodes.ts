@@ -4,7 +4,7 @@ import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
 import { backoffMs } from "../../../lib/async/backoff.ts";
 import { awaitWithTimeout, type Clock, sleep } from "../../../lib/async/clock.ts";
-import type { Pacer } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
 
 /**
@@ -18,7 +18,7 @@ export class Nodes {
   constructor(
     readonly client: ClusterClient,
     readonly monitor: BrokerMonitor,
-    private readonly pacer: Pacer,
+    private readonly scheduler: Scheduler,
     private readonly clock: Clock,
     private readonly open: () => ClusterClient,
   ) {}
@@ -39,7 +39,7 @@ export class Nodes {
         const node = nodes.get(id);
         const found: R[][] = [];
         for (let i = 0; node !== undefined && i < items.length; i += size) {
-          if (i > 0) await this.pacer.yield();
+          if (i > 0) await this.scheduler.yield();
           found.push([...await this.queryOne(node, () => query(node, items.slice(i, i + size)))]);
         }
         return found.flat();

@@ -1,5 +1,5 @@
 /** Selects one page of a long list without sorting the whole list. */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { SortOrder } from "../api/common.ts";
 import { ConsoleError } from "../http/console_error.ts";
 

@@ -106,7 +106,7 @@ export class App {
       ? value
       : new Reply(value === undefined ? 204 : 200, value);
     if (result === undefined) return new Response(null, { status, headers });
-    const body = jsonBody(result, this.serviceHost.pacer);
+    const body = jsonBody(result, this.serviceHost.scheduler);
     return new Response(body, { status, headers: { ...headers, "content-type": type } });
   }
 

@@ -2,7 +2,7 @@
  * Serializes JSON in chunks, so that a long array neither blocks the event loop nor is held in
  * memory as a whole.
  */
-import type { Pacer } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 
 const ITEMS_PER_CHUNK = 64;
 
@@ -53,19 +53,19 @@ const CHUNKS_PER_SLICE = 8;
 async function* encodePaced(
   first: string,
   rest: Generator<string>,
-  pacer: Pacer,
+  scheduler: Scheduler,
 ): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
   yield encoder.encode(first);
   let chunks = 0;
   for (const chunk of rest) {
-    if (++chunks % CHUNKS_PER_SLICE === 0) await pacer.yield();
+    if (++chunks % CHUNKS_PER_SLICE === 0) await scheduler.yield();
     yield encoder.encode(chunk);
   }
 }
 
 /** Returns the response body for a value: a string if it is short, otherwise a stream. */
-export function jsonBody(value: unknown, pacer: Pacer): BodyInit {
+export function jsonBody(value: unknown, scheduler: Scheduler): BodyInit {
   const chunks = jsonChunks(value);
   let text = "";
   for (let i = 0; i < CHUNKS_PER_SLICE; i++) {
@@ -73,5 +73,5 @@ export function jsonBody(value: unknown, pacer: Pacer): BodyInit {
     if (done === true) return text;
     text += chunk;
   }
-  return ReadableStream.from(encodePaced(text, chunks, pacer));
+  return ReadableStream.from(encodePaced(text, chunks, scheduler));
 }

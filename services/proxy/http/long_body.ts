@@ -1,5 +1,5 @@
 /** Incrementally parses a body that contains a long array. */
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { decodeBody, parseBody } from "./body.ts";
 import { JsonSpans } from "./json_spans.ts";
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { HttpError } from "./errors.ts";
 import { parseLongBody } from "./long_body.ts";
 

@@ -38,7 +38,7 @@ export class TopicWriter implements AsyncDisposable {
    */
   async open(): Promise<void> {
     if (this.producer !== null) return;
-    const { cluster, topic, services: { identities, serviceHost: { pacer } } } = this;
+    const { cluster, topic, services: { identities, serviceHost: { scheduler } } } = this;
     try {
       await cluster.topic(topic);
     } catch (error) {
@@ -49,7 +49,7 @@ export class TopicWriter implements AsyncDisposable {
       topic,
       identities,
       allowAutoTopicCreation: false,
-      linger: () => pacer.yield(),
+      linger: () => scheduler.yield(),
       batchRecordsMax: BATCH_RECORDS_MAX,
       random: Math.random,
     });

@@ -303,7 +303,7 @@ export class ConsumerInstance implements AsyncDisposable {
       // The partition may have been revoked in the meantime.
       if (this.buffer.at(-1) === polled) this.buffer.pop();
       bytes += bytesOf(polled);
-      if (records.length % RECORDS_PER_SLICE === 0) await serviceHost.pacer.yield();
+      if (records.length % RECORDS_PER_SLICE === 0) await serviceHost.scheduler.yield();
     }
     return bytes;
   }

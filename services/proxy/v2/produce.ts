@@ -1,6 +1,6 @@
 /** `POST /topics/{topic}`: produces several records and returns an offset for each. */
 import type { z } from "zod";
-import type { Steps } from "../../../lib/async/pacer.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
 import { type ProxyOperation, Reply } from "../http/app.ts";
@@ -62,7 +62,7 @@ function offsetData(outcome: RecordMetadata | Error) {
 
 async function produce(services: Services, call: Call, partition?: number): Promise<Reply> {
   const bytes = await bodyBytes(call.request);
-  const { records, schemas } = await call.serviceHost.pacer.run(parseRecords(bytes));
+  const { records, schemas } = await call.serviceHost.scheduler.run(parseRecords(bytes));
   const topic = call.param("topic");
   const serializer = await createSerializer(call, formatOf(call.bodyType), topic, schemas);
   const timestamp = Date.now();
@@ -77,7 +77,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
       partition: record.partition ?? partition,
       record: { key, value, timestamp },
     });
-    if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.pacer.yield();
+    if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.scheduler.yield();
   }
   await using writer = new TopicWriter(services, call.client, topic);
   let outcomes: (RecordMetadata | Error)[];

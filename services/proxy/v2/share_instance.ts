@@ -149,7 +149,9 @@ export class ShareInstance implements AsyncDisposable {
       bytes += bytesOf(record);
       if (converted.size > 0 && bytes > RESPONSE_BYTES_MAX) break;
       converted.set(record, await this.convert(record, convert));
-      if (converted.size % RECORDS_PER_SLICE === 0) await this.options.serviceHost.pacer.yield();
+      if (converted.size % RECORDS_PER_SLICE === 0) {
+        await this.options.serviceHost.scheduler.yield();
+      }
     }
     return [...converted].filter(([record]) => record.isHeld).map(([record, data]) => {
       const receipt = `${this.consumer.memberId}.${++this.deliveries}`;

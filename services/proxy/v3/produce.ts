@@ -12,7 +12,7 @@ import { badBody, badRequest, HttpError, payloadError } from "../http/errors.ts"
 import { JsonSpans } from "../http/json_spans.ts";
 import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
-import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 import { parseRecord, type RecordFields } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";
@@ -88,14 +88,14 @@ async function produceAll(
   body: AsyncIterable<Uint8Array>,
   producer: RecordProducer,
   lines: OrderedLines,
-  yielder: EventLoopYielder,
+  scheduler: Scheduler,
 ): Promise<void> {
   const finish = (line: ReturnType<OrderedLines["reserve"]>, result: object) =>
     lines.finish(line, JSON.stringify(result) + LINE_END);
   try {
     for await (const values of splitJsonValues(body)) {
       for (const bytes of values) {
-        const yielded = yielder.yieldIfDue();
+        const yielded = scheduler.yieldIfDue();
         if (yielded !== undefined) await yielded;
         if (producer.isFull) await producer.waitForCapacity();
         if (lines.isFull) await lines.waitForCapacity();
@@ -142,8 +142,8 @@ async function* responseLines(services: Services, call: Call): AsyncGenerator<Ui
   const lines = new OrderedLines();
   const encoder = new TextEncoder();
   const reader = request.body!.getReader();
-  const yielder = new EventLoopYielder(services.serviceHost);
-  const producing = produceAll(readChunks(reader), producer, lines, yielder).finally(() =>
+  const { scheduler } = services.serviceHost;
+  const producing = produceAll(readChunks(reader), producer, lines, scheduler).finally(() =>
     lines.end()
   );
   const end = () => {

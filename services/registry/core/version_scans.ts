@@ -5,7 +5,8 @@
  * scan aborts the operation and continues incrementally. The operation then runs again on the latest
  * state, and skips the versions that the scan has ruled out.
  */
-import { type Pacer, runToCompletion, type Steps } from "../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../lib/async/scheduler.ts";
+import { runToCompletion, type Steps } from "../../../lib/async/steps.ts";
 import type { ParsedSchema } from "../schemas/parsed_schema.ts";
 import { RegistryError } from "./errors.ts";
 import type { StoredSchema } from "./state.ts";
@@ -20,12 +21,12 @@ export class ScanPendingError extends Error {
   }
 }
 
-/** The scans of one operation. Without a pacer, they run synchronously. */
+/** The scans of one operation. Without a scheduler, they run synchronously. */
 export class VersionScans {
   private readonly ruledOut = new Map<ParsedSchema, Map<string, Set<StoredSchema>>>();
   private restarts = 0;
 
-  constructor(private readonly pacer?: Pick<Pacer, "run">) {}
+  constructor(private readonly scheduler?: Pick<Scheduler, "run">) {}
 
   /**
    * Returns the result of `test` for the newest version for which it is not null. That result must depend
@@ -40,8 +41,10 @@ export class VersionScans {
     const ruledOut = this.ruledOut.getOrInsertComputed(schema, () => new Map())
       .getOrInsertComputed(testName, () => new Set());
     const steps = scan(versions.filter((each) => !ruledOut.has(each)), ruledOut, test);
-    if (this.pacer === undefined || this.restarts >= RESTARTS_MAX) return runToCompletion(steps);
-    const result = this.pacer.run(steps);
+    if (this.scheduler === undefined || this.restarts >= RESTARTS_MAX) {
+      return runToCompletion(steps);
+    }
+    const result = this.scheduler.run(steps);
     if (!(result instanceof Promise)) return result;
     this.restarts++;
     throw new ScanPendingError(result.catch((error) => {

@@ -1,4 +1,4 @@
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
@@ -157,16 +157,19 @@ Deno.test("registry: an oversized schema is rejected without parsing, unless it 
   );
 });
 
-/** A pacer for which every step exceeds the time limit, and that can be held between steps. */
-class HeldPacer {
+/** A scheduler for which every step exceeds the time limit, and that can be held between steps. */
+class HeldScheduler {
   private held: PromiseWithResolvers<() => void> | null = null;
   private nowMs = 0;
-  readonly pacer = new Pacer({ ...systemClock, monotonic: () => this.nowMs += 100 }, (run) => {
-    const { held } = this;
-    this.held = null;
-    if (held === null) queueMicrotask(run);
-    else held.resolve(run);
-  });
+  readonly scheduler = new Scheduler(
+    { ...systemClock, monotonic: () => this.nowMs += 100 },
+    (run) => {
+      const { held } = this;
+      this.held = null;
+      if (held === null) queueMicrotask(run);
+      else held.resolve(run);
+    },
+  );
 
   /** Resolves to a function that resumes the work, once it has yielded. */
   hold(): Promise<() => void> {
@@ -176,19 +179,19 @@ class HeldPacer {
 
 Deno.test("registry: a long check yields, and accounts for versions that are written meanwhile", async () => {
   await using node = await TestBroker.start();
-  const { clock, logger, pacer } = node.broker.serviceHost;
+  const { clock, logger, scheduler } = node.broker.serviceHost;
   const connect = () => node.broker.serviceHost.internalClient("test");
   const options = { connect, clock, logger, replicationFactor: 1 };
-  const held = new HeldPacer();
+  const held = new HeldScheduler();
   let isScanning = false;
   // Only scans are held, so that the registry continues to apply records.
   const slow = new Registry({
     ...options,
-    pacer: Object.assign(Object.create(pacer) as Pacer, {
-      run: ((steps) => (isScanning ? held.pacer : pacer).run(steps)) as Pacer["run"],
+    scheduler: Object.assign(Object.create(scheduler) as Scheduler, {
+      run: ((steps) => (isScanning ? held.scheduler : scheduler).run(steps)) as Scheduler["run"],
     }),
   });
-  const other = new Registry({ ...options, pacer });
+  const other = new Registry({ ...options, scheduler });
   const register = (registry: Registry, schema: SchemaRequest) =>
     registry.change(({ state, parser }) => {
       isScanning = registry === slow;

@@ -3,9 +3,8 @@ import { CLIENT_PORT, NODE_IDS } from "../../../tests/sim/core/machine.ts";
 import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../../tests/sim/clusters/scripted_cluster.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { afterIoPoll } from "../../../lib/async/clock.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { Registration } from "../core/registering.ts";
 import { Registry, sharedRegistry } from "../registry.ts";
 import { parserOf, withParsers } from "../schemas/parsers.ts";
@@ -42,7 +41,7 @@ function externalRegistry({ sim, network }: ScriptedCluster, nodeId: number): Re
     clock,
     logger: silentLog,
     replicationFactor: -1,
-    pacer: new Pacer(clock, (run) => afterIoPoll(clock, run)),
+    scheduler: schedulerOf(clock),
   });
 }
 

@@ -2,7 +2,7 @@
  * `api_versions`: compares both brokers' ApiVersions responses (APIs, versions and features)
  * on the client and controller listeners.
  */
-import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../broker/dispatch/preload_handlers.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";

@@ -14,7 +14,7 @@ import { idOf, TestController } from "../../../cluster/testing/test_controller.t
 import { withoutMirrorKeys } from "../../../config/mirror/keys.ts";
 import type { MirrorAction, MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
 import { encodeMirrorSettings } from "../../../config/mirror/stored_values.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { PeerConnection } from "../../../peers/peer_connections.ts";
@@ -98,7 +98,7 @@ export class ScriptedMetadata extends TestController {
     const services = {
       image,
       controller,
-      pacer: { run: runToCompletion },
+      scheduler: { run: runToCompletion },
       authorizer: {},
     } as unknown as Services;
     clock.advance(5_000);

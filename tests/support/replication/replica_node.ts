@@ -10,7 +10,7 @@ import { BrokerConfig } from "../../../config/broker_config.ts";
 import type { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
 import { codeOf } from "../../../protocol/errors.ts";
@@ -77,7 +77,7 @@ export class ReplicaNode {
     const config = new BrokerConfig(new Map(Object.entries(configs)));
     const { manager: logs } = this.logs;
     const defer = (run: () => void) => void this.deferred.push(run);
-    const pacer = new Pacer(clock, defer);
+    const scheduler = new Scheduler(clock, defer);
     this.replicas = new ReplicaManager({
       nodeId: id,
       brokerEpoch: () => brokerEpoch,
@@ -85,8 +85,7 @@ export class ReplicaNode {
       logs,
       clock,
       logger,
-      pacer,
-      defer,
+      scheduler,
       assign: () => Promise.resolve(),
       brokers: { request: links.request },
       isInSession: links.isInSession,
@@ -97,7 +96,7 @@ export class ReplicaNode {
       nodeId: id,
       config,
       clock,
-      pacer,
+      scheduler,
       logger,
       logs,
       replicas: this.replicas,

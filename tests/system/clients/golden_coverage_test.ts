@@ -2,7 +2,8 @@
  * Every supported version of every API has a request and a response in the golden data, so its
  * encoding is checked against Kafka's.
  */
-import { advertisedApis, API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../broker/dispatch/preload_handlers.ts";
+import { advertisedApis } from "../../../broker/dispatch/api_table.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
 import type { GoldenCase } from "../../../protocol/testing/golden.ts";

@@ -6,7 +6,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
 import { REQUEST_ELEMENTS_MAX } from "../../../broker/dispatch/api_handler.ts";
-import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../broker/dispatch/preload_handlers.ts";
 import { LargeRequestNode, USERS } from "../../support/load/large_request_node.ts";
 import { largeRequests, resourceNames } from "../../support/load/large_requests.ts";
 import { OperationMeter, type Work } from "../../../lib/testing/operation_meter.ts";

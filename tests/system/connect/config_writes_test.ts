@@ -134,9 +134,9 @@ async function hungBroker(cluster: TestCluster, { host }: ConnectContext): Promi
   const bootstrap = bootstrapServers.split(",")[0];
   const internalClient = () => new ClusterClient({ bootstrapServers: bootstrap, connect });
   const schedule = (ms: number, run: () => void) => host.clock.schedule(Math.min(ms, 500), run);
-  const { pacer, logger, config } = host;
+  const { scheduler, logger, config } = host;
   const clock = { ...host.clock, schedule };
-  const state = new ConnectState({ pacer, logger, config, clock, internalClient } as never);
+  const state = new ConnectState({ scheduler, logger, config, clock, internalClient } as never);
   const leaders = async () => {
     const statuses = await state.statuses(new Array(CONNECT_STATUS_PARTITIONS).keys());
     return [...new Set([...statuses.values()].map(({ leaderId }) => leaderId))].sort().join();
@@ -228,9 +228,9 @@ Deno.test("Connect configs: a new reader has the same state after compaction, an
     { intervalMs: 250 },
   );
 
-  const { clock, pacer, logger } = host;
+  const { clock, scheduler, logger } = host;
   const connect = () => host.internalClient("test");
-  const store = new ConfigStore({ connect, clock, pacer, logger, replicationFactor: 1 });
+  const store = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor: 1 });
   try {
     assert(await store.catchUp());
     assertEquals(store.connectors, await context.state.connectors());

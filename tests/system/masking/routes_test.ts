@@ -13,7 +13,7 @@ import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { addServices } from "../../../services/console/grpc/services.ts";
 import { openConsole } from "../../../services/console/http/app.ts";
 import { OPERATIONS } from "../../../services/console/http/routes/mod.ts";
-import { Pacer } from "../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../lib/async/scheduler.ts";
 import { patchMethod } from "../../../lib/testing/patches.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { routePath } from "../../../services/http/router.ts";
@@ -390,7 +390,7 @@ Deno.test("masking: a page of large records yields to the event loop between rec
   const value = encode(JSON.stringify(Array.from({ length: 50_000 }, (_, id) => ({ id }))));
   for (let i = 0; i < RECORDS; i++) await fixture.produce("orders", { value, timestamp: 9 });
   let yields = 0;
-  const countYields = patchMethod(Pacer, "yield", (rest) =>
+  const countYields = patchMethod(Scheduler, "yield", (rest) =>
     function () {
       yields++;
       return rest.call(this);

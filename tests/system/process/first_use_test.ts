@@ -1,6 +1,14 @@
 /** Only `takhin start` loads modules on first use, so these tests need a process. */
-import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
+import { serializePrincipal } from "../../../broker/authentication/principal_serde.ts";
+import { API_TABLE } from "../../../broker/dispatch/preload_handlers.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { encode } from "../../../protocol/codec/codec.ts";
+import { Writer } from "../../../protocol/codec/writer.ts";
+import { RequestHeader } from "../../../protocol/headers.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { Envelope } from "../../../protocol/messages/58_envelope.ts";
+import { ANONYMOUS } from "../../../security/principal.ts";
+import { freePort } from "../../support/processes/ports.ts";
 import { NodeProcess } from "../../support/processes/node_process.ts";
 import { INITIALIZE_SIGNALS } from "../../support/processes/descriptors.ts";
 import { runText } from "../../support/processes/run.ts";
@@ -26,6 +34,39 @@ Deno.test("first use: pipelined requests for unloaded handlers get their respons
   }));
   assertEquals(await node.stop(), 0);
   assertEquals(node.log.filter(({ level }) => level === "error"), []);
+});
+
+function forwardedDeletion(topic: string): Uint8Array {
+  const writer = new Writer();
+  encode(RequestHeader, 1, { requestApiKey: DeleteTopics.key, requestApiVersion: 1 }, writer);
+  encode(DeleteTopics.request, 1, { topicNames: [topic], timeoutMs: 60_000 }, writer);
+  return writer.copy();
+}
+
+Deno.test("first use: a controller loads the handler of a forwarded request", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const port = freePort();
+  await using _node = await NodeProcess.start({
+    dataDirectory: directory.path,
+    settings: {
+      "listeners": `PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${port}`,
+      "controller.listener.names": "CONTROLLER",
+    },
+  });
+  using wire = await WireClient.connect(port);
+  const topics = ["first", "second"];
+  for (const topic of topics) {
+    await wire.send(Envelope, 0, {
+      requestData: forwardedDeletion(topic),
+      requestPrincipal: serializePrincipal(ANONYMOUS),
+      clientHostAddress: Uint8Array.of(127, 0, 0, 1),
+    });
+  }
+  for (const topic of topics) {
+    const { errorCode, responseData } = (await wire.receive(Envelope, 0)).body;
+    assertEquals(errorCode, 0);
+    assert(new TextDecoder().decode(responseData!).includes(topic));
+  }
 });
 
 const LIB = new URL("../../../lib/", import.meta.url);

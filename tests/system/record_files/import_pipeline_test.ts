@@ -53,7 +53,7 @@ class Fixture implements AsyncDisposable {
       read: (chunks) => readRecordFile(chunks, { format: "json" }),
       openSchemas: null,
       clock: systemClock,
-      yielder: { yieldIfDue: () => undefined },
+      scheduler: { yieldIfDue: () => undefined },
       ...options,
     });
   }

@@ -4,7 +4,7 @@ import {
   encodeCheckpoint,
   readLatestCheckpoint,
 } from "../../../cluster/remote_restore/checkpoint.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { DirectoryStore } from "../../../lib/object_store/directory_store.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import type { Cluster } from "../../../server/local_cluster/start_cluster.ts";

@@ -240,12 +240,29 @@ Deno.test("directory failure: a partition has no leader if its directory fails w
   await using machine = await MultiDiskNode.start();
   const lost = await createSpreadTopic(machine);
   const directory = `${machine.paths[2]}/t-${lost}/`;
+  // Recovery of an intact log writes nothing, so opening files must fail too.
   machine.files.failure = (operation, path) =>
-    operation === "write" && path.startsWith(directory) ? new FileSystemError("EIO", path) : null;
+    ["write", "open"].includes(operation) && path.startsWith(directory)
+      ? new FileSystemError("EIO", path)
+      : null;
   await machine.restart();
   const [{ partitions }] = await describeTopics(machine.client, "t");
   const { leaderId, isrNodes, offlineReplicas } = partitions[lost];
   assertEquals([leaderId, isrNodes, offlineReplicas], [-1, [], [1]]);
+  assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
+  machine.files.failure = () => null;
+  await machine.restart();
+  assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
+});
+
+Deno.test("directory failure: a recovered log that cannot be written fails its directory at the first write", async () => {
+  await using machine = await MultiDiskNode.start();
+  const lost = await createSpreadTopic(machine);
+  const directory = `${machine.paths[2]}/t-${lost}/`;
+  machine.files.failure = (operation, path) =>
+    operation === "write" && path.startsWith(directory) ? new FileSystemError("EIO", path) : null;
+  await machine.restart();
+  assert(await machine.produce("t", lost) !== "NONE", "the write was acknowledged");
   assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
   machine.files.failure = () => null;
   await machine.restart();

@@ -1,6 +1,6 @@
 /** Rolled-back data directories, clones and foreign objects (ADR 41). */
 import { TAKEOVER_KEY } from "../../../cluster/image/incarnation.ts";
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { tieringHealthInput, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
 import { MANIFEST_NAME, STORE_KEY, TOPICS_PREFIX } from "../../../storage/remote/layout.ts";

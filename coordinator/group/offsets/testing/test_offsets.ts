@@ -1,6 +1,6 @@
 /** A test harness for the offsets of one shard, with fake groups and an in-memory log. */
 import { BrokerConfig, checkBrokerConfigs } from "../../../../config/broker_config.ts";
-import { runToCompletion } from "../../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../../protocol/group_records/mod.ts";

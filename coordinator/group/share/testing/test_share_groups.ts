@@ -2,7 +2,7 @@
 import type { ImageChanges } from "../../../../cluster/image/apply.ts";
 import type { TopicImage } from "../../../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../../../config/broker_config.ts";
-import { Pacer } from "../../../../lib/async/pacer.ts";
+import { Scheduler } from "../../../../lib/async/scheduler.ts";
 import { silentLog } from "../../../../lib/logging/log_output.ts";
 import { randomUuid } from "../../../../protocol/codec/uuid.ts";
 import { type GroupRecord, groupRecords } from "../../../../protocol/group_records/mod.ts";
@@ -45,7 +45,7 @@ export class TestShareGroups {
       write: (_, command) => Promise.try(() => runtime.run(command(this.shard))),
       persister: this.persister,
       image,
-      pacer: new Pacer(runtime.clock, queueMicrotask),
+      scheduler: new Scheduler(runtime.clock, queueMicrotask),
       logger: silentLog,
     });
   }

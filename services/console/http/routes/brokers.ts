@@ -37,7 +37,7 @@ const partitions = operation({
   async run({ query }, { serviceHost, caller }) {
     const { q = "", order = "asc", limit = PAGE_LIMIT, after } = query;
     const liveness = await getLiveness(serviceHost);
-    const all = await serviceHost.pacer.run(
+    const all = await serviceHost.scheduler.run(
       matchingPartitions(serviceHost.topics.values(), liveness, {
         canDescribe: serviceHost.describeFilter(caller, "TOPIC"),
         states: query.state,

@@ -62,7 +62,7 @@ const search = operation({
       name: `${item.kind}/${item.entity}`,
     }));
     const after = query.after || undefined;
-    return await serviceHost.pacer.run(paginate(entries, { order, limit, after }));
+    return await serviceHost.scheduler.run(paginate(entries, { order, limit, after }));
   },
 });
 

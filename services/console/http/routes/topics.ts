@@ -134,7 +134,9 @@ const producers = operation({
         producerId.includes(text) || transactionalId?.toLowerCase().includes(text) === true
       )
       .map((item) => ({ item, value: item.partition, name: item.producerId }));
-    const page = await context.serviceHost.pacer.run(paginate(entries, { limit, order, after }));
+    const page = await context.serviceHost.scheduler.run(
+      paginate(entries, { limit, order, after }),
+    );
     return { ...page, unavailablePartitions: [...unavailable] };
   },
 });

@@ -18,7 +18,6 @@ import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { getImports } from "../../records/imports.ts";
 import { DeadLetterReplay } from "../../../../client/replay/dead_letter_replay.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, topicMasks } from "../../records/view_of.ts";
 import { replayMasks } from "../../../records/replay_masks.ts";
 import { replayGroup } from "../../../../client/replay/group_replay.ts";
@@ -133,8 +132,8 @@ const resend = operation({
     using cluster = createMaskingClient(serviceHost, caller);
     const masks = replayMasks(topicMasks(serviceHost, caller, topic));
     const filter = await replayFilter({ serviceHost, caller }, cluster, topic, body);
-    const yielder = new EventLoopYielder(serviceHost);
-    const options = { ...filter, client: cluster, topic, dryRun, masks, yielder };
+    const { scheduler } = serviceHost;
+    const options = { ...filter, client: cluster, topic, dryRun, masks, scheduler };
     return { ...await new DeadLetterReplay(options).run(), warnings: [] };
   },
 });
@@ -158,9 +157,9 @@ const replay = operation({
   ) {
     using client = createMaskingClient(serviceHost, caller);
     const masksOf = (topic: string) => replayMasks(topicMasks(serviceHost, caller, topic));
-    const yielder = new EventLoopYielder(serviceHost);
+    const { scheduler } = serviceHost;
     const run = async () => ({
-      ...await replayGroup({ client, groupId, request, dryRun, masksOf, yielder }),
+      ...await replayGroup({ client, groupId, request, dryRun, masksOf, scheduler }),
       warnings: [],
     });
     if (dryRun) return await run();

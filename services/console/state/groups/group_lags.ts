@@ -1,7 +1,8 @@
 /** Consumer lag by group, summed over its topics. */
 import type { TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
-import type { Pacer, Steps } from "../../../../lib/async/pacer.ts";
+import type { Scheduler } from "../../../../lib/async/scheduler.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { TopicPartitions } from "../../api/groups.ts";
 import type { CommittedTopic, TopicConsumers } from "./group_offsets.ts";
 import { type LagClock, secondsSince, topicLag } from "./lag.ts";
@@ -78,18 +79,18 @@ export interface LagSources extends LagClock {
 
 /** Computes the lag of all groups. */
 export async function groupLags(
-  serviceHost: { readonly pacer: Pacer; readonly topics: ReadonlyMap<string, TopicImage> },
+  serviceHost: { readonly scheduler: Scheduler; readonly topics: ReadonlyMap<string, TopicImage> },
   state: LagSources,
 ): Promise<GroupLags> {
   const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
     state.consumers.get(),
     state.offsets.get(),
   ]);
-  const { pacer } = serviceHost;
-  const lags = await pacer.run(lagsOf(byGroup, serviceHost.topics, offsets));
+  const { scheduler } = serviceHost;
+  const lags = await scheduler.run(lagsOf(byGroup, serviceHost.topics, offsets));
   await state.times.load([...lags.values()].flatMap(({ unconsumed }) => unconsumed));
   return {
-    byGroup: await pacer.run(secondsOf(state, lags)),
+    byGroup: await scheduler.run(secondsOf(state, lags)),
     isComplete: unavailableCoordinators.length === 0 &&
       lags.values().every(({ unavailable }) => unavailable.length === 0),
   };

@@ -3,7 +3,7 @@ import type { Caller, ServiceHost } from "../../../host.ts";
 import { memberCountsOn } from "../../../../client/admin/any_group.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
@@ -186,7 +186,7 @@ export async function groupsPage(
   options: GroupListOptions,
 ): Promise<Groups> {
   const { sort = "groupId", topic, limit, after } = options;
-  const { pacer } = serviceHost;
+  const { scheduler } = serviceHost;
   const state = getClusterState(serviceHost);
   const listing = await state.groups.get();
   const groupsById = listing.byId;
@@ -197,7 +197,7 @@ export async function groupsPage(
     unavailable.push(...unavailableCoordinators);
     groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => groupsById.get(groupId) ?? []);
   }
-  const visible = await pacer.run(
+  const visible = await scheduler.run(
     visibleGroups(groups, options, serviceHost.describeFilter(caller, "GROUP")),
   );
   const valueOf = await sortValues(serviceHost, sort, visible);
@@ -207,7 +207,7 @@ export async function groupsPage(
     }
   };
   const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
-  const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
+  const { items, total, next } = await scheduler.run(paginate(entries(), { order, limit, after }));
   const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
   const { rows } = await currentGroupRows(serviceHost, items);
   return {

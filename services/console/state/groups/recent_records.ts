@@ -4,7 +4,6 @@ import { EARLIEST, LATEST, listOffsets } from "../../../../client/consumer/reade
 import { offsetsAt } from "../../../../client/consumer/start_offsets.ts";
 import { storedBatches, type StoredRecord } from "../../../../client/consumer/stored_records.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { getClusterState } from "../cluster_state.ts";
 
 /** The maximum number of records to scan. The partition also holds the records of other groups. */
@@ -38,12 +37,11 @@ export async function scanRecentRecords(
   const id = Buffer.from(groupId);
   const filter = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
   const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-  const yielder = new EventLoopYielder(serviceHost);
+  const { scheduler } = serviceHost;
   for (let offset = start; offset < end;) {
     const positions = new Map([[partition, offset]]);
     const response = await client.withRetries(() => fetchStored(client, topic, positions, limits));
     const fetched = response.get(partition)!;
-    yielder.resetSlice();
     if (fetched.bytes.length === 0) break;
     for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, filter)) {
       since ??= firstTime;
@@ -51,7 +49,7 @@ export async function scanRecentRecords(
         if (record.control === null && record.transaction !== "aborted") visit(record);
       }
       offset = nextOffset;
-      await yielder.yieldIfDue();
+      await scheduler.yieldIfDue();
     }
   }
   return since ?? sinceMs;

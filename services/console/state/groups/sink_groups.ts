@@ -7,7 +7,7 @@ import { CONNECT_CONFIGS_TOPIC } from "../../../../config/internal_topics.ts";
 import type { StoredConnector } from "../../../../connect/store/connector.ts";
 import { sinkGroupId } from "../../../../connect/tasks/task.ts";
 import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { Pattern } from "../../../../lib/text/re2.ts";
 import type { Nodes } from "../nodes.ts";
 import { holdsInternalState } from "../topics/internal_state.ts";
@@ -62,7 +62,7 @@ async function topicsReadFromStart(
   // The workers' backtracking engine could block this process.
   const { compilePattern, PatternError } = await import("../../../../lib/text/re2.ts");
   try {
-    return await host.pacer.run(matchingTopics(host.topics.values(), compilePattern(regex)));
+    return await host.scheduler.run(matchingTopics(host.topics.values(), compilePattern(regex)));
   } catch (error) {
     if (error instanceof PatternError) return [];
     throw error;

@@ -115,7 +115,7 @@ export async function surveyBrokers(context: CallerContext): Promise<BrokerSurve
     state.sizes.get(),
   ]);
   const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
-  const totals = await serviceHost.pacer.run(
+  const totals = await serviceHost.scheduler.run(
     countPartitions(serviceHost.topics.values(), liveness, canDescribe),
   );
   const brokers = new Map(described.brokers.map((broker) => [broker.id, broker]));

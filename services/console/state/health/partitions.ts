@@ -1,7 +1,7 @@
 /** The replication state of partitions, from the metadata and from which brokers respond now. */
 import type { PartitionImage, TopicImage } from "../../../host.ts";
 import { SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { ClusterPartition, PartitionState } from "../../api/brokers.ts";
 import type { Node } from "../../api/cluster.ts";
 import { isUnavailable, type Liveness } from "../availability.ts";

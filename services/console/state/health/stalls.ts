@@ -1,6 +1,6 @@
 /** Finds stalled consumer groups, and open transactions that block consumers. */
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { Transaction } from "../../api/activity.ts";
 import type { Issue, Stalls } from "../../api/cluster.ts";
 import { STALLED_SECONDS } from "../../api/groups.ts";
@@ -52,7 +52,7 @@ interface StalledGroup {
 async function stalledGroups({ serviceHost, caller }: CallerContext) {
   const state = getClusterState(serviceHost);
   const [listing, lags] = await Promise.all([state.groups.get(), state.lags.get()]);
-  const suspects = await serviceHost.pacer.run(
+  const suspects = await serviceHost.scheduler.run(
     suspectsOf(listing, lags, serviceHost.describeFilter(caller, "GROUP")),
   );
   const inspected = suspects.slice(0, INSPECTED_GROUPS_MAX);

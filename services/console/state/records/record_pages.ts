@@ -2,7 +2,7 @@
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, isRetriableError } from "../../../../client/cluster.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { Unreadable } from "../../api/records.ts";
 import {
   fetchFromEitherTier,
@@ -116,7 +116,7 @@ class PartitionReader {
     const found = await getClusterState(this.serviceHost).nodes.readFrom(leader, fetch);
     if (found === null) throw partitionsUnavailableError(name, [this.partition]);
     this.chunkBytes = Math.min(CHUNK_BYTES_MAX, this.chunkBytes * 2);
-    const next = await this.serviceHost.pacer.run(
+    const next = await this.serviceHost.scheduler.run(
       this.collect(storedBatches(found, from), from, until),
     );
     return [next, found.bytes.length];

@@ -6,7 +6,6 @@ import {
   availableOffsets,
   type MonitoredCluster,
 } from "../../../../client/availability.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   type Record,
@@ -147,11 +146,11 @@ export async function recordsPage(
     valueFormat: query.valueAs,
   });
   // Decoding and masking read a whole value, however little of it is shown.
-  const yielder = new EventLoopYielder(serviceHost);
+  const { scheduler } = serviceHost;
   const items: Record[] = [];
   for (const { partition, record } of page.records) {
+    await scheduler.yieldIfDue();
     items.push(await view.render(partition, record));
-    await yielder.yieldIfDue();
   }
   const unresolved = [...cursor.positions.keys()].filter((partition) => !resolved.has(partition));
   const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);

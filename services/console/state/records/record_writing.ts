@@ -1,7 +1,6 @@
 /** Produces the records of a REST API request. */
 import { BatchWriter } from "../../../../client/producer/batch_writer.ts";
 import { partitionForKey } from "../../../../client/producer/partitioner.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
@@ -40,7 +39,7 @@ export async function encodeRecords(
   compression: string,
 ): Promise<PendingRecord[]> {
   const { length: partitionCount } = requireTopic(context, topic).partitions;
-  const yielder = new EventLoopYielder(context.serviceHost);
+  const { scheduler } = context.serviceHost;
   const pending: PendingRecord[] = [];
   let bytes = 0;
   for (const [i, input] of records.entries()) {
@@ -59,7 +58,7 @@ export async function encodeRecords(
     }
     const timestamp = input.timestamp ?? Math.round(context.serviceHost.clock.now());
     pending.push({ ...record, partition, timestamp });
-    await yielder.yieldIfDue();
+    await scheduler.yieldIfDue();
   }
   await rejectMaskedCompression(context, topic, pending, compression);
   return pending;

@@ -8,7 +8,7 @@ import {
   normalizeSubject,
   parseSubject,
 } from "../../../registry/core/subjects.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
   type CompatibilityLevel,
@@ -94,7 +94,7 @@ export async function subjectsPage(
 ): Promise<Subjects> {
   const { q = "", sort = "subject", limit = PAGE_LIMIT, after, deleted = false } = query;
   const state = await readRegistry(context, ({ state }) => state);
-  const rows = await context.serviceHost.pacer.run(rowsOf(state, deleted));
+  const rows = await context.serviceHost.scheduler.run(rowsOf(state, deleted));
   return await listPage(context.serviceHost, rows, {
     q,
     order: query.order ?? (sort === "version" ? "desc" : "asc"),

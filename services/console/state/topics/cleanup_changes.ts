@@ -9,7 +9,7 @@ import {
 } from "../../../../client/admin/data_loss/cleanup_changes.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { BrokerConfig } from "../../../../config/broker_config.ts";
-import { mapInSteps } from "../../../../lib/async/pacer.ts";
+import { mapInSteps } from "../../../../lib/async/steps.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { ConfigChange } from "../../api/configs.ts";
 import { getClusterState } from "../cluster_state.ts";
@@ -52,7 +52,7 @@ export async function cleanupChanges(
     topicOverrides(serviceHost, topics, TOPIC_KEYS),
     brokerDefaults(serviceHost),
   ]);
-  const all = await serviceHost.pacer.run(mapInSteps(topics, (topic) => {
+  const all = await serviceHost.scheduler.run(mapInSteps(topics, (topic) => {
     const before = overrides.get(topic.name);
     if (before === undefined) {
       throw new KafkaError("BROKER_NOT_AVAILABLE", `Cannot read the configs of ${topic.name}`);

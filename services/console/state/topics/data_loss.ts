@@ -66,7 +66,7 @@ export async function dataLossOf(
   );
   const { byTopic, unavailableCoordinators } = await getClusterState(serviceHost).consumers.get();
   const consumers = { byTopic, isComplete: unavailableCoordinators.length === 0 };
-  return await serviceHost.pacer.run(
+  return await serviceHost.scheduler.run(
     summarize(cause, visible, consumers, serviceHost.describeFilter(caller, "GROUP")),
   );
 }

@@ -1,7 +1,7 @@
 /** Collects the state of tiered partitions from their leaders, and sums it per topic and cluster. */
 import type { ServiceHost, StoreRequests, TieredLeader, TopicImage } from "../../../host.ts";
 import { remoteStoreOf } from "../../../../config/remote_store.ts";
-import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Steps } from "../../../../lib/async/steps.ts";
 import type { ClusterTiering, PartitionTiering, TopicTiering } from "../../api/tiering.ts";
 
 export interface TieredSizes {
@@ -14,11 +14,11 @@ export interface TieredSizes {
 const NO_STORE: TieredSizes = { cluster: null, topics: new Map() };
 
 export async function tieredSizes(serviceHost: ServiceHost): Promise<TieredSizes> {
-  const { config, reports, pacer } = serviceHost;
+  const { config, reports, scheduler } = serviceHost;
   if (remoteStoreOf(config) === null) return NO_STORE;
   const { byNode, missingNodes, topicIds } = await reports.tiering();
   const leaders = new Map(byNode.map(([nodeId, { leaders }]) => [nodeId, leaders]));
-  const topics = await pacer.run(byTopic(serviceHost.topics.values(), leaders, topicIds));
+  const topics = await scheduler.run(byTopic(serviceHost.topics.values(), leaders, topicIds));
   const requests = sumRequests(byNode.flatMap(([, report]) => report.requests));
   const totals = sum([...topics.values()].flat());
   return { topics, cluster: { ...totals, requests, missingNodes } };

@@ -27,7 +27,7 @@ export async function topicOverrides(
     else found.set(name, NO_OVERRIDES);
   }
   for (let i = 0; i < names.length; i += TOPICS_PER_REQUEST) {
-    if (i > 0) await serviceHost.pacer.yield();
+    if (i > 0) await serviceHost.scheduler.yield();
     const resources = names.slice(i, i + TOPICS_PER_REQUEST).map(topicResource);
     const described = await ifAvailable(describeConfigs(client, resources, { keys }));
     for (const { name, error, configs } of described ?? []) {

@@ -10,7 +10,7 @@ import { CLEANUP_POLICY, SCHEMAS_TOPIC } from "../../../../config/internal_topic
 import { MIRROR_STATE } from "../../../../config/mirror/keys.ts";
 import { mirrorOverview } from "../../../../config/mirror/overview.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
-import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
+import { mapInSteps, type Steps } from "../../../../lib/async/steps.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, TopicHealth, Topics } from "../../api/topics.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
@@ -147,7 +147,7 @@ export async function topicRows(
   );
   const { unavailableCoordinators } = consumers ?? NO_CONSUMERS;
   // Each topic may have thousands of groups, so yield between topics.
-  const rows = await serviceHost.pacer.run(mapInSteps(topics, (topic) => {
+  const rows = await serviceHost.scheduler.run(mapInSteps(topics, (topic) => {
     const logOffsets = offsets.get(topic.name) ?? unknownOffsets(topic);
     const reading = consumersOf(topic.name);
     return {
@@ -158,7 +158,7 @@ export async function topicRows(
     };
   }));
   await state.times.load(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
-  return await serviceHost.pacer.run(
+  return await serviceHost.scheduler.run(
     mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
       const { name, id, partitions } = topic;
       const configs = overrides.get(name);
@@ -230,7 +230,7 @@ async function sortValues(
     await state.consumers.get(),
     serviceHost.describeFilter(caller, "GROUP"),
   );
-  const positions = await serviceHost.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
+  const positions = await serviceHost.scheduler.run(positionsOf(topics, offsetsOf, consumersOf));
   await state.times.load([...positions.values()].flat());
   return (topic) =>
     lowerBound(
@@ -291,8 +291,8 @@ export async function topicsPage(
   options: TopicListOptions,
 ): Promise<Topics> {
   const { sort = "name", quick, limit, after } = options;
-  const { pacer } = serviceHost;
-  const topics = await pacer.run(
+  const { scheduler } = serviceHost;
+  const topics = await scheduler.run(
     visibleTopics(serviceHost, options, serviceHost.describeFilter(caller, "TOPIC")),
   );
   const valueOf = await sortValues(serviceHost, caller, sort, topics);
@@ -300,7 +300,7 @@ export async function topicsPage(
     for (const topic of topics) yield { item: topic, name: topic.name, value: valueOf(topic) };
   };
   const order = options.order ?? (sort === "name" ? "asc" : "desc");
-  const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
+  const { items, total, next } = await scheduler.run(paginate(entries(), { order, limit, after }));
   const rows = await topicRows(serviceHost, caller, items, { quick });
   if (sort === "recordsPerSecond") {
     // A row's own rate covers another interval, so it would contradict the order.

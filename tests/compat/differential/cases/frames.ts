@@ -1,5 +1,5 @@
 /** Malformed frames, and requests with an unknown API key or version. */
-import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/preload_handlers.ts";
 import { encode } from "../../../../protocol/codec/codec.ts";
 import { isFlexible } from "../../../../protocol/codec/shape.ts";
 import { Writer } from "../../../../protocol/codec/writer.ts";

@@ -7,6 +7,7 @@
  * a change that was just made.
  */
 import { apiEntry } from "../../../../broker/dispatch/api_table.ts";
+import "../../../../broker/dispatch/preload_handlers.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
 import type { Api, Field, Fields } from "../../../../protocol/schema/schema.ts";

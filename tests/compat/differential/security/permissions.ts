@@ -1,5 +1,5 @@
 /** Each API's response to principals with no permissions or only a few. */
-import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/preload_handlers.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
 import type { Draft, Message } from "../../../../protocol/schema/schema.ts";

@@ -1,5 +1,5 @@
 /** Each API's response to a principal with exactly one permission, or with all but one. */
-import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/preload_handlers.ts";
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
 import type { Api, Draft, Fields, Message } from "../../../../protocol/schema/schema.ts";

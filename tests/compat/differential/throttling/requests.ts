@@ -2,7 +2,8 @@
  * Request quotas (KIP-124). The quota is so small that every request is throttled for a full
  * window, which shows whether each version of each API reports a throttle time.
  */
-import { API_TABLE, apiEntry } from "../../../../broker/dispatch/api_table.ts";
+import { API_TABLE } from "../../../../broker/dispatch/preload_handlers.ts";
+import { apiEntry } from "../../../../broker/dispatch/api_table.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { UnregisterBroker } from "../../../../protocol/messages/64_unregister_broker.ts";

@@ -6,7 +6,7 @@ import { PostgresConnection } from "../../../../connect/connectors/postgres/conn
 import { WORKER_FLAG } from "../../../../connect/worker/protocol.ts";
 import { serveNode } from "../../../../connect/worker/serve_node.ts";
 import { type Clock, systemClock, type Timer } from "../../../../lib/async/clock.ts";
-import { TimeSlicer } from "../../../../lib/async/time_slicer.ts";
+import { Scheduler } from "../../../../lib/async/scheduler.ts";
 import { memoryPipes } from "../../../../lib/ipc/pipe.ts";
 import { replace } from "../../../../lib/testing/patches.ts";
 
@@ -82,9 +82,11 @@ export class InlineWorkers implements Disposable {
     this.patches.defer(replace(Deno, "Command", { get: () => Command }));
     this.patches.defer(replace(PostgresConnection, "open", { value: openAndAdopt }));
     // The node would charge each message for the work of all workers, and spin the event loop after it.
-    this.patches.defer(
-      replace(TimeSlicer.prototype, "acquire", { value: () => Promise.resolve() }),
-    );
+    const { admit } = Scheduler.prototype;
+    function admitMessages(this: Scheduler, ...args: Parameters<typeof admit>): Promise<void> {
+      return args[0] === "service" ? Promise.resolve() : admit.apply(this, args);
+    }
+    this.patches.defer(replace(Scheduler.prototype, "admit", { value: admitMessages }));
   }
 
   private spawn(): InlineWorker {
