@@ -589,10 +589,11 @@ export class Broker {
     this.server.stopListening("broker");
     this.security.stop();
     this.quotas.close();
-    this.waitingFetches.stop();
-    this.services.lazyShareLeader.stop();
     this.nodeDisks.stop();
     await this.coordinators.close();
+    // Fetches no longer wait after this, so consumers would spin if the drain did not start immediately.
+    this.waitingFetches.stop();
+    this.services.lazyShareLeader.stop();
     await this.server.drain("broker");
     this.tiering?.stop();
     this.replicas.close();

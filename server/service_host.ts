@@ -235,7 +235,10 @@ export class NodeServiceHost implements ServiceHost {
     const { services, process, peers } = this.options;
     const permissions = this.grantedPermissions(identity);
     const client = () => Object.assign(this.brokerClient(identity), { permissions });
-    if (this.isLocal(address)) return new LocalConnection({ process, client, clock: this.clock });
+    if (this.isLocal(address)) {
+      const isDraining = () => services.waitingFetches.isStopped;
+      return new LocalConnection({ process, client, clock: this.clock, isDraining });
+    }
     return new RemoteConnection({
       connection: peers.idle.take(address) ?? await peers.openBroker(address),
       release: (connection) => peers.idle.release(address, connection),

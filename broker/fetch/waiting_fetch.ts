@@ -31,6 +31,10 @@ export class WaitingFetches {
     return this.stopped || client.isDisconnected;
   }
 
+  get isStopped(): boolean {
+    return this.stopped;
+  }
+
   get size(): number {
     return this.waiting.size;
   }

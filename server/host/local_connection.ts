@@ -21,6 +21,8 @@ export interface LocalConnectionOptions {
   /** Each request gets a separate client, so that a waiting request does not block the others. */
   readonly client: () => Client;
   readonly clock: Clock;
+  /** Whether the broker has stopped reading requests from its network connections. */
+  readonly isDraining: () => boolean;
 }
 
 /** Waits while the client is throttled. A network connection would be muted for the same time. */
@@ -52,7 +54,9 @@ export class LocalConnection implements PeerConnection {
   /** Takes a request with its size prefix, and returns the response without one. Throws like `request`. */
   async exchange(api: Api, frame: Uint8Array, client = this.clientFor(api)): Promise<Uint8Array> {
     if (this.isClosed) throw new ConnectionError("the connection is closed");
-    const { process, clock } = this.options;
+    const { process, clock, isDraining } = this.options;
+    // A fetch would return immediately and without I/O, so a consumer would block the event loop.
+    if (isDraining()) throw new ConnectionError("the node is shutting down");
     const startMs = clock.monotonic();
     this.waiting.add(client);
     try {

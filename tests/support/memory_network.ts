@@ -2,14 +2,19 @@
  * An in-memory network that delivers bytes immediately and in order until a connection is closed.
  */
 import type { Connect, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
+import { sleep } from "./sleep.ts";
 
 const ADDRESS = { transport: "tcp", hostname: "10.0.0.1" } as const;
+
+/** Without real I/O, two busy peers would otherwise block all timers, including the test's timeout. */
+const READS_PER_TURN_MAX = 1000;
 
 /** One direction of a connection. */
 class Stream {
   private readonly chunks: Uint8Array[] = [];
   private isClosed = false;
   private onChange: (() => void) | null = null;
+  private reads = 0;
 
   write(bytes: Uint8Array): void {
     if (this.isClosed) throw new Deno.errors.BrokenPipe("connection closed");
@@ -18,6 +23,7 @@ class Stream {
   }
 
   async read(target: Uint8Array): Promise<number | null> {
+    if (++this.reads % READS_PER_TURN_MAX === 0) await sleep(0);
     while (this.chunks.length === 0 && !this.isClosed) {
       await new Promise<void>((resolve) => this.onChange = resolve);
     }
