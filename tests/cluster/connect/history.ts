@@ -56,6 +56,22 @@ async function query(server: PostgresServer, sql: string) {
   return (await connection.query(sql)).rows;
 }
 
+const SESSIONS =
+  `SELECT pid, application_name, state, wait_event, pg_blocking_pids(pid) AS blockers,
+    now() - state_change AS age, left(query, 80) AS query
+  FROM pg_stat_activity WHERE client_port IS NOT NULL`;
+
+/** Returns what shows why a pipeline is stuck. */
+async function describe(pipeline: Pipeline): Promise<string> {
+  const lines = [];
+  for (const name of CONNECTORS) {
+    const sessions = await query(pipeline.databases[name], SESSIONS);
+    const entries = [...await pipeline.statusesOf(name), ...sessions];
+    lines.push(...entries.map((entry) => `${name}: ${JSON.stringify(entry)}`));
+  }
+  return lines.join("\n");
+}
+
 /** Resolves with the markers' version once they have reached the sink's database. */
 async function progress(pipeline: Pipeline, writes: SourceWrites): Promise<string> {
   const version = await writes.mark();
@@ -64,7 +80,9 @@ async function progress(pipeline: Pipeline, writes: SourceWrites): Promise<strin
     for (const name of CONNECTORS) await pipeline.tasksOf(name);
     return await hasMarkers(sink, version);
   };
-  await waitUntil(hasArrived, "the markers in the sink's tables", PROGRESS);
+  await waitUntil(hasArrived, "the markers in the sink's tables", PROGRESS).catch(async (cause) => {
+    throw new Error(`the pipeline is stuck:\n${await describe(pipeline)}`, { cause });
+  });
   return version;
 }
 
