@@ -15,8 +15,10 @@ import { sqlRemedy } from "./problems.ts";
 const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
   WHERE current_setting('synchronous_commit') = 'off'`;
 
+export const IDLE_SECONDS_MAX = 15;
+
 /** The open transaction of a frozen task, or of a node that lost power, blocks the next task until it ends. */
-const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '15s';
+const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '${IDLE_SECONDS_MAX}s';
   SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3`;
 
 const INSUFFICIENT_PRIVILEGE = "42501";

@@ -267,6 +267,26 @@ const RESTARTS: Cases = {
     assert(context.commits.length > 0, "the task did not reach its commit");
     assertEquals([await db.rows(), await db.rows("timeouts")], [["(1,2,newer)"], ["(00:00:15)"]]);
   },
+  async "a task that froze within a statement is disconnected if it blocks another"(db) {
+    await db.reset(toasted());
+    const freeze = async (application: string, mode: string) => {
+      const session = await db.server.connect();
+      await session.query(`SET application_name = '${application}'; BEGIN;
+        SET idle_in_transaction_session_timeout = '10s'; LOCK t IN ${mode} MODE`);
+      // A Parse message for an empty statement, without the Bind, Execute and Sync that follow it.
+      session["stream"].write("P\0\0\0\x08\0\0\0\0");
+      return session;
+    };
+    await using foreign = await freeze("psql", "SHARE");
+    await using harmless = await freeze("Takhin sink", "ACCESS SHARE");
+    await using blocking = await freeze("Takhin sink", "SHARE");
+    const lost = new Promise((resolve) => blocking.onLost = resolve);
+    const written = db.write(UPSERT, [[row(1, { n: 2, big: "newer" })]]);
+    await lost;
+    for (const session of [foreign, harmless]) await session.query("COMMIT");
+    await written;
+    assertEquals(await db.rows(), ["(1,2,newer)"]);
+  },
 };
 
 postgresTest("PostgreSQL sink: delivery", async (test) => {

@@ -14,6 +14,7 @@ import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { connect } from "./connect.ts";
+import { watchFrozenSessions } from "./frozen_sessions.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
 import { problemOf, snapshotAdvice } from "./problems.ts";
 import { checkRestoredPosition } from "./restored_position.ts";
@@ -77,6 +78,7 @@ export class PostgresSinkTask implements SinkTask {
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
+    using _watch = watchFrozenSessions(this.auxiliary, this.context);
     await this.writeWithRetries(this.notes.unwritten(records));
     this.notes.delivered(records);
     await this.session.differences.report();
