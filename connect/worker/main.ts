@@ -5,7 +5,7 @@ import { attachToParent } from "../../lib/ipc/parent_pipe.ts";
 /** These select the trusted CAs and the time zone. The runtime has read the others by now. */
 const RETAINED_VARIABLES = ["DENO_CERT", "DENO_TLS_CA_STORE", "NODE_EXTRA_CA_CERTS", "TZ"];
 
-/** Exits when the node closes stdin. */
+/** Exits when the node closes stdin or hangs. */
 export async function runWorkerProcess(): Promise<never> {
   const pipe = attachToParent();
   // Libraries take defaults from variables such as HOME, so they load only after this.

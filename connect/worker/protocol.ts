@@ -56,6 +56,8 @@ export interface TaskOutcome {
   readonly sample: TaskSample;
 }
 
+export const HEARTBEAT_INTERVAL_MS = 1_000;
+
 export interface Heartbeat {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
@@ -75,6 +77,8 @@ export interface WorkerCalls {
   resetTopics(run: number): void;
   stopTask(run: number): void;
   heartbeat(): Heartbeat;
+  /** Sent at every heartbeat interval, even while the node does not read from the worker. */
+  keepAlive(): void;
   /** The node has dropped a Kafka connection. */
   disconnected(connection: number): void;
 }

@@ -1,7 +1,7 @@
 /** Serves a node's calls in a worker process. */
 import process from "node:process";
 import { RegistryClient } from "../../client/schema_registry/registry_client.ts";
-import type { Clock } from "../../lib/async/clock.ts";
+import { type Clock, every } from "../../lib/async/clock.ts";
 import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
 import { forwardingLog } from "../../lib/logging/forwarding_log.ts";
@@ -13,12 +13,19 @@ import { hasBlockedThread } from "../plugins/typescript/blocked_threads.ts";
 import { STOP_TIMEOUT_MS } from "../tasks/task.ts";
 import { NodeConnections } from "./node_connections.ts";
 import {
+  HEARTBEAT_INTERVAL_MS,
   type NodeCalls,
   WORKER_ERRORS,
   type WorkerCalls,
   type WorkerSettings,
 } from "./protocol.ts";
 import { TaskRuns } from "./task_runs.ts";
+
+/**
+ * A hung node's tasks move to other nodes, so its worker must release what they need, such as a
+ * replication slot. It counts intervals instead of time, to ignore a suspended machine.
+ */
+const SILENT_INTERVALS_MAX = 30;
 
 function environmentOf(
   { fileDirectories, protectedPaths, pluginDirectories, rolePolicy }: WorkerSettings,
@@ -42,14 +49,26 @@ function environmentOf(
   };
 }
 
-/** Resolves when the node has closed the pipe. */
+/** Resolves when the node has closed the pipe, or hangs. */
 export async function serveNode(pipe: Pipe, clock: Clock): Promise<void> {
   const channel = new Channel<NodeCalls>(pipe, WORKER_ERRORS);
   const connections = new NodeConnections(channel, clock);
-  // The node makes no other call than `heartbeat` until `start` has succeeded.
+  // The node makes no other calls than `heartbeat` and `keepAlive` until `start` has succeeded.
   let environment!: JobEnvironment;
   let tasks!: TaskRuns;
-  await channel.serve<WorkerCalls>({
+  const hung = Promise.withResolvers<void>();
+  let silentIntervals = 0;
+  const checks = every(clock, HEARTBEAT_INTERVAL_MS, () => {
+    if (++silentIntervals < SILENT_INTERVALS_MAX) return;
+    channel.notify(
+      "log",
+      "warn",
+      "the Connect worker is exiting because its node did not respond",
+      {},
+    );
+    hung.resolve();
+  });
+  const served = channel.serve<WorkerCalls>({
     start(settings) {
       if (settings.version !== VERSION) {
         throw new FatalError(`The installed version is now ${VERSION}. Restart the node.`);
@@ -77,6 +96,8 @@ export async function serveNode(pipe: Pipe, clock: Clock): Promise<void> {
         hasBlockedThread: hasBlockedThread(clock, STOP_TIMEOUT_MS),
       };
     },
+    keepAlive: () => void (silentIntervals = 0),
     disconnected: (id) => connections.close(id),
   });
+  await Promise.race([served, hung.promise]).finally(() => checks.cancel());
 }

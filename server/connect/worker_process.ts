@@ -9,6 +9,7 @@ import type { Ledger } from "../../connect/store/offset_records.ts";
 import { pluginVariables } from "../../connect/plugins/typescript/discovery.ts";
 import {
   type Heartbeat,
+  HEARTBEAT_INTERVAL_MS,
   type NodeCalls,
   type TaskOutcome,
   type TaskSample,
@@ -37,7 +38,6 @@ const LINES_PER_WINDOW_MAX = 1_000;
 const ENTRY = new URL("../../connect/worker/entry.ts", import.meta.url);
 
 /** The worker is killed after this many heartbeats without a response. */
-export const HEARTBEAT_INTERVAL_MS = 1_000;
 const MISSED_HEARTBEATS_MAX = 60;
 
 const MEMORY_KEY = "takhin.connect.worker.memory.bytes";
@@ -111,8 +111,11 @@ export class WorkerProcess {
       intervalMs: HEARTBEAT_INTERVAL_MS,
       missedMax: MISSED_HEARTBEATS_MAX,
       probe: () => this.heartbeat(),
-      // The response cannot arrive while the node does not read.
-      precheck: () => this.enforceMemoryLimit() && !this.requests.isFull,
+      precheck: () => {
+        this.channel.notify("keepAlive");
+        // The response cannot arrive while the node does not read.
+        return this.enforceMemoryLimit() && !this.requests.isFull;
+      },
       kill: () => {
         this.channel.close();
         this.requests.close();

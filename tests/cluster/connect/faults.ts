@@ -83,6 +83,9 @@ export const FAULTS = {
     const id = await pipeline.ownerOf(name);
     await whileNodePaused(pipeline, id, () => sleep(between(random, ...PAUSE_MS)));
   },
+  // The worker keeps running, and must release its slot or locks by itself.
+  "hang a node": async ({ pipeline, progress }, name) =>
+    await whileNodePaused(pipeline, await pipeline.ownerOf(name), progress),
   // The old task resumes as a zombie, after its successor has written newer rows.
   "pause a node and its worker": async ({ pipeline, progress }, name) => {
     const id = await pipeline.ownerOf(name);
