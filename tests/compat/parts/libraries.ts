@@ -47,6 +47,8 @@ async function createSecuredSite(directory: string, extra: Readonly<Record<strin
     ])),
     "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config":
       `${MODULES}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="b";`,
+    // Kafka fences its only broker if an overloaded machine stalls it for the default of 9 seconds.
+    "broker.session.timeout.ms": "60000",
     "group.consumer.heartbeat.interval.ms": "500",
     "group.consumer.min.heartbeat.interval.ms": "500",
     "group.share.min.record.lock.duration.ms": "1000",
