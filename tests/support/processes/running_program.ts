@@ -1,8 +1,8 @@
 /** A supervised child process: its output, its input and its lifetime. */
 import { ProgramError, QUOTED_CHARS, sendSignal, spawn, type SpawnOptions } from "./spawn.ts";
 
-/** The default timeout for expected output. */
-const OUTPUT_TIMEOUT_MS = 60_000;
+/** The default timeout for expected output. On an overloaded machine, Kafka can take over a minute to start. */
+const OUTPUT_TIMEOUT_MS = 150_000;
 /** A program that should exit is killed after this time. */
 const EXIT_TIMEOUT_MS = 120_000;
 
