@@ -22,6 +22,10 @@ import {
 /** The input that is produced on each broker. */
 const LINES = 1_000;
 
+/** Members report their task offsets as they make progress, and neither broker stores them. */
+const omitReports = (key: string, value: unknown): unknown =>
+  key === "taskOffsets" || key === "taskEndOffsets" ? undefined : value;
+
 export async function moveDirectory(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("streams-groups-directory"));
   const site = await createSite(directory, BROKER_CONFIG);
@@ -35,7 +39,8 @@ export async function moveDirectory(report: Report, tools: KafkaTools): Promise<
   const tool = (...args: string[]) =>
     tools.mustRun("kafka-streams-groups", ["--bootstrap-server", bootstrap, ...args]);
   const moveTo = async (start: typeof startTakhin | typeof startKafka, instances: string[]) => {
-    const describe = async () => JSON.stringify(await stableGroup(bootstrap, instances), null, 1);
+    const describe = async () =>
+      JSON.stringify(await stableGroup(bootstrap, instances), omitReports, 1);
     const before = await describe();
     await node.stop();
     node = await start(site);
