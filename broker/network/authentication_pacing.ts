@@ -9,7 +9,7 @@ const REQUESTS_MAX = 32;
 /** All unauthenticated requests share one queue in the scheduler. */
 const OWNER = {};
 
-/** Wraps the processor of one connection. Requests after authentication pass straight through. */
+/** Wraps one connection's `RequestProcessor`. Requests after authentication pass straight through. */
 export function paceAuthentication(process: RequestProcessor, clock: Clock): RequestProcessor {
   const scheduler = schedulerOf(clock);
   let requests = 0;

@@ -83,7 +83,7 @@ export const FAULTS = {
     const id = await pipeline.ownerOf(name);
     await whileNodePaused(pipeline, id, () => sleep(between(random, ...PAUSE_MS)));
   },
-  // The worker keeps running, and must release its slot or locks by itself.
+  // The node cannot stop its worker, which must detect the hang and release its slot or locks.
   "hang a node": async ({ pipeline, progress }, name) =>
     await whileNodePaused(pipeline, await pipeline.ownerOf(name), progress),
   // The old task resumes as a zombie, after its successor has written newer rows.

@@ -61,7 +61,7 @@ const SESSIONS =
     now() - state_change AS age, left(query, 80) AS query
   FROM pg_stat_activity WHERE client_port IS NOT NULL`;
 
-/** Returns what shows why a pipeline is stuck. */
+/** Lists the task statuses and database sessions, to diagnose a stuck pipeline. */
 async function describe(pipeline: Pipeline): Promise<string> {
   const lines = [];
   for (const name of CONNECTORS) {
