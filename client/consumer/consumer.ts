@@ -154,7 +154,9 @@ export class Consumer implements AsyncDisposable {
       partitionBytesMax: options.partitionBytesMax,
       retryBackoffMs: FETCH_BACKOFF_MS,
     });
-    this.checked = options.onPositionLost ? new Positions(options, this.fetcher) : null;
+    this.checked = options.onPositionLost
+      ? new Positions(options, this.fetcher, (topic) => this.membership?.assignedTopicId(topic))
+      : null;
   }
 
   /** The subscribed topics, sorted. */

@@ -49,6 +49,11 @@ export interface Session {
   /** Undefined without a group. */
   readonly identity: MemberIdentity | undefined;
   readonly heartbeatMs: number;
+  /**
+   * The ID of each assigned topic, if the protocol assigns partitions by ID. The partitions of a re-created topic
+   * can then belong to other members, while this one still has those of the deleted topic.
+   */
+  readonly topicIds?: ReadonlyMap<string, string>;
   /** Replaces the subscription. */
   subscribe(topics: readonly string[]): void;
   /**
@@ -78,6 +83,10 @@ interface OwnedPartitions {
   readonly partitions: number[];
 }
 
+interface NamedPartitions extends OwnedPartitions {
+  readonly name: string;
+}
+
 function union(a: readonly OwnedPartitions[], b: readonly OwnedPartitions[]): OwnedPartitions[] {
   return Array.from(Map.groupBy([...a, ...b], ({ topicId }) => topicId), ([topicId, same]) => ({
     topicId,
@@ -97,6 +106,7 @@ export function assignmentKey(assignment: readonly OwnedPartitions[]): string {
  */
 export class ConsumerSession implements Session {
   heartbeatMs = INITIAL_HEARTBEAT_MS;
+  topicIds: ReadonlyMap<string, string> = new Map();
   private readonly memberId = randomUuid(systemRandom);
   private epoch = JOIN_EPOCH;
   private topics: readonly string[] = [];
@@ -207,28 +217,40 @@ export class ConsumerSession implements Session {
     }
     const target = this.unresolved;
     if (target === null) return this.heartbeatMs;
-    const assigned = await this.resolveTopicNames(target);
+    const named = await this.resolveTopicNames(target);
     const isAcknowledged = target === this.owned;
     this.owned = union(this.owned, target);
-    await this.options.onAssignment(assigned);
+    await this.apply(named);
     this.owned = target;
     // A heartbeat may have delivered a newer assignment meanwhile.
-    if (assigned.size === target.length && this.unresolved === target) this.unresolved = null;
+    if (named.length === target.length && this.unresolved === target) this.unresolved = null;
     if (isAcknowledged) return this.heartbeatMs;
     this.mustSendOwned = true;
     return 0;
   }
 
-  private async resolveTopicNames(owned: readonly OwnedPartitions[]): Promise<Assigned> {
-    if (owned.length === 0) return NO_PARTITIONS;
+  /** A topic whose ID has changed is revoked first, although its name stays assigned. */
+  private async apply(named: readonly NamedPartitions[]): Promise<void> {
+    const assign = (topics: readonly NamedPartitions[]) =>
+      this.options.onAssignment(new Map(topics.map(({ name, partitions }) => [name, partitions])));
+    const kept = named.filter(({ name, topicId }) => this.topicIds.get(name) === topicId);
+    const added = named.filter(({ name }) => !this.topicIds.has(name));
+    if (kept.length + added.length < named.length) await assign(kept);
+    const topicIds = new Map(named.map(({ name, topicId }) => [name, topicId]));
+    // A topic that is being revoked is still read until then.
+    this.topicIds = new Map([...this.topicIds, ...topicIds]);
+    await assign(named);
+    this.topicIds = topicIds;
+  }
+
+  private async resolveTopicNames(owned: readonly OwnedPartitions[]): Promise<NamedPartitions[]> {
+    if (owned.length === 0) return [];
     const { cluster } = this.options;
     const { topics } = await cluster.withRetries(() => cluster.metadata(this.topics));
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name!]));
     // A topic is missing if it was deleted, or if this broker has not learned of it yet.
-    return new Map(
-      owned.filter(({ topicId }) => names.has(topicId))
-        .map(({ topicId, partitions }) => [names.get(topicId)!, partitions]),
-    );
+    return owned.filter(({ topicId }) => names.has(topicId))
+      .map((each) => ({ ...each, name: names.get(each.topicId)! }));
   }
 
   async leave(): Promise<void> {

@@ -90,6 +90,11 @@ export class Membership {
     return this.session.identity;
   }
 
+  /** See `Session.topicIds`. */
+  assignedTopicId(topic: string): string | undefined {
+    return this.session.topicIds?.get(topic);
+  }
+
   private createSession(protocol: "consumer" | "classic"): Session {
     const { groupId } = this.options;
     const options = {

@@ -84,7 +84,12 @@ export class Positions {
   /** The losses and errors that the next `update` reports. */
   private readonly reports: (() => Promise<void>)[] = [];
 
-  constructor(private readonly options: PositionOptions, private readonly fetcher: Fetcher) {}
+  /** If `assignedTopicId` returns an ID, every position of that topic is bound to it. */
+  constructor(
+    private readonly options: PositionOptions,
+    private readonly fetcher: Fetcher,
+    private readonly assignedTopicId: (topic: string) => string | undefined,
+  ) {}
 
   /** Records which partitions exist now. Later ones have only new records, so they never start at the end. */
   async observe(topics: readonly string[]): Promise<void> {
@@ -116,11 +121,13 @@ export class Positions {
   }
 
   seek(partition: TopicPartition, offset: number, leaderEpoch?: number): void {
-    const topicId = this.fetcher.topicId(partition) ?? this.invalid.get(nameOf(partition))?.topicId;
+    const assignedId = this.assignedTopicId(partition.topic);
+    const topicId = assignedId ?? this.fetcher.topicId(partition) ??
+      this.invalid.get(nameOf(partition))?.topicId;
     this.drop(partition);
     const history = this.history(partition);
     if (history.last === undefined) history.start = { offset, topicId };
-    const isDeleted = topicId !== undefined && this.isDeleted(topicId);
+    const isDeleted = topicId !== undefined && topicId !== assignedId && this.isDeleted(topicId);
     this.fetcher.seek(partition, offset, isDeleted ? {} : { topicId, leaderEpoch });
   }
 
@@ -193,8 +200,13 @@ export class Positions {
     cluster.invalidateTopic(topic);
     return cluster.withRetries(async () => {
       const metadata = await cluster.topic(topic);
-      if (!this.isDeleted(metadata.topicId)) return metadata;
-      throw new KafkaError("UNKNOWN_TOPIC_ID", `the metadata of topic ${topic} is stale`);
+      const { topicId } = metadata;
+      if (this.isDeleted(topicId)) {
+        throw new KafkaError("UNKNOWN_TOPIC_ID", `the metadata of topic ${topic} is stale`);
+      }
+      if ((this.assignedTopicId(topic) ?? topicId) === topicId) return metadata;
+      const message = `topic ${topic} has the ID ${topicId}, which the group has not assigned yet`;
+      throw new KafkaError("UNKNOWN_TOPIC_ID", message);
     });
   }
 

@@ -1,4 +1,6 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import type { ConsumerOptions, ConsumerRecord } from "../../../sdk/client/api.d.ts";
 import {
   Admin,
@@ -82,6 +84,46 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
       }
     }, { size: 3 });
     assertEquals([committed, failed], [range(6), [[1, 2], [1, 2, 3]]]);
+  },
+
+  async "a member reads a re-created topic only after the coordinator has assigned it"(f) {
+    await f.admin.createTopic(f.name, { partitions: 2 });
+    const clientId = `${f.name}-slow`;
+    const stop = new AbortController();
+    const released = Promise.withResolvers<void>();
+    const seen: string[] = [];
+    const state = { isRevoking: false, isWaiting: false };
+    const onRetry = (message: unknown) => {
+      const retry = message as { clientId: string; error: Error };
+      state.isWaiting ||= retry.clientId === clientId && /not assigned/.test(retry.error.message);
+    };
+    const run = (consumer: Consumer, name: string) =>
+      consumer.run(({ partition }) => seen.push(`${name} ${partition}`), { signal: stop.signal });
+    // This member keeps a partition of the deleted topic, because its callback delays the next assignment.
+    const slow = f.consumer({
+      clientId,
+      onPositionLost() {},
+      onRevoked: () => (state.isRevoking = true, released.promise),
+    });
+    const runs = [run(slow, "slow")];
+    subscribe("takhin:client:retry", onRetry);
+    try {
+      await until(() => slow.assignment.length === 2);
+      runs.push(run(f.consumer(), "other"));
+      await until(() => state.isRevoking);
+      await f.admin.deleteTopic(f.name);
+      await f.fill(2, 1);
+      await until(() => state.isWaiting || seen.some((each) => each.startsWith("slow")));
+      assertEquals(seen.filter((each) => each.startsWith("slow")), []);
+      released.resolve();
+      await until(async () => (await f.committed()).join() === "1,1");
+      assertEquals(seen.map((each) => each.at(-1)).sort(), ["0", "1"]);
+    } finally {
+      unsubscribe("takhin:client:retry", onRetry);
+      released.resolve();
+      stop.abort();
+      await Promise.all(runs);
+    }
   },
 
   async "a loop does not commit the record at which it breaks or closes"(f) {
