@@ -111,12 +111,12 @@ export function retainedFrom(
   const { retentionMs, retentionBytes, nowMs } = rules;
   let bytes = segments.reduce((sum, { size }) => sum + size, 0);
   let from = startOffset;
-  for (const { endOffset, size, batches } of segments) {
+  for (const [i, { endOffset, size, batches }] of segments.entries()) {
     const maxTimestamp = Math.max(-1, ...batches.map((batch) => batch.maxTimestamp));
     const isOld = retentionMs >= 0 && nowMs - maxTimestamp > retentionMs;
     const exceedsSize = retentionBytes >= 0 && bytes - size >= retentionBytes;
     const isExpired = endOffset <= startOffset || (rules.delete && (isOld || exceedsSize));
-    const isEmptyLast = size === 0 && endOffset === segments[segments.length - 1].endOffset;
+    const isEmptyLast = size === 0 && i === segments.length - 1;
     if (isEmptyLast || !isExpired || endOffset > rules.highWatermark) break;
     bytes -= size;
     from = Math.max(from, endOffset);
