@@ -129,6 +129,13 @@ export class ReplicaOpener {
       const expectedEnd = Math.max(checkpointedEnd, recordedEnd);
       if (log.logEndOffset >= expectedEnd || expectedEnd === Infinity) return;
       if (log.config.remote === null) return markLost(log, expectedEnd);
+      // The wait for the store has no limit, and clients get only retriable errors meanwhile.
+      this.options.logger.error("log has lost records; waiting for the object store", {
+        log: log.name,
+        endOffset: log.logEndOffset,
+        expectedEndOffset: expectedEnd,
+        remedy: "The node restores the records that were uploaded. Check the disk.",
+      });
       // Only the records that the object store lacks too are lost.
       writeExpectedEnd(files, log.directory, expectedEnd);
       log.setMarker(UNVERIFIED_MARKER, true);

@@ -1,7 +1,7 @@
 /** Restarts, elections and lost replicas of tiered partitions. */
 import { startPlan } from "../../../client/admin/reassignment/execute.ts";
 import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_leader_epoch.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
@@ -9,6 +9,8 @@ import { DATA_SUFFIX, MANIFEST_NAME } from "../../../storage/remote/layout.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
 import { EARLIEST, EARLIEST_LOCAL, LATEST, type TieredTopic } from "./tiered_topic.ts";
+
+const LOST_RECORDS = "log has lost records";
 
 async function endOfEpoch(topic: TieredTopic, leaderEpoch: number): Promise<number[]> {
   const topics = [{ topic: topic.name, partitions: [{ partition: 0, leaderEpoch }] }];
@@ -248,13 +250,43 @@ TieredCluster.test(
     await topic.writeAndEvict(12);
     await cluster.stop(1);
     cluster.node(1).disk.remove("/data/t-0");
-    cluster.node(1).isExpectedError = (line) => line.includes('"offsets 10 to 11"');
+    cluster.node(1).isExpectedError = (line) =>
+      line.startsWith(LOST_RECORDS) || line.includes('"offsets 10 to 11"');
     await cluster.start(1);
     await cluster.until("the loss is logged", () => cluster.sim.eventLog.includes("intact copy"));
     assertEquals(await topic.offsetAt(LATEST), 12);
     assertEquals(await topic.read(0, 10), topic.values.slice(0, 10));
   },
 );
+
+for (const [wait, isDown] of [["a heartbeat after a crash", false], ["the store", true]] as const) {
+  TieredCluster.test(
+    `a single node logs a lost partition directory while it waits for ${wait}`,
+    {},
+    async (cluster) => {
+      const topic = await cluster.topic("t");
+      await topic.writeAndEvict(12);
+      // The shutdown checkpoints the high watermark.
+      await cluster.stop(1);
+      await cluster.start(1);
+      const node = cluster.node(1);
+      node.crash("killed");
+      node.disk.remove("/data/t-0");
+      cluster.store.isDown = isDown;
+      const errors: string[] = [];
+      node.logListeners.push((level, line) => void (level === "error" && errors.push(line)));
+      node.isExpectedError = () => true;
+      await cluster.start(1);
+      await cluster.until("the leader is held", () => cluster.replicaOn(1, "t")?.isHeld === true);
+      const reports = errors.filter((line) => line.startsWith(LOST_RECORDS));
+      assertEquals(reports.length, 1);
+      assertStringIncludes(reports[0], '"log":"t-0","endOffset":0,"expectedEndOffset":12');
+      cluster.store.isDown = false;
+      await cluster.until("the loss is logged", () => errors.join().includes("offsets 10 to 11"));
+      assertEquals(await topic.read(0, 10), topic.values.slice(0, 10));
+    },
+  );
+}
 
 TieredCluster.test(
   "a log that moves to another directory keeps its remote records and continues to upload",
