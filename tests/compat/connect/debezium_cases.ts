@@ -3,6 +3,11 @@ import { CDC_CASES, type CdcCase } from "../../support/connect/cdc/cases.ts";
 
 export const AVRO = "io.confluent.connect.avro.AvroConverter";
 
+export interface DebeziumCase extends CdcCase {
+  /** The task's `problems`, which only Takhin reports, each as "CODE TABLE" (default: none). */
+  readonly problems?: readonly string[];
+}
+
 const NO_SCHEMAS = {
   "key.converter": "org.apache.kafka.connect.json.JsonConverter",
   "key.converter.schemas.enable": "false",
@@ -35,7 +40,7 @@ const PARTITIONED = {
 };
 
 /** The test tables have column names that are invalid in Avro. */
-function withAvro(testCase: CdcCase): CdcCase {
+function withAvro(testCase: DebeziumCase): DebeziumCase {
   const config = {
     "key.converter": AVRO,
     "value.converter": AVRO,
@@ -45,7 +50,7 @@ function withAvro(testCase: CdcCase): CdcCase {
 }
 
 /** The cases that run with JSON and with Avro. */
-const FORMAT_CASES: readonly CdcCase[] = [
+const FORMAT_CASES: readonly DebeziumCase[] = [
   types("types", DEFAULT_MODES),
   types("doubles", ["decimal_double", "time_connect", "binary_base64", "unknown"]),
   types("strings", ["decimal_string", "time_isostring", "binary_hex"]),
@@ -57,6 +62,8 @@ const FORMAT_CASES: readonly CdcCase[] = [
   {
     ...recorded("defaults"),
     setup: recorded("defaults").setup.replace("real DEFAULT 1.1", "real DEFAULT 1.5"),
+    // The table has no primary key.
+    problems: ["writes_blocked public.t"],
   },
   {
     ...recorded("identity_full"),
@@ -78,7 +85,7 @@ const FORMAT_CASES: readonly CdcCase[] = [
   },
 ];
 
-export const DEBEZIUM_CASES: readonly CdcCase[] = [
+export const DEBEZIUM_CASES: readonly DebeziumCase[] = [
   ...FORMAT_CASES.flatMap((each) => [each, withAvro(each)]),
   // AvroConverter 7.0.1 fails on these schemas with "Can't redefine".
   recorded("source_types"),
@@ -128,5 +135,7 @@ export const DEBEZIUM_CASES: readonly CdcCase[] = [
       "CREATE TABLE late (a text, b int, PRIMARY KEY (b, a)); INSERT INTO late VALUES ('a', 1)",
       "INSERT INTO child VALUES (2, 'b'); DELETE FROM late",
     ],
+    // A child table does not inherit the primary key.
+    problems: ["writes_blocked public.child"],
   },
 ];

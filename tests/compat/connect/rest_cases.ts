@@ -16,6 +16,7 @@ export interface RestCase {
     | "definitions"
     | "plugins"
     | "states"
+    | "without problems"
     | "first line";
   /** Takhin's status if it deliberately differs. The bodies are then not compared. */
   readonly takhinStatus?: number;

@@ -36,6 +36,10 @@ const comparedConfigs = (body: Body) =>
 const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unknown>> = {
   "none": () => null,
   "states": ({ connector, tasks }) => [connector, ...tasks].map(({ state }) => state).join(),
+  "without problems": (body) => ({
+    ...body,
+    tasks: body.tasks.map((task: Body) => ({ ...task, problems: undefined })),
+  }),
   "first line": ({ message }) => message.split(/, available|\n/)[0],
   "plugins": (body) =>
     body.filter((plugin: Body) => /^org\.apache\.kafka\.connect\.(?!mirror)/.test(plugin.class))

@@ -1,13 +1,15 @@
 /**
  * `debezium`: Kafka Connect with Debezium and Takhin capture the same database with the same config,
  * and must return the same REST responses and write the same records. Only their slots and the
- * URLs of their schema registries differ.
+ * URLs of their schema registries differ. Takhin adds `problems` to a task's status, so each case
+ * lists the expected ones.
  *
  * The reference for Avro is Confluent's own AvroConverter 7.0.1, as Apache Pulsar republishes it (see
  * `install/avro_converter.xml`). Each runtime has a separate Takhin schema registry. The subjects,
  * their versions, the text of each schema and the bytes after the schema ID are compared.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
+import type { TaskProblem } from "../../../connect/data/task_problem.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { type CdcCase, END_SQL, TEMPLATE_SQL } from "../../support/connect/cdc/cases.ts";
@@ -17,7 +19,7 @@ import { createSite } from "../../support/processes/node_site.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { startTakhin } from "../../support/processes/running_node.ts";
 import { AvroRegistry } from "../connect/avro_registry.ts";
-import { AVRO, DEBEZIUM_CASES } from "../connect/debezium_cases.ts";
+import { AVRO, DEBEZIUM_CASES, type DebeziumCase } from "../connect/debezium_cases.ts";
 import { describeTopic } from "../connect/debezium_records.ts";
 import { JavaConnect } from "../connect/java_connect.ts";
 import type { RestCase } from "../connect/rest_cases.ts";
@@ -128,8 +130,13 @@ async function compareRecords(setup: Setup, { name }: CdcCase): Promise<string> 
 
 async function compareResponses(setup: Setup, testCase: CdcCase): Promise<void> {
   const path = `/connectors/${testCase.name}`;
-  for (const request of [`GET ${path}`, `GET ${path}/status`, `GET ${path}/topics`]) {
-    await requireSameFrom(setup, request, (runtime) => send(runtime, { request }));
+  const cases: RestCase[] = [
+    { request: `GET ${path}` },
+    { request: `GET ${path}/status`, view: "without problems" },
+    { request: `GET ${path}/topics` },
+  ];
+  for (const each of cases) {
+    await requireSameFrom(setup, each.request, (runtime) => send(runtime, each));
   }
   // The other fields of an offset are specific to each implementation.
   await requireSameFrom(setup, "offsets", async ({ rest }) => {
@@ -138,11 +145,20 @@ async function compareResponses(setup: Setup, testCase: CdcCase): Promise<void> 
   });
 }
 
-async function compareCase(setup: Setup, testCase: CdcCase, report: Report): Promise<void> {
+/** A status without problems must omit the field, as Kafka Connect's does. */
+async function checkProblems({ runtimes }: Setup, { name, problems }: DebeziumCase): Promise<void> {
+  const { rest } = runtimes.find((runtime) => runtime.name === "takhin")!;
+  const [task] = JSON.parse((await rest.call("GET", `/connectors/${name}/status`)).text).tasks;
+  const actual = task.problems?.map(({ code, table }: TaskProblem) => `${code} ${table}`);
+  requireSame(JSON.stringify({ problems: actual }), JSON.stringify({ problems }), "task status");
+}
+
+async function compareCase(setup: Setup, testCase: DebeziumCase, report: Report): Promise<void> {
   const { name } = testCase;
   if (!await report.check(`${name}: creation and capture`, () => capture(setup, testCase))) return;
   await report.check(`${name}: records`, () => compareRecords(setup, testCase));
   await report.check(`${name}: REST responses`, () => compareResponses(setup, testCase));
+  await report.check(`${name}: task problems`, () => checkProblems(setup, testCase));
   const request = `DELETE /connectors/${name}`;
   await report.check(
     `${name}: deletion`,
