@@ -108,6 +108,19 @@ const MODES: Cases = {
     const expected = [1, 2, 3, 4, 5, 6, 7, 8].map((id) => `(${id},${id > 4 ? "x" : "it's"},)`);
     assertEquals(await db.rows(), expected);
   },
+  async "a batch is retried if a column becomes generated while its statement waits"(db) {
+    await db.reset(SIMPLE);
+    await using ddl = await db.server.connect();
+    await ddl.query(`BEGIN;
+      ALTER TABLE t DROP v, ADD v text GENERATED ALWAYS AS (id * 2) STORED`);
+    const commitOnceBlocked = async () => {
+      const blocked = "(SELECT pid FROM pg_locks WHERE NOT granted)";
+      await waitUntil(async () => (await db.rows(blocked)).length > 0, "the sink to wait for t");
+      await ddl.query("COMMIT");
+    };
+    await Promise.all([db.write(UPSERT, [[row(1, { v: "a" })]]), commitOnceBlocked()]);
+    assertEquals(await db.rows(), ["(1,2)"]);
+  },
   async "a partitioned table and a view are written like a table"(db) {
     await db.reset(`${SIMPLE} PARTITION BY RANGE (id); CREATE VIEW v AS SELECT * FROM t;
       CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10)`);
