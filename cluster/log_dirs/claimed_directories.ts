@@ -20,8 +20,7 @@ import {
 } from "../../storage/manager/partition_directories.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-
-type OffsetRange = readonly [start: number, end: number];
+import { findVanished, type OffsetRange } from "./vanished_logs.ts";
 
 /** The partition directories of this broker's replicas, keyed by `TOPIC-N`. */
 export interface ClaimedDirectories {
@@ -33,7 +32,7 @@ export interface ClaimedDirectories {
   readonly promoted: ReadonlySet<string>;
   /** Partitions with only a future log, whose source may be in an offline directory. */
   readonly unreachable: ReadonlySet<string>;
-  /** Partitions that a checkpoint lists but that have no directory of any kind, with their offsets. */
+  /** Partitions that a checkpoint lists but whose log is gone, with their offsets. */
   readonly vanished: ReadonlyMap<string, OffsetRange>;
 }
 
@@ -61,13 +60,16 @@ class Claim {
     for (const partitionDir of partitionDirectories.ofKind("unknown")) {
       this.warnUnknown(partitionDir);
     }
-    const vanished = this.findVanished();
     const current = new Map<string, PartitionDirectory>();
     const future = new Map<string, PartitionDirectory>();
     for (const partitionDir of partitionDirectories.current()) {
       if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, current);
       yield;
     }
+    const vanished = findVanished(
+      this.options,
+      ({ id }, name) => !current.has(name) && this.directoryOf(name) === id,
+    );
     for (const partitionDir of partitionDirectories.future()) {
       if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, future);
     }
@@ -90,27 +92,6 @@ class Claim {
       }
     }
     return { current, future, verified: this.verified, promoted, unreachable, vanished };
-  }
-
-  private findVanished(): Map<string, OffsetRange> {
-    const { partitionDirectories, directories } = this.options;
-    const vanished = new Map<string, OffsetRange>();
-    for (const { state, id } of directories.filter(({ isOffline }) => !isOffline)) {
-      for (const [name, { offset }] of state.highWatermarks) {
-        const start = state.logStartOffsets.get(name)?.offset ?? 0;
-        if (offset > 0 && this.directoryOf(name) === id) vanished.set(name, [start, offset]);
-      }
-    }
-    for (const { name } of partitionDirectories.current()) vanished.delete(name);
-    if (vanished.size === 0) return vanished;
-    // The checkpoint may be that of an earlier topic with this name, or of a log that was moved.
-    const renamed = [
-      ...partitionDirectories.ofKind("delete"),
-      ...partitionDirectories.ofKind("stray"),
-      ...partitionDirectories.future(),
-    ];
-    for (const { name } of renamed) vanished.delete(name.slice(0, name.lastIndexOf(".")));
-    return vanished;
   }
 
   /** Returns the ID of the log directory that the controller has recorded for the local replica. */
