@@ -1,4 +1,5 @@
 /** The handlers for admin requests, which are loaded together on first use. */
+import "./generated/admin_handlers_imports.js";
 import { deleteTopics } from "../handlers/20_delete_topics.ts";
 import { deleteRecords } from "../handlers/21_delete_records.ts";
 import { describeAcls } from "../handlers/29_describe_acls.ts";

@@ -39,13 +39,19 @@ import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
 import { subscriptionsModule } from "../telemetry/client_telemetry.ts";
 import type { AdvertisedApi } from "./services.ts";
 
-export const adminHandlers: HandlerModule = new LazyModule(() => import("./admin_handlers.ts"));
+export const adminHandlers: HandlerModule = new LazyModule(() => import("./admin_handlers.ts"), [
+  new LazyModule(() => import("./generated/admin_handlers_1_imports.js")),
+  new LazyModule(() => import("./generated/admin_handlers_2_imports.js")),
+  new LazyModule(() => import("./generated/admin_handlers_3_imports.js")),
+]);
 export const groupHandlers: HandlerModule = new LazyModule(() => import("./group_handlers.ts"), [
   groupShardModule,
+  new LazyModule(() => import("./generated/group_handlers_1_imports.js")),
 ]);
 export const shareHandlers: HandlerModule = new LazyModule(() => import("./share_handlers.ts"), [
   groupShardModule,
   shareLeaderModule,
+  new LazyModule(() => import("./generated/share_handlers_1_imports.js")),
 ]);
 export const telemetryHandlers: HandlerModule = new LazyModule(
   () => import("./telemetry_handlers.ts"),

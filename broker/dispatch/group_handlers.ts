@@ -1,4 +1,5 @@
 /** The handlers for consumer groups and transactions, which are loaded together on first use. */
+import "./generated/group_handlers_imports.js";
 import { offsetCommit } from "../handlers/08_offset_commit.ts";
 import { offsetFetch } from "../handlers/09_offset_fetch.ts";
 import { findCoordinator } from "../handlers/10_find_coordinator.ts";

@@ -1,4 +1,5 @@
 /** The handlers for share groups and streams groups, which are loaded together on first use. */
+import "./generated/share_handlers_imports.js";
 import { shareGroupHeartbeat } from "../handlers/76_share_group_heartbeat.ts";
 import { shareGroupDescribe } from "../handlers/77_share_group_describe.ts";
 import { shareFetch } from "../handlers/78_share_fetch.ts";

@@ -36,6 +36,7 @@ export const groupShardModule = new LazyModule(() => import("./shard_module.ts")
   new LazyModule(() => import("./generated/shard_module_1_imports.js")),
   new LazyModule(() => import("./generated/shard_module_2_imports.js")),
   new LazyModule(() => import("./generated/shard_module_3_imports.js")),
+  new LazyModule(() => import("./generated/shard_module_4_imports.js")),
 ]);
 
 /** The `group.version` feature level that enables the consumer protocol (KIP-848). */

@@ -21,7 +21,11 @@ import type {
   MonitoringRoutes,
 } from "../http/authentication/monitoring_access.ts";
 
-export const scrapesModule = new LazyModule(() => import("./scrapes.ts"), [shareLeaderModule]);
+export const scrapesModule = new LazyModule(() => import("./scrapes.ts"), [
+  shareLeaderModule,
+  new LazyModule(() => import("./generated/scrapes_1_imports.js")),
+  new LazyModule(() => import("./generated/scrapes_2_imports.js")),
+]);
 
 /** Rejects every method except GET and HEAD. */
 function readOnly<Rest extends unknown[]>(

@@ -1,4 +1,5 @@
 /** Builds the `/metrics` response, with the most important families first. */
+import "./generated/scrapes_imports.js";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Steps } from "../../lib/async/steps.ts";

@@ -23,12 +23,23 @@ export interface ModuleList {
 const PROGRAM = "cli/program.ts";
 const START = "cli/commands/start.ts";
 const NODE = "cli/node/run_node.ts";
+const GROUP_SHARD = "coordinator/group/shard_module.ts";
+const SHARE_LEADER = "broker/share/leader/share_leader.ts";
+const RUNNING = [PROGRAM, START, NODE];
 
 export const MODULE_LISTS: readonly ModuleList[] = [
   { entry: PROGRAM, after: [] },
   { entry: START, after: [PROGRAM] },
   { entry: NODE, after: [PROGRAM, START] },
-  { entry: "coordinator/group/shard_module.ts", after: [PROGRAM, START, NODE], parts: 3 },
+  { entry: GROUP_SHARD, after: RUNNING, parts: 4 },
+  { entry: "broker/dispatch/admin_handlers.ts", after: RUNNING, parts: 3 },
+  { entry: "broker/dispatch/group_handlers.ts", after: [...RUNNING, GROUP_SHARD], parts: 1 },
+  {
+    entry: "broker/dispatch/share_handlers.ts",
+    after: [...RUNNING, GROUP_SHARD, SHARE_LEADER],
+    parts: 1,
+  },
+  { entry: "server/monitoring/scrapes.ts", after: [...RUNNING, SHARE_LEADER], parts: 2 },
 ];
 
 const NOTICE =

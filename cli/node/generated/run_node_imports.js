@@ -203,6 +203,7 @@ import "../../../cluster/log_dirs/directory_placement.ts";
 import "../../../cluster/log_dirs/directory_reports.ts";
 import "../../../cluster/log_dirs/replica_directories.ts";
 import "../../../cluster/log_dirs/replica_moves.ts";
+import "../../../cluster/log_dirs/vanished_logs.ts";
 import "../../../cluster/metadata/metadata_limits.ts";
 import "../../../cluster/metadata/metadata_loader.ts";
 import "../../../cluster/metadata/metadata_recovery.ts";
