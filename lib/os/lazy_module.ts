@@ -1,5 +1,5 @@
 /** A module that is imported on first use. */
-import { sleep, systemClock } from "../async/clock.ts";
+import { afterForcedIoPoll, sleep, systemClock } from "../async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../fs/descriptor_retry.ts";
 import { isOutOfResources } from "../fs/files.ts";
 
@@ -51,7 +51,9 @@ export class LazyModule<T> {
   /** The runtime caches a failed import until the process exits, so it cannot be retried. */
   private async importWhenPossible(): Promise<T> {
     for (const dependency of this.dependencies) await dependency.load();
-    // Consecutive imports would block the event loop as if they were one.
+    // Consecutive imports would block the event loop as if they were one. After an import, a timer
+    // alone fires without a poll, and a response takes further iterations.
+    await new Promise<void>(afterForcedIoPoll);
     await sleep(systemClock, 1);
     while (!hasSpareDescriptors()) await sleep(systemClock, DESCRIPTOR_BACKOFF_MS);
     return this.exports = await this.importModule();
