@@ -1,5 +1,5 @@
 /** Divides a node's memory for producer state among its logs. The logs that use the most shrink first. */
-import type { Steps } from "../../lib/async/steps.ts";
+import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type { ProducerTable } from "./producer_table.ts";
 
 /** The approximate heap size of an unpacked producer. */
@@ -34,17 +34,17 @@ export function* enforceProducerBudget(
   tables: readonly ProducerTable[],
   heapLimitBytes: number,
 ): Steps<void> {
-  const counts = tables.map(({ unpacked }) => unpacked.size);
+  const counts = yield* mapInSteps(tables, ({ unpacked }) => unpacked.size);
   const retained = fairCap(
     counts,
     heapLimitBytes * UNPACKED_SHARE / UNPACKED_BYTES,
     UNPACKED_TARGET,
   );
-  for (const table of tables.filter(({ unpacked }) => unpacked.size > retained)) {
+  for (const table of tables.filter((_, i) => counts[i] > retained)) {
     table.pack(retained);
     yield;
   }
-  const sizes = tables.map(({ packedBytes }) => packedBytes);
+  const sizes = yield* mapInSteps(tables, ({ packedBytes }) => packedBytes);
   const bytesMax = fairCap(sizes, heapLimitBytes * PACKED_SHARE, PACKED_TARGET);
-  for (const table of tables) table.evict(bytesMax);
+  for (const table of tables.filter((_, i) => sizes[i] > bytesMax)) table.evict(bytesMax);
 }
