@@ -29,7 +29,8 @@ const CONFIG = {
   "group.consumer.min.session.timeout.ms": "6000",
   "group.consumer.session.timeout.ms": "6000",
   "group.consumer.min.heartbeat.interval.ms": "500",
-  "group.consumer.heartbeat.interval.ms": "500",
+  // librdkafka uses this as its request timeout, and stalls if the late response had an assignment.
+  "group.consumer.heartbeat.interval.ms": "1500",
 };
 
 /** The timeout and interval for polling the committed offsets of members that auto-commit. */

@@ -20,7 +20,8 @@ const PARTITIONS = 12;
 const CONFIGS = {
   ...CONSUMER_CASE_CONFIGS,
   "group.consumer.min.heartbeat.interval.ms": "500",
-  "group.consumer.heartbeat.interval.ms": "500",
+  // librdkafka uses this as its request timeout, and stalls if the late response had an assignment.
+  "group.consumer.heartbeat.interval.ms": "1500",
 };
 
 export async function mixedGroups(report: Report): Promise<void> {
