@@ -125,10 +125,12 @@ async function createTestData(directory: string): Promise<void> {
   await addTopics(client, TOPICS.map((name) => ({ name, partitions: 2 })));
   for (const topic of TOPICS) {
     const value = new TextEncoder().encode(topic);
+    // Unlike Kafka, Takhin reports the records of a log without a topic ID as lost.
+    const partitions = topic === "no-topic-id" ? [1] : [0, 1];
     await produceRecords(
       client,
       topic,
-      [0, 1].map((partition) => ({ value, timestamp: 1, partition })),
+      partitions.map((partition) => ({ value, timestamp: 1, partition })),
     );
   }
   client.close();
