@@ -19,7 +19,7 @@ import {
   partitionDirectoryPath,
 } from "../../storage/manager/partition_directories.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
-import type { MetadataImage } from "../image/metadata_image.ts";
+import { type MetadataImage, type PartitionImage, partitionOf } from "../image/metadata_image.ts";
 import { findVanished, type OffsetRange } from "./vanished_logs.ts";
 
 /** The partition directories of this broker's replicas, keyed by `TOPIC-N`. */
@@ -69,6 +69,7 @@ class Claim {
     const vanished = findVanished(
       this.options,
       ({ id }, name) => !current.has(name) && this.directoryOf(name) === id,
+      (name) => this.stateOf(name)!.replicas.length > 1,
     );
     for (const partitionDir of partitionDirectories.future()) {
       if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, future);
@@ -96,11 +97,14 @@ class Claim {
 
   /** Returns the ID of the log directory that the controller has recorded for the local replica. */
   private directoryOf(name: string): string | undefined {
-    const { image, nodeId } = this.options;
+    const partition = this.stateOf(name);
+    return partition?.directories[partition.replicas.indexOf(this.options.nodeId)];
+  }
+
+  private stateOf(name: string): PartitionImage | undefined {
     const parsed = parsePartitionDirectoryName(name);
     if (parsed === null) return undefined;
-    const partition = image.topicsByName.get(parsed.topic)?.partitions[parsed.partition];
-    return partition?.directories[partition.replicas.indexOf(nodeId)];
+    return partitionOf(this.options.image, parsed.topic, parsed.partition);
   }
 
   /** Whether the replica may be in an offline log directory. */

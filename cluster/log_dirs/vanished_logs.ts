@@ -28,12 +28,14 @@ export interface VanishedOptions {
 
 /**
  * Returns the offsets of the checkpointed partitions that have no log. `isMissingFrom` reports
- * whether a replica is assigned to the log directory, but has no current log. Call it after the
- * directories of other topics have been renamed as strays.
+ * whether a replica is assigned to the log directory, but has no current log. Only the strays of
+ * partitions without other replicas are read, because replication handles the loss of the others.
+ * Call it after the directories of other topics have been renamed as strays.
  */
 export function findVanished(
   options: VanishedOptions,
   isMissingFrom: (directory: LogDirectory, name: string) => boolean,
+  hasOtherReplicas: (name: string) => boolean,
 ): Map<string, OffsetRange> {
   const { partitionDirectories, directories } = options;
   const vanished = new Map<string, OffsetRange>();
@@ -53,7 +55,8 @@ export function findVanished(
   }
   for (const stray of partitionDirectories.ofKind("stray")) {
     const name = formerNameOf(stray);
-    if (vanished.has(name) && mayBeCheckpointedLog(stray, options)) vanished.delete(name);
+    if (!vanished.has(name)) continue;
+    if (hasOtherReplicas(name) || mayBeCheckpointedLog(stray, options)) vanished.delete(name);
   }
   return vanished;
 }
@@ -74,14 +77,14 @@ function mayBeCheckpointedLog(
   return endOffset === null || (clean ? endOffset === recoveryPoint : endOffset >= recoveryPoint);
 }
 
-/** Reads the batch headers of the last segment. Returns null if they are unreadable. */
+/** Reads the last segment. Returns null if it is unreadable. */
 function endOffsetOf(files: FileSystem, directory: string): number | null {
   try {
     const baseOffset = segmentBaseOffsets(files.list(directory).map(({ name }) => name)).at(-1);
     if (baseOffset === undefined) return 0;
     let endOffset = baseOffset;
     const path = joinPath(directory, offsetFileName(baseOffset, LOG_SUFFIX));
-    for (const { batch } of batchesInFile(files, path)) endOffset = batch.lastOffset + 1;
+    for (const { batch } of batchesInFile(files, path)) endOffset = batch.nextOffset;
     return endOffset;
   } catch (error) {
     if (error instanceof CorruptBatchError || errorCodeOf(error) !== "") return null;
