@@ -13,7 +13,23 @@ const LIBRARIES: LibraryPaths = {
   ],
 };
 
+const OPENSSL_INIT_NO_ATEXIT = 0x80000n;
+
+/**
+ * By default, OpenSSL frees its global state when the process exits, which crashes any worker that
+ * is still using it. This must be the first call to the library at `path`, libcrypto or libssl.
+ */
+export function disableCleanupAtExit(path: string): void {
+  const { symbols } = Deno.dlopen(path, {
+    OPENSSL_init_crypto: { parameters: ["u64", "pointer"], result: "i32" },
+  });
+  if (symbols.OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, null) !== 1) {
+    throw new Error(`failed to initialize OpenSSL (${path})`);
+  }
+}
+
 function load(path: string) {
+  disableCleanupAtExit(path);
   const getter = { parameters: [], result: "pointer" } as const;
   return Deno.dlopen(path, {
     EVP_CIPHER_CTX_new: getter,

@@ -1,4 +1,5 @@
 /** Bindings to the system's OpenSSL 3 for TLS (`SSL_CTX_new(3)` and related functions). */
+import { disableCleanupAtExit } from "../crypto/libcrypto.ts";
 import { type LibraryPaths, systemLibrary } from "../os/system_library.ts";
 
 /**
@@ -119,6 +120,7 @@ const SYMBOLS = {
 } as const satisfies Deno.ForeignLibraryInterface;
 
 function load(path: string) {
+  disableCleanupAtExit(path);
   return Deno.dlopen(path, SYMBOLS).symbols;
 }
 
