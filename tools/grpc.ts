@@ -2,7 +2,9 @@
  * `deno task grpc`: runs buf to generate code for the messages and services in
  * `services/console/grpc/proto`. It needs the network only to download npm packages.
  */
-const GRPC = decodeURIComponent(new URL("../services/console/grpc/", import.meta.url).pathname);
+import { fileURLToPath } from "node:url";
+
+const GRPC = fileURLToPath(new URL("../services/console/grpc/", import.meta.url));
 const BUF = "npm:@bufbuild/buf@1.75.0";
 
 /** Writes the code to `directory/generated`. Throws if buf rejects the .proto files. */

@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { generate } from "./grpc.ts";
 
@@ -15,7 +16,9 @@ Deno.test("the generated gRPC code matches the .proto files (if not, run `deno t
   const directory = await Deno.makeTempDir({ prefix: "takhin_grpc_" });
   try {
     await generate(directory);
-    const committed = new URL("../services/console/grpc/generated/", import.meta.url).pathname;
+    const committed = fileURLToPath(
+      new URL("../services/console/grpc/generated/", import.meta.url),
+    );
     assertEquals(await readTree(`${directory}/generated`), await readTree(committed));
   } finally {
     await Deno.remove(directory, { recursive: true });

@@ -12,6 +12,9 @@ function countLines(text: string): number {
   return text.trimEnd().split("\n").length;
 }
 
+/** Matches `new URL(..., import.meta.url)` and `new URL(import.meta.resolve(...))`. */
+const MODULE_URL = /^new URL\(.*\bimport\.meta\.(url|resolve)\b/s;
+
 const plugin: Deno.lint.Plugin = {
   name: "takhin",
   rules: {
@@ -27,6 +30,38 @@ const plugin: Deno.lint.Plugin = {
           });
         },
       }),
+    },
+    // A URL is percent-encoded, and on Windows its path has a slash before the drive letter.
+    "file-url": {
+      create(context) {
+        const moduleUrls = new Set<string>();
+        const textOf = (node: Deno.lint.Node) => context.sourceCode.getText(node);
+        return {
+          VariableDeclarator({ id, init }): void {
+            if (init?.type === "NewExpression" && MODULE_URL.test(textOf(init))) {
+              if (id.type === "Identifier") moduleUrls.add(id.name);
+            }
+          },
+          MemberExpression(node): void {
+            if (node.property.type !== "Identifier" || node.property.name !== "pathname") return;
+            const url = textOf(node.object);
+            if (!MODULE_URL.test(url) && !moduleUrls.has(url)) return;
+            context.report({
+              node,
+              message: "The pathname of a file URL is not a path",
+              hint: "Use fileURLToPath() from node:url.",
+            });
+          },
+          TemplateLiteral(node): void {
+            if (!node.quasis.slice(0, -1).some(({ raw }) => raw.endsWith("file://"))) return;
+            context.report({
+              node,
+              message: "A path is not the pathname of a file URL",
+              hint: "Use pathToFileURL() from node:url.",
+            });
+          },
+        };
+      },
     },
     "file-length": {
       create: (context) => ({

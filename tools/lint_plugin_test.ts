@@ -21,3 +21,20 @@ Deno.test("lint: files are limited in length", () => {
   assertEquals(lint(statements(FILE_LINES_MAX)), []);
   assertEquals(lint(statements(FILE_LINES_MAX + 1)), ["File has 801 lines (maximum: 800)"]);
 });
+
+Deno.test("lint: the pathname of a module's URL is rejected, and that of other URLs is not", () => {
+  for (
+    const source of [
+      `new URL("../", import.meta.url).pathname;`,
+      `new URL(import.meta.resolve("./a.ts")).pathname;`,
+      `const ROOT: URL = new URL("../", import.meta.url); decodeURIComponent(ROOT.pathname);`,
+    ]
+  ) assertEquals(lint(source), ["The pathname of a file URL is not a path"], source);
+  assertEquals(lint(`const url = new URL(request.url); url.pathname;`), []);
+  assertEquals(lint(`new URL("../", import.meta.url).href;`), []);
+});
+
+Deno.test("lint: a file URL must not be built by inserting a path", () => {
+  assertEquals(lint("`git+file://${path}`;"), ["A path is not the pathname of a file URL"]);
+  assertEquals(lint("`${name} must start with file://`;"), []);
+});

@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
@@ -74,7 +75,9 @@ Deno.test("OAuth: a JWKS file is reloaded after a symlink swap, and fails closed
   };
   const next = new SigningKey("other");
   await publish("1", jwksOf(KEY));
-  await using node = await start({ "sasl.oauthbearer.jwks.endpoint.url": `file://${link}` });
+  await using node = await start({
+    "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(link).href,
+  });
   await authenticate(node, KEY.sign(claims()));
   await publish("2", jwksOf(next));
   await assertDenied(node, KEY.sign(claims()));

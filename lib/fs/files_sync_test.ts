@@ -1,4 +1,5 @@
 /** Tests for syncing files, directories and whole file systems. */
+import { fileURLToPath } from "node:url";
 import { INITIALIZE_SIGNALS } from "../../tests/support/processes/descriptors.ts";
 import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
@@ -151,7 +152,7 @@ Deno.test({
       const script = joinPath(directory, "script.ts");
       await Deno.writeTextFile(script, WITHOUT_DESCRIPTORS);
       const module = new URL("./files.ts", import.meta.url).href;
-      const config = new URL("../../deno.json", import.meta.url).pathname;
+      const config = fileURLToPath(new URL("../../deno.json", import.meta.url));
       const limited = `ulimit -n 100 && exec "$0" "$@"`;
       const run = ["run", "--no-check", "--allow-all", `--config=${config}`, script, module];
       const command = ["sh", "-c", limited, Deno.execPath(), ...run, joinPath(directory, "a")];

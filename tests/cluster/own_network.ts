@@ -1,10 +1,11 @@
 /** Runs a history of network and disk faults in a process with its own network and mount namespaces. */
+import { fileURLToPath } from "node:url";
 import { spawn } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { HistoryOptions } from "./history.ts";
 import { inOwnNetwork } from "./network.ts";
 
-const PROGRAM = new URL("./network_fault_history.ts", import.meta.url).pathname;
+const PROGRAM = fileURLToPath(new URL("./network_fault_history.ts", import.meta.url));
 
 export async function runInOwnNetwork(
   history: Pick<HistoryOptions, "nodes" | "seed" | "faults">,

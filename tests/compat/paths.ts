@@ -1,8 +1,9 @@
 /** The paths of this task's sources, and of its installations and data under `.cache/compat`. */
+import { fileURLToPath } from "node:url";
 import { joinPath } from "../../lib/fs/files.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
 
-const here = decodeURIComponent(new URL(".", import.meta.url).pathname);
+const here = fileURLToPath(new URL(".", import.meta.url));
 
 const CACHE = joinPath(PROJECT, ".cache/compat");
 

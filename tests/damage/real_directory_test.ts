@@ -1,4 +1,5 @@
 /** The matrix runs on simulated disks, so it is complete only if real disks have no other files. */
+import { pathToFileURL } from "node:url";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { untilPasses } from "../support/damage/until_passes.ts";
@@ -45,7 +46,10 @@ Deno.test("damage matrix: it has the kinds of file that a real process writes", 
   const [running, stopped] = [await simulated("running"), await simulated("stopped")];
   await using directory = await TemporaryDirectory.create();
   const dataDirectory = directory.join("data");
-  const settings = { ...BROKER_CONFIG, "takhin.remote.url": `file://${directory.join("store")}` };
+  const settings = {
+    ...BROKER_CONFIG,
+    "takhin.remote.url": pathToFileURL(directory.join("store")).href,
+  };
   await using node = await NodeProcess.start({ dataDirectory, settings });
   using client = node.client();
   const written = await createTopics(client, [1]);

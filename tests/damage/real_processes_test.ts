@@ -1,4 +1,5 @@
 /** One damaged replica of each topic on real disks, with workers, sendfile and the default scrubber. */
+import { pathToFileURL } from "node:url";
 import { ClusterClient } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
@@ -83,7 +84,7 @@ Deno.test("damage: a real node repairs its replicas, and then leads with the rig
   await using directory = await TemporaryDirectory.create();
   const sites = await createSites(directory.path, REPLICAS.length, {
     ...BROKER_CONFIG,
-    "takhin.remote.url": `file://${directory.join("store")}`,
+    "takhin.remote.url": pathToFileURL(directory.join("store")).href,
     "log.cleaner.enable": "false",
   });
   await using running = new AsyncDisposableStack();

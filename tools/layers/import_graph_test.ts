@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { importGraph, parseSourceFile, readSourceFiles } from "./import_graph.ts";
 
@@ -45,7 +46,7 @@ Deno.test("readSourceFiles() reads nested sources and skips hidden directories a
       }
     }
     Deno.writeTextFileSync(`${directory}/main.ts`, "");
-    const files = readSourceFiles(new URL(`file://${directory}/`));
+    const files = readSourceFiles(pathToFileURL(`${directory}/`));
     assertEquals(files.map(({ path }) => path), ["main.ts", "ui/page.tsx"]);
   } finally {
     Deno.removeSync(directory, { recursive: true });

@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
@@ -210,7 +211,7 @@ Deno.test("JWT validator: the revocation check alone reloads a JWKS file", async
   await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
   await Deno.writeTextFile(path, jwksOf(KEY));
   const { kafka, clock } = setUp();
-  const { revocation } = await kafka(`file://${path}`)(KEY.sign(VALID));
+  const { revocation } = await kafka(pathToFileURL(path).href)(KEY.sign(VALID));
   const checkAfter = async (content: string) => {
     await Deno.writeTextFile(path, content);
     clock.advance(500);

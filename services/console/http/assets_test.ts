@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Assets } from "./assets.ts";
 
@@ -11,7 +12,7 @@ async function withAssets(
     for (const [name, text] of Object.entries(files)) {
       await Deno.writeTextFile(`${directory}/${name}`, text);
     }
-    const assets = new Assets(new URL(`file://${directory}/`));
+    const assets = new Assets(pathToFileURL(`${directory}/`));
     await run((path, headers) => assets.serve(new Request("http://a/", { headers }), path));
   } finally {
     await Deno.remove(directory, { recursive: true });

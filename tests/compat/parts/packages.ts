@@ -2,6 +2,7 @@
  * `packages`: tests the npm package and the single-file bundle in an empty directory with an empty
  * home directory. Runs the documentation's examples, and the system tests on each distribution.
  */
+import { pathToFileURL } from "node:url";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
@@ -80,7 +81,7 @@ export async function packages(report: Report): Promise<void> {
   await report.checkInOrder({
     [`the package installs from ${report.isSmall ? "its tarball" : "a git URL"}`]: async () => {
       await Deno.writeTextFile(joinPath(project, "package.json"), '{"type":"module"}');
-      const source = report.isSmall ? await packedPackage() : `git+file://${PROJECT}`;
+      const source = report.isSmall ? await packedPackage() : `git+${pathToFileURL(PROJECT)}`;
       await install(`kafkajs@2 '${source}'`);
     },
     "npx runs the package": async () => (await runIn(project, "npx takhin version")).trim(),

@@ -1,7 +1,8 @@
 /** Spawns the child processes of the tests, the compatibility checks and the benchmarks. */
+import { fileURLToPath } from "node:url";
 
-/** The project's root directory, with a trailing slash. */
-export const PROJECT: string = decodeURIComponent(new URL("../../../", import.meta.url).pathname);
+/** The project's root directory, with a trailing separator. */
+export const PROJECT: string = fileURLToPath(new URL("../../../", import.meta.url));
 
 /** The maximum length of the output that an error quotes. */
 export const QUOTED_CHARS = 2000;

@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import type { CheckResult } from "../../../client/mirror/check/check_mirror.ts";
 import { openSource, WrongClusterError } from "../../../client/mirror/source_client.ts";
@@ -120,7 +121,7 @@ Deno.test("mirror check: each missing permission is a blocker, and brokers conne
 Deno.test("mirror: credentials that need the files of a broker are rejected", async () => {
   await using mirror = await PairNode.start();
   const tokenFile = {
-    "sasl.oauthbearer.token.endpoint.url": `file://${testdataPath("tls/ca.crt")}`,
+    "sasl.oauthbearer.token.endpoint.url": pathToFileURL(testdataPath("tls/ca.crt")).href,
   };
   for (const mechanism of ["GSSAPI", "AWS_MSK_IAM", "OAUTHBEARER"]) {
     using file = propertiesFile({

@@ -1,4 +1,5 @@
 /** The node and the applications that `record.ts` runs on a release, and `state_test.ts` resumes. */
+import { pathToFileURL } from "node:url";
 import { runWith } from "../../../cli/testing/run.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -35,7 +36,7 @@ export function startScenarioNode(directory: TemporaryDirectory): Promise<Broker
       "remote.log.manager.task.interval.ms": "200",
       "remote.log.storage.system.enable": "true",
       "share.coordinator.state.topic.num.partitions": "1",
-      "takhin.remote.url": `file://${directory.join("bucket")}`,
+      "takhin.remote.url": pathToFileURL(directory.join("bucket")).href,
       "takhin.connect.file.dirs": directory.join("files"),
       "takhin.http.address": "127.0.0.1:0",
       "takhin.connect.address": "",

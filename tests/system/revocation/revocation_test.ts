@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { ConnectError, createClient } from "@connectrpc/connect";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { type AuthHeaders, basic, bearer, plainJaas } from "../../support/credentials.ts";
@@ -180,7 +181,7 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
   await Deno.writeTextFile(path, jwksOf(withdrawn, kept));
   await using fixture = await StreamsFixture.start({
     "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
-    "sasl.oauthbearer.jwks.endpoint.url": `file://${path}`,
+    "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(path).href,
   });
   const iat = Math.floor(Date.now() / 1000);
   const sessionOf = (key: SigningKey) =>

@@ -1,4 +1,5 @@
 /** Runs the commands of examples/streams/README.md with a shell, and compares their output with the page's. */
+import { fileURLToPath } from "node:url";
 import { dirname } from "node:path";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { FAST_START } from "../../support/connect/connect_node.ts";
@@ -29,7 +30,7 @@ function prelude(variables: Readonly<Record<string, string>>): string {
   return `
     export XDG_CONFIG_HOME="$PWD" PATH="${dirname(Deno.execPath())}:$PATH"
     export ${assignments.join(" ")}
-    cd "${decodeURIComponent(ROOT.pathname)}"
+    cd "${fileURLToPath(ROOT)}"
   `;
 }
 

@@ -1,3 +1,4 @@
+import { pathToFileURL } from "node:url";
 import { assertEquals, assertNotEquals, assertRejects } from "../../../../lib/testing/assert.ts";
 import { BASE_TIME } from "../batches.ts";
 import { codeDigest, type Fingerprint } from "./fingerprint.ts";
@@ -34,7 +35,7 @@ Deno.test("Recordings: a missing or stale recording fails with the command to re
 
 Deno.test("codeDigest() depends on an imported module's code, but not on its comments", () =>
   withDirectory(async (directory) => {
-    const root = `file://${directory}/`;
+    const root = pathToFileURL(`${directory}/`).href;
     await Deno.writeTextFile(`${directory}/a.ts`, 'import {\n  b,\n} from "./b.ts";\n');
     const digestWith = async (source: string) => {
       await Deno.writeTextFile(`${directory}/b.ts`, source);
