@@ -1,5 +1,6 @@
 /** Runs a node for a test, on a free port and with a temporary data directory. */
 import { joinPath } from "../lib/fs/files.ts";
+import { createScratchDirectory, releaseScratchDirectory } from "../lib/fs/scratch_directory.ts";
 
 type Configs = Readonly<Record<string, string>>;
 
@@ -21,9 +22,10 @@ export async function withTemporaryData<T>(
 ): Promise<T> {
   const config = { "listeners": "PLAINTEXT://127.0.0.1:0", ...overrides };
   if ("log.dirs" in overrides || "log.dir" in overrides) return await start(config);
-  const path = Deno.makeTempDirSync({ prefix: "takhin_" });
+  const path = createScratchDirectory();
   let exists = true;
   const remove = () => {
+    releaseScratchDirectory(path);
     if (exists) Deno.removeSync(path, { recursive: true });
     exists = false;
   };

@@ -1,3 +1,4 @@
+import { isScratchPath } from "../lib/fs/scratch_directory.ts";
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { startBroker } from "./start_broker.ts";
 import { withTemporaryData } from "./temporary_data.ts";
@@ -29,10 +30,10 @@ Deno.test("withTemporaryData() deletes the directory on release, which is idempo
       return { path, release: release! };
     },
   );
-  assert(await exists(path));
+  assert(await exists(path) && isScratchPath(path));
   release();
   release();
-  assert(!await exists(path));
+  assert(!await exists(path) && !isScratchPath(path));
 });
 
 Deno.test("withTemporaryData() deletes the directory if startup fails", async () => {
@@ -48,7 +49,7 @@ Deno.test("withTemporaryData() deletes the directory if startup fails", async ()
 Deno.test("withTemporaryData() does not delete a configured directory", async () => {
   const overrides = { "log.dirs": "/somewhere", "listeners": "PLAINTEXT://127.0.0.1:9999" };
   await withTemporaryData(overrides, (config, release) => {
-    assertEquals([config, release], [overrides, undefined]);
+    assertEquals([config, release, isScratchPath("/somewhere")], [overrides, undefined, false]);
     return Promise.resolve();
   });
 });

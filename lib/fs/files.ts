@@ -32,6 +32,7 @@ import { systemClock } from "../async/clock.ts";
 import { removeWhenClosed, renameWithOpenFiles, retryWhileBusy } from "./busy_files.ts";
 import { isSystemDescriptor } from "./file_descriptor.ts";
 import { releaseReplaced } from "./release_replaced.ts";
+import { isScratchPath } from "./scratch_directory.ts";
 import { canSyncRange, syncRange } from "./sync_range.ts";
 import { dirtyLimitBytes } from "../os/dirty_limit.ts";
 import { CachedRanges } from "./page_cache.ts";
@@ -202,7 +203,14 @@ class SystemFile implements FileHandle {
   private cachedRanges: CachedRanges | null = null;
   private hasKernelReadahead = true;
 
-  constructor(private readonly fd: number) {}
+  private readonly fd: number;
+  /** The file will be deleted with its scratch directory, so it is never fsynced. */
+  private readonly isScratch: boolean;
+
+  constructor(path: string, flags: string | number, mode?: number) {
+    this.fd = openSync(path, flags, mode);
+    this.isScratch = isScratchPath(path);
+  }
 
   get descriptor(): number | null {
     this.hasSystemDescriptor ??= isSystemDescriptor(this.fd);
@@ -313,6 +321,7 @@ class SystemFile implements FileHandle {
    * available it borrows the file itself, and concurrent writes fail as busy.
    */
   private async fdatasync(): Promise<void> {
+    if (this.isScratch) return;
     this.callsInFlight++;
     try {
       const { descriptor } = this;
@@ -326,12 +335,14 @@ class SystemFile implements FileHandle {
 
   /** Syncs the whole file system that contains this file. Linux only. */
   async syncDisk(): Promise<void> {
+    if (this.isScratch) return;
     const { descriptor } = this;
     if (descriptor === null) throw new Error("syncfs is not available for this file system");
     if (await linuxLibc()!.syncfs(descriptor) !== 0) throw new SyncError();
   }
 
   sync(): void {
+    if (this.isScratch) return;
     try {
       fsyncSync(this.fd);
     } catch (error) {
@@ -378,7 +389,7 @@ export function reportsSyncErrors(kernelRelease: string): boolean {
 function openDirectory(path: string): SystemFile | null {
   if (Deno.build.os === "windows") return null;
   try {
-    return new SystemFile(openSync(path, "r"));
+    return new SystemFile(path, "r");
   } catch (error) {
     if (errorCodeOf(error) === "ENOENT") return null;
     throw error;
@@ -409,7 +420,7 @@ function statOrNull(path: string): Deno.FileInfo | null {
 const WRITE_FLAGS = constants.O_RDWR | constants.O_CREAT;
 
 function overwriteFile(path: string, content: Uint8Array, sync: boolean): void {
-  const file = new SystemFile(openSync(path, "w"));
+  const file = new SystemFile(path, "w");
   try {
     file.writeAt(content, 0);
     if (sync) file.sync();
@@ -422,7 +433,7 @@ function overwriteFile(path: string, content: Uint8Array, sync: boolean): void {
 const RANDOM_BYTES_MAX = 65_536;
 
 function allocate(path: string, position: number, length: number): void {
-  const file = new SystemFile(openSync(path, WRITE_FLAGS));
+  const file = new SystemFile(path, WRITE_FLAGS);
   const end = position + length;
   try {
     // ZFS accepts fallocate but allocates nothing, and it would compress zeros.
@@ -445,9 +456,9 @@ const removals = new SerialQueue();
 
 /** The real file system. */
 export const systemFiles: FileSystem = {
-  openRead: (path) => new SystemFile(openSync(path, "r")),
-  openExisting: (path) => new SystemFile(openSync(path, "r+")),
-  openWrite: (path, mode = 0o666) => new SystemFile(openSync(path, WRITE_FLAGS, mode)),
+  openRead: (path) => new SystemFile(path, "r"),
+  openExisting: (path) => new SystemFile(path, "r+"),
+  openWrite: (path, mode = 0o666) => new SystemFile(path, WRITE_FLAGS, mode),
   // `existsSync` reports a file on a failed disk as missing, and the caller would then recreate it.
   exists: (path) => statOrNull(path) !== null,
   status(path) {
@@ -486,7 +497,7 @@ export const systemFiles: FileSystem = {
   writeFile: (path, content) => overwriteFile(path, content, false),
   async replaceInBackground(path, content) {
     const temporary = `${path}.tmp`;
-    const file = new SystemFile(openSync(temporary, "w"));
+    const file = new SystemFile(temporary, "w");
     replacements.set(path, file);
     try {
       file.writeAt(content, 0);
@@ -528,7 +539,7 @@ export const systemFiles: FileSystem = {
     return linuxLibc() !== null && reportsSyncErrors(release());
   },
   async syncDisk(path) {
-    const directory = new SystemFile(openSync(path, "r"));
+    const directory = new SystemFile(path, "r");
     try {
       await directory.syncDisk();
     } finally {

@@ -1,6 +1,7 @@
 /** Runs several nodes in one process, for testing how applications handle a node failure. */
 import type { Broker } from "../broker.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
+import { createScratchDirectory, releaseScratchDirectory } from "../../lib/fs/scratch_directory.ts";
 import { type LogLevelControl, type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { type ClusterPlan, planCluster } from "./cluster_plan.ts";
@@ -57,6 +58,7 @@ async function waitForFreePorts({ boundAddresses }: Broker): Promise<void> {
 
 /** Deletes a directory, retrying because killed nodes may still write to it briefly. */
 async function removeDirectory(path: string): Promise<void> {
+  releaseScratchDirectory(path);
   for (let attempt = 0; systemFiles.exists(path); attempt++) {
     try {
       await Deno.remove(path, { recursive: true });
@@ -154,7 +156,7 @@ export class Cluster implements AsyncDisposable {
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const { nodes: count = DEFAULT_NODES, config = {}, logger = SILENT } = options;
   const isTemporary = !("log.dirs" in config || "log.dir" in config);
-  const directory = isTemporary ? Deno.makeTempDirSync({ prefix: "takhin_" }) : null;
+  const directory = isTemporary ? createScratchDirectory() : null;
   const defaults = { "listeners": "PLAINTEXT://127.0.0.1:0" };
   const configs = {
     ...defaults,

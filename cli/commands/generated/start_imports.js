@@ -88,6 +88,7 @@ import "../../../lib/fs/file_descriptor.ts";
 import "../../../lib/fs/files.ts";
 import "../../../lib/fs/page_cache.ts";
 import "../../../lib/fs/release_replaced.ts";
+import "../../../lib/fs/scratch_directory.ts";
 import "../../../lib/fs/sync_range.ts";
 import "../../../lib/logging/line_queue.ts";
 import "../../../lib/logging/log_file.ts";
