@@ -1,6 +1,6 @@
 /**
  * Zstandard. The synchronous, size-limited functions use the runtime's zlib, and the asynchronous
- * ones use `@mongodb-js/zstd`. ADR 3 explains why the system's libzstd is not used.
+ * ones use `@mongodb-js/zstd` if it loads. ADR 3 explains why the system's libzstd is not used.
  */
 // Node.js 20 has no Zstandard functions, so importing them by name would fail there.
 import zlib from "node:zlib";
@@ -118,20 +118,29 @@ function suitsReusedContext({ windowBytes, contentBytes, bytesMax }: ZstdFrame):
   return windowBytes <= REUSED_WINDOW_BYTES_MAX && (contentBytes ?? bytesMax) <= windowBytes;
 }
 
-/** Loaded on first use, so that it does not slow down broker startup. */
-const loadBinding = () => import("@mongodb-js/zstd");
+/** The default of libzstd and of the binding. */
+const DEFAULT_LEVEL = 3;
 
-/** Compresses on the thread pool, at the binding's default level. */
+let binding: Promise<typeof import("@mongodb-js/zstd") | null> | undefined;
+
+/**
+ * Loaded on first use, so that it does not slow down broker startup. Resolves to null if the package
+ * has no binary for this platform, such as Windows on arm64.
+ */
+const loadBinding = () => binding ??= import("@mongodb-js/zstd").catch(() => null);
+
+/** Compresses at the default level, on the thread pool if the binding is available. */
 export async function zstdCompressAsync(bytes: Uint8Array): Promise<Uint8Array> {
-  const { compress } = await loadBinding();
-  return plainBytes(await compress(asBuffer(bytes)));
+  const native = await loadBinding();
+  if (native === null) return zstdCompress(bytes, DEFAULT_LEVEL);
+  return plainBytes(await native.compress(asBuffer(bytes)));
 }
 
 /**
  * Decompresses one frame on the thread pool. The binding has no output limit, so the caller must
- * bound the size.
+ * bound the size. Returns null if the binding is unavailable.
  */
-export async function zstdDecompressAsync(frame: Uint8Array): Promise<Uint8Array> {
-  const { decompress } = await loadBinding();
-  return plainBytes(await decompress(asBuffer(frame)));
+export async function zstdDecompressAsync(frame: Uint8Array): Promise<Uint8Array | null> {
+  const native = await loadBinding();
+  return native === null ? null : plainBytes(await native.decompress(asBuffer(frame)));
 }

@@ -1,6 +1,8 @@
+import { runText } from "../../../tests/support/processes/run.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { RETAINED_BYTES_MAX } from "../../../lib/compression/output_buffer.ts";
 import { snappyCompress } from "../../../lib/compression/snappy.ts";
 import { zstdCompressAsync } from "../../../lib/compression/zstd.ts";
@@ -72,7 +74,7 @@ for (const [id, implementation] of CASES) {
           if (!(error instanceof DecompressError)) throw error;
         }
       }),
-      { numRuns: 500, seed: 6 },
+      { numRuns: scaled(500), seed: 6 },
     );
   });
 }
@@ -106,6 +108,27 @@ Deno.test("zstd: the asynchronous and synchronous codecs are compatible", async 
   const both = await decompressAsync(Compression.ZSTD, two, 1 << 20);
   assertEquals(both.length, 4010);
   await assertRejects(() => decompressAsync(Compression.ZSTD, two, 4000), DecompressError);
+});
+
+/** The package selects its binary by `process.arch`, and has none for this one. */
+const WITHOUT_ZSTD_BINDING = `
+  import process from "node:process";
+  import * as zstd from "${import.meta.resolve("../../../lib/compression/zstd.ts")}";
+  import { decompressAsync } from "${import.meta.resolve("./compression.ts")}";
+  Object.defineProperty(process, "arch", { value: "mips" });
+  const frame = await zstd.zstdCompressAsync(new Uint8Array(4000));
+  const corrupt = frame.with(4, frame[4] | 8); // Sets the reserved bit of the header.
+  console.log(String(await zstd.zstdDecompressAsync(frame)));
+  for (const [bytes, max] of [[frame, 1e6], [frame, 3999], [frame.slice(0, -1), 1e6], [corrupt, 1e6]]) {
+    const outcome = decompressAsync(${Compression.ZSTD}, bytes, max);
+    console.log(await outcome.then(({ length }) => String(length), (error) => error.constructor.name));
+  }
+`;
+
+Deno.test("zstd: without a native binding, the asynchronous codec has the same limits and errors", async () => {
+  const { stdout, stderr } = await runText([Deno.execPath(), "eval", WITHOUT_ZSTD_BINDING]);
+  const expected = ["null", "4000", "DecompressLimitError", "DecompressError", "DecompressError"];
+  assertEquals(stdout.trim().split("\n"), expected, stderr);
 });
 
 Deno.test("compression: compressionId() is the inverse of compressionName()", () => {

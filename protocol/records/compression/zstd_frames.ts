@@ -30,7 +30,7 @@ export function zstdDecompressFrames(
 
 /**
  * Decompresses off the event loop, for clients. Returns null if the frames might exceed the limit,
- * which only the synchronous decoder enforces.
+ * which only the synchronous decoder enforces, or if the platform has no asynchronous decoder.
  */
 export async function zstdDecompressFramesAsync(
   bytes: Uint8Array,
@@ -40,7 +40,11 @@ export async function zstdDecompressFramesAsync(
   const bound = frames.reduce((sum, frame) => sum + frame.bytesMax, 0);
   if (bound > bytesMax) return null;
   const parts: Uint8Array[] = [];
-  for (const frame of frames) parts.push(await zstdDecompressAsync(frame.bytes));
+  for (const frame of frames) {
+    const part = await zstdDecompressAsync(frame.bytes);
+    if (part === null) return null;
+    parts.push(part);
+  }
   return concatenate(parts);
 }
 

@@ -2,7 +2,8 @@
  * Recordings of Apache Kafka's normalized responses, one file per suite. A file has zstd-compressed
  * JSON lines: the fingerprint, then one test case per line. `zstdcat FILE` prints it.
  */
-import { zstdCompress, zstdDecompressAsync } from "../../../../lib/compression/zstd.ts";
+import { zstdDecompressSync } from "node:zlib";
+import { zstdCompress } from "../../../../lib/compression/zstd.ts";
 import { joinPath } from "../../../../lib/fs/files.ts";
 import { PROJECT } from "../../../support/processes/spawn.ts";
 import type { Fingerprint } from "./fingerprint.ts";
@@ -45,7 +46,7 @@ export class Recordings {
     const bytes = await Deno.readFile(this.path(suite)).catch((error) => {
       throw error instanceof Deno.errors.NotFound ? this.error("missing") : error;
     });
-    const lines = new TextDecoder().decode(await zstdDecompressAsync(bytes)).trimEnd().split("\n");
+    const lines = new TextDecoder().decode(zstdDecompressSync(bytes)).trimEnd().split("\n");
     const recorded: Record<string, string> = JSON.parse(lines[0]);
     for (const [input, value] of Object.entries(this.fingerprint)) {
       if (recorded[input] !== value) throw this.error(`stale, because the ${input} changed`);
