@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import process from "node:process";
-import { denoCommand, startFailure } from "./runtime.js";
+import { denoCommand, forwardSignals, startFailure } from "./runtime.js";
 
 // The program identifies its launcher by this title, and shuts down if the launcher is killed.
 process.title = "takhin";
@@ -19,9 +19,7 @@ function commandOrExit() {
 
 const { command, args, env } = commandOrExit();
 const child = spawn(command, args, { env, stdio: "inherit" });
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
-  process.on(signal, () => child.kill(signal));
-}
+forwardSignals(process, child);
 child.on("error", (error) => {
   console.error(`takhin: ${startFailure(error).message}`);
   process.exitCode = 1;

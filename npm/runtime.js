@@ -56,13 +56,23 @@ export function denoCommand(module, args = []) {
   };
 }
 
+/** Passes the launcher's stop signals on to the child. The launcher then waits for it to exit. */
+export function forwardSignals(launcher, child) {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
+    launcher.on(signal, () => {
+      // On Windows, the console signals the child too, and `kill` would abort its shutdown.
+      if (launcher.platform !== "win32") child.kill(signal);
+    });
+  }
+}
+
 /** Returns the error to report if spawning the command fails. */
 export function startFailure(error) {
   if (error.code !== "ENOENT") return error;
   if (isMusl()) {
     return new Error(
-      "Deno not found, and its npm package does not run on musl: install your distribution's " +
-        "package (apk add deno), or use an image with glibc, such as node:slim",
+      "Systems with musl, such as Alpine, are not supported, because Deno's npm package needs " +
+        "glibc: use an image such as node:slim",
     );
   }
   const { platform, arch } = process;

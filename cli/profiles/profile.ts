@@ -96,7 +96,7 @@ export function readProfile(
   const hasSecrets = file.entries.some(({ key, value }) =>
     isProfileKey(key) && isSecret(key, value)
   );
-  if (hasSecrets && Deno.build.os !== "windows" && isWorldReadable(file.path)) {
+  if (hasSecrets && isWorldReadable(file.path)) {
     warn(`${file.path} contains secrets, but every user can read it; run chmod 600 on it`);
   }
   return parseProfile(name, file, warn);

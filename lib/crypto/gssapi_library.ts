@@ -3,10 +3,13 @@
  * acceptor.
  */
 
-const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
-  linux: "libgssapi_krb5.so.2",
-  darwin: "/System/Library/Frameworks/GSS.framework/GSS",
-};
+/** Returns the system's library, or null if these bindings cannot use it. */
+export function gssapiLibraryPath({ os, arch }: { os: string; arch: string }): string | null {
+  if (os === "linux") return "libgssapi_krb5.so.2";
+  // Intel macOS packs the GSS structures to two bytes, so their pointers are at other offsets.
+  const isAppleSilicon = os === "darwin" && arch === "aarch64";
+  return isAppleSilicon ? "/System/Library/Frameworks/GSS.framework/GSS" : null;
+}
 
 const MINOR_STATUS = ["buffer"] as const;
 
@@ -117,9 +120,9 @@ let loaded: Library | null | undefined;
 /** Returns the library, or null if it is not installed. */
 function library(): Library | null {
   if (loaded !== undefined) return loaded;
-  const path = LIBRARIES[Deno.build.os];
+  const path = gssapiLibraryPath(Deno.build);
   try {
-    return loaded = path === undefined ? null : load(path);
+    return loaded = path === null ? null : load(path);
   } catch {
     return loaded = null;
   }

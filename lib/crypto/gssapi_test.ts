@@ -1,6 +1,7 @@
 import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { hasGssapi } from "./gssapi.ts";
+import { gssapiLibraryPath } from "./gssapi_library.ts";
 
 /** Runs in a separate process, because all tests share one environment. */
 async function defaultRealmWith(setting: string): Promise<string> {
@@ -21,4 +22,11 @@ Deno.test({
     assertEquals(await defaultRealmWith("default_realm = EXAMPLE.ORG"), "EXAMPLE.ORG");
     assertEquals(await defaultRealmWith(""), "null");
   },
+});
+
+Deno.test("gssapiLibraryPath() has no library for Intel macOS and Windows", () => {
+  const supported = ["linux", "darwin", "windows"].map((os) =>
+    ["x86_64", "aarch64"].filter((arch) => gssapiLibraryPath({ os, arch }) !== null)
+  );
+  assertEquals(supported, [["x86_64", "aarch64"], ["aarch64"], []]);
 });

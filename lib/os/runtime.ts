@@ -14,10 +14,16 @@ function isOlder(version: string, than: string): boolean {
 }
 
 /** Returns an error message if this Deno version is too old, or null. */
-export function runtimeProblem(version: string = Deno.version.deno): string | null {
+export function runtimeProblem(
+  version: string = Deno.version.deno,
+  target: string = Deno.build.target,
+): string | null {
   if (!isOlder(version, DENO_VERSION_MIN)) return null;
-  return `Deno ${version} is too old: Takhin requires ${DENO_VERSION_MIN} or later; use \`npx -y ` +
-    `deno@${DENO_VERSION_MIN}\` instead of \`deno\``;
+  // Deno's npm package does not run on musl.
+  const remedy = target.includes("musl")
+    ? "musl (Alpine) is not supported, so use an image with glibc, such as node:slim"
+    : `use \`npx -y deno@${DENO_VERSION_MIN}\` instead of \`deno\``;
+  return `Deno ${version} is too old: Takhin requires ${DENO_VERSION_MIN} or later; ${remedy}`;
 }
 
 /** How many causes of an error are inspected. */

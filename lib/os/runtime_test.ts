@@ -10,10 +10,15 @@ Deno.test("runtimeProblem() accepts the current, minimum and later versions", ()
 
 Deno.test("runtimeProblem() rejects an older version and suggests a command", () => {
   for (const version of ["1.46.3", "2.7.11", "2.8.12", "2.8.3+1a2b3c4"]) {
-    const problem = runtimeProblem(version)!;
+    const problem = runtimeProblem(version, "x86_64-unknown-linux-gnu")!;
     assertStringIncludes(problem, `Deno ${version} is too old`);
     assertStringIncludes(problem, "`npx -y deno@2.9.0`");
   }
+});
+
+Deno.test("runtimeProblem() suggests another image on musl, where npx cannot run Deno", () => {
+  const problem = runtimeProblem("2.7.4", "x86_64-alpine-linux-musl")!;
+  assertEquals([problem.includes("node:slim"), problem.includes("npx")], [true, false]);
 });
 
 Deno.test("addonProblem() reports the loader's error instead of the package's advice", () => {

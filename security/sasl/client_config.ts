@@ -11,7 +11,11 @@ function kerberosCredentials(
   { config, files }: RetrieverSources,
 ): SaslCredentials {
   const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
-  if (!hasGssapi()) reject("GSSAPI requires the system library libgssapi_krb5");
+  if (!hasGssapi()) {
+    reject(
+      "GSSAPI requires the system library libgssapi_krb5, and is unavailable on Windows and Intel macOS",
+    );
+  }
   const keytab = options.get("keyTab") ?? null;
   const user = options.get("principal") ?? "";
   if (keytab !== null && user === "") reject('keyTab requires the option principal="NAME"');

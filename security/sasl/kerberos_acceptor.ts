@@ -24,7 +24,10 @@ export function kerberosAcceptor(
   const problem = keytabProblem(keytab, principal === "*" ? null : principal, files);
   if (problem !== null) return reject(problem);
   if (!hasGssapi()) {
-    config.reject("sasl.enabled.mechanisms", "GSSAPI requires the system library libgssapi_krb5");
+    config.reject(
+      "sasl.enabled.mechanisms",
+      "GSSAPI requires the system library libgssapi_krb5, and is unavailable on Windows and Intel macOS",
+    );
   }
   if (!useKeytab(keytab)) {
     return reject("all listeners and KRB5_KTNAME must use the same keyTab");

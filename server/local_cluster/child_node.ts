@@ -12,6 +12,11 @@ export interface NodeExit {
 export interface ChildNode {
   readonly pid: number;
   readonly ended: Promise<NodeExit>;
+  /**
+   * Requests a graceful shutdown by closing the node's input, since on Windows every signal kills.
+   * Does nothing if the process has exited.
+   */
+  stop(): Promise<void>;
   /** Does nothing if the process has exited. */
   signal(signal: Deno.Signal): void;
 }
@@ -58,6 +63,7 @@ export function createLauncher(
     return {
       pid: child.pid,
       ended: end(),
+      stop: () => child.stdin.close(),
       signal(signal) {
         try {
           child.kill(signal);

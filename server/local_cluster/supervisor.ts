@@ -127,7 +127,7 @@ export class Supervisor {
     this.isStopping = true;
     for (const { pending } of this.members) pending?.cancel();
     for (const { child } of this.members.toReversed()) {
-      child?.signal("SIGTERM");
+      await child?.stop();
       await child?.ended;
     }
   }

@@ -35,7 +35,8 @@ function supervised() {
       const { promise: ended, resolve: end } = Promise.withResolvers<NodeExit>();
       const signals: string[] = [];
       started.push({ file, signals, end, ...listener });
-      return { pid: 1, ended, signal: (signal) => void signals.push(signal) };
+      const stop = () => Promise.resolve(void signals.push("input closed"));
+      return { pid: 1, ended, stop, signal: (signal) => void signals.push(signal) };
     },
   });
   return { clock, started, events, supervisor };
@@ -87,7 +88,7 @@ Deno.test("Supervisor: nodes stop one at a time, and none is restarted", async (
   let isDone = false;
   const stopped = supervisor.stop().then(() => isDone = true);
   for (const node of [started[2], started[1]]) {
-    assertEquals([isDone, node.signals], [false, ["SIGTERM"]]);
+    assertEquals([isDone, node.signals], [false, ["input closed"]]);
     node.end({ code: 0, signal: null, lastErrorLine: "" });
     await nextIteration();
   }
