@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { assertEquals, assertMatch, assertThrows } from "../lib/testing/assert.ts";
 import { bundledPackages, collectLicenses } from "./licenses.js";
 
@@ -39,5 +40,7 @@ Deno.test("collectLicenses() supplies a known package's text, unless its license
 
 Deno.test("bundledPackages() finds scoped and nested packages", () => {
   const inputs = { "main.ts": 0, "../node_modules/a/node_modules/@b/c/lib/d.js": 0 };
-  assertEquals(bundledPackages({ inputs }, "/x/y"), ["/x/node_modules/a/node_modules/@b/c"]);
+  assertEquals(bundledPackages({ inputs }, "/x/y"), [
+    resolve("/x/node_modules/a/node_modules/@b/c"),
+  ]);
 });

@@ -70,7 +70,7 @@ Deno.test("OAuth: a JWKS file is reloaded after a symlink swap, and fails closed
   const publish = async (name: string, content: string) => {
     await Deno.writeTextFile(`${directory}/${name}`, content);
     await Deno.utime(`${directory}/${name}`, 1, 1);
-    await Deno.symlink(name, `${link}.new`);
+    await Deno.symlink(name, `${link}.new`, { type: "file" });
     await Deno.rename(`${link}.new`, link);
   };
   const next = new SigningKey("other");

@@ -76,7 +76,8 @@ Deno.test("debug bundle: contains node, cluster and log directory diagnostics, b
   const { code, out, err } = await bundle();
   assertEquals([code, err], [0, ""]);
   assertMatch(out, /bundle.tar.gz \(\d+ parts\)/);
-  assertEquals((await Deno.stat(to)).mode! & 0o777, 0o600);
+  // Windows has no mode bits.
+  if (Deno.build.os !== "windows") assertEquals((await Deno.stat(to)).mode! & 0o777, 0o600);
   const files = await unpack(to);
   const has = (name: string, pattern: RegExp) => assertMatch(files.get(name) ?? "", pattern);
   has("health.json", /"state": "running"/);

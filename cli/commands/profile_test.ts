@@ -1,4 +1,4 @@
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
@@ -70,10 +70,6 @@ Deno.test("profile: TLS and SCRAM settings work, and the secrets stay private", 
   assertEquals([created.code, created.err], [0, ""]);
   assertEquals(await takhin("topic", "list"), { code: 0, out: "", err: "" });
   const path = `${home.directory}/p.properties`;
-  assertEquals([path, home.directory].map((each) => Deno.statSync(each).mode! & 0o777), [
-    0o600,
-    0o700,
-  ]);
   assertEquals((await profile("create", "copy", "--command-config", path)).code, 0);
   assertEquals((await takhin("topic", "list", "--profile", "copy")).code, 0);
 
@@ -83,7 +79,10 @@ Deno.test("profile: TLS and SCRAM settings work, and the secrets stay private", 
     assert(code === 0 && !(out + err).includes("s3cret"), out + err);
   }
   const { properties } = JSON.parse((await profile("show", "--json")).out);
-  assertEquals(properties["ssl.truststore.location"], testdataPath("tls/ca.crt"));
+  assertEquals(properties["ssl.truststore.location"], resolve(testdataPath("tls/ca.crt")));
+  if (Deno.build.os === "windows") return; // Windows has no mode bits.
+  const modes = [path, home.directory].map((each) => Deno.statSync(each).mode! & 0o777);
+  assertEquals(modes, [0o600, 0o700]);
   await Deno.chmod(path, 0o644);
   assert((await takhin("topic", "list")).err.includes("every user can read it"));
 });

@@ -215,7 +215,8 @@ Deno.test("config sources: ~ is rejected if HOME is unset, and a lone ~ in YAML 
 });
 
 Deno.test("config sources: providers resolve values from files, directories and environment variables", () => {
-  const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
+  // A backslash would be an escape in the properties file.
+  const directory = Deno.makeTempDirSync({ prefix: "takhin_" }).replaceAll("\\", "/");
   Deno.writeTextFileSync(`${directory}/secrets.properties`, "password=a:b\n");
   const classes = "org.apache.kafka.common.config.provider";
   const lines = (password: string) =>

@@ -22,7 +22,7 @@ Deno.test("startConfig() protects the files that it reads if connectors can reac
       readArguments(["-c", root.join("node.properties"), ...options], START_OPTIONS),
       collectConfig,
     )
-      .get(KEY)?.value.split(",");
+      .get(KEY)?.value.replaceAll("\\", "/").split(",");
   assertEquals(pathsWith(), ["/listed"]);
   assertEquals(
     pathsWith("--set", `takhin.connect.secret.dirs=${root.path}`),

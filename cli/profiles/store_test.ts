@@ -1,3 +1,4 @@
+import { normalize } from "node:path";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { overrideEnvironment } from "../testing/run.ts";
 import { configDirectory, currentProfileName, profileNames } from "./store.ts";
@@ -11,13 +12,13 @@ Deno.test("configDirectory() follows XDG_CONFIG_HOME, then the platform's conven
   ];
   for (const [os, XDG_CONFIG_HOME, expected] of cases) {
     using _ = overrideEnvironment({ XDG_CONFIG_HOME, HOME: "/home/u", APPDATA: "/appdata" });
-    assertEquals(configDirectory(os), expected);
+    assertEquals(configDirectory(os), normalize(expected));
   }
 });
 
 Deno.test("profile store: a user without a home directory has no profiles", () => {
   for (const HOME of ["", "/dev/null"]) {
-    using _ = overrideEnvironment({ XDG_CONFIG_HOME: "", HOME });
+    using _ = overrideEnvironment({ XDG_CONFIG_HOME: "", HOME, APPDATA: HOME });
     assertEquals([profileNames(), currentProfileName()], [[], undefined]);
   }
 });

@@ -1,10 +1,12 @@
 /** Reads fixtures from `tests/testdata`, unpacking gzip and tar. */
+import { sep } from "node:path";
 import { fileURLToPath as fromFileUrl } from "node:url";
 
 const ROOT = new URL("../../tests/testdata/", import.meta.url);
 
-/** Returns the absolute path of a fixture. */
-export const testdataPath = (path: string): string => fromFileUrl(new URL(path, ROOT));
+/** Returns a fixture's absolute path, with slashes, since backslashes are escapes in properties files. */
+export const testdataPath = (path: string): string =>
+  fromFileUrl(new URL(path, ROOT)).replaceAll(sep, "/");
 
 /** Reads a fixture as text, decompressing a `.gz` file. */
 export async function readTestText(path: string): Promise<string> {

@@ -67,7 +67,9 @@ Deno.test("protected paths: a node of a local cluster also protects the files of
   assertEquals(await accessible(root, configs, [...files, "input"]), ["input"]);
 });
 
-Deno.test("protected paths: the environment of a process is inaccessible", async () => {
+Deno.test("protected paths: the environment of a process is inaccessible", {
+  ignore: Deno.build.os === "windows", // Windows has no /proc.
+}, async () => {
   const config = new BrokerConfig(new Map([["takhin.connect.secret.dirs", "/"]]));
   assertEquals(await accessTo("/proc/1/environ", await secretFileAccess(config)), "protected");
 });

@@ -1,3 +1,5 @@
+import { sep } from "node:path";
+
 /**
  * A directory that is deleted on disposal: `await using directory = await
  * TemporaryDirectory.create()`.
@@ -6,7 +8,9 @@ export class TemporaryDirectory implements AsyncDisposable {
   private constructor(readonly path: string) {}
 
   static async create(parent?: string): Promise<TemporaryDirectory> {
-    return new TemporaryDirectory(await Deno.makeTempDir({ dir: parent, prefix: "takhin_" }));
+    const path = await Deno.makeTempDir({ dir: parent, prefix: "takhin_" });
+    // Windows accepts slashes, and its backslashes would be escapes in properties and JAAS files.
+    return new TemporaryDirectory(path.replaceAll(sep, "/"));
   }
 
   /** Returns a path inside the directory. */

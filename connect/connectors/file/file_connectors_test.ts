@@ -6,6 +6,7 @@ import {
   assertThrows,
 } from "../../../lib/testing/assert.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
+import { mustRun } from "../../../tests/support/processes/run.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import { checkConfig, type RawConfig } from "../../config/config_def.ts";
 import { ConfigError, DataError, FatalError } from "../../data/errors.ts";
@@ -168,12 +169,14 @@ Deno.test("file connectors: reject every path that leaves the directories or is 
   await Deno.mkdir(outside);
   append(`${outside}/secret`, "secret\n")();
   await Deno.symlink(`${outside}/secret`, `${allowed}/link`);
-  await Deno.symlink(`${outside}/new`, `${allowed}/dangling`);
+  await Deno.symlink(`${outside}/new`, `${allowed}/dangling`, { type: "file" });
   await Deno.symlink(outside, `${allowed}/exit`);
-  await Deno.symlink("loop", `${allowed}/loop`);
-  assertEquals((await new Deno.Command("mkfifo", { args: [`${allowed}/pipe`] }).output()).code, 0);
+  await Deno.symlink("loop", `${allowed}/loop`, { type: "file" });
+  // Windows has no FIFOs in its file systems.
+  const pipes = Deno.build.os === "windows" ? [] : ["pipe"];
+  for (const pipe of pipes) await mustRun(["mkfifo", `${allowed}/${pipe}`]);
   const files = ["../data2/secret", `${outside}/secret`, `${outside}/new`, "link", "dangling"];
-  for (const file of [...files, "exit/secret", "exit/new", "loop", "pipe", "directory", "."]) {
+  for (const file of [...files, "exit/secret", "exit/new", "loop", ...pipes, "directory", "."]) {
     const [problem] = await fileSink.validate!({ file }, sinkContext(allowed));
     assertEquals([problem.key, problem.severity], ["file", "error"]);
     await assertRejects(() => fileSink.open({ file }, sinkContext(allowed)), ConfigError);

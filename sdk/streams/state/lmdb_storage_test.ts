@@ -134,7 +134,9 @@ async function killWhileCommitting(path: string): Promise<number> {
     }
     output += text(chunk);
   }
-  assertEquals((await child.status).signal, "SIGKILL");
+  const { success, signal } = await child.status;
+  // Windows reports only an exit code.
+  assertEquals([success, signal], [false, Deno.build.os === "windows" ? null : "SIGKILL"]);
   return Number(output.trim().split("\n").at(-1));
 }
 

@@ -25,6 +25,9 @@ export interface NodeOptions extends ProgramOptions {
   readonly arguments?: readonly string[];
 }
 
+/** On Windows every signal kills, so a graceful shutdown is requested by closing the input. */
+const STOPS_BY_INPUT = Deno.build.os === "windows";
+
 /** Returns the PIDs of a process's children. Returns none on systems other than Linux. */
 async function childrenOf(pid: number): Promise<number[]> {
   if (Deno.build.os !== "linux") return [];
@@ -42,7 +45,11 @@ export class NodeProcess implements AsyncDisposable {
     const onLines = (lines: readonly string[]) => {
       for (const line of lines) this.log.push(JSON.parse(line));
     };
-    this.program = new RunningProgram("the node", command, { ...options, onLines });
+    this.program = new RunningProgram("the node", command, {
+      ...STOPS_BY_INPUT && { stdin: "piped" },
+      ...options,
+      onLines,
+    });
   }
 
   /**
@@ -73,7 +80,9 @@ export class NodeProcess implements AsyncDisposable {
       "takhin.connect.address": "",
       ...settings,
     };
-    return new NodeProcess(...takhinInvocation([...startArguments(configs), ...more], options));
+    const args = [...startArguments(configs), ...more];
+    if (STOPS_BY_INPUT) args.push("--until-input-ends");
+    return new NodeProcess(...takhinInvocation(args, options));
   }
 
   /**
@@ -147,8 +156,9 @@ export class NodeProcess implements AsyncDisposable {
     return this.program.exited.then(({ code }) => code);
   }
 
-  /** Sends the signal, and resolves with the exit code. */
+  /** Sends the signal (on Windows, closes the input), and resolves with the exit code. */
   async stop(signal: "SIGTERM" | "SIGINT" = "SIGTERM"): Promise<number> {
+    if (STOPS_BY_INPUT) return (await this.program.closeInput()).code;
     return (await this.program.terminate(signal)).code;
   }
 
