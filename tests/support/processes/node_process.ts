@@ -46,8 +46,8 @@ export class NodeProcess implements AsyncDisposable {
       for (const line of lines) this.log.push(JSON.parse(line));
     };
     this.program = new RunningProgram("the node", command, {
-      ...STOPS_BY_INPUT && { stdin: "piped" },
       ...options,
+      ...STOPS_BY_INPUT && { stdin: "piped" },
       onLines,
     });
   }
