@@ -635,7 +635,7 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
   },
   {
     name: "version",
-    summary: "Print the Takhin and Deno versions",
+    summary: "Print the Takhin and Deno versions, and the commit",
     isDestructive: false,
     load: async () => (await import("./commands/version.ts")).version,
   },

@@ -123,10 +123,10 @@ Deno.test("command line: an unreachable cluster prints one line and exits with 1
   assert(err.includes(`cannot connect to 127.0.0.1:${port}`), err);
 });
 
-Deno.test("command line: version prints the Takhin version, Deno version and target", async () => {
+Deno.test("command line: version prints the versions, the target and the commit on one line", async () => {
   const { code, out } = await run("version");
   assertEquals(code, 0);
-  assertMatch(out, /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\)\n$/);
+  assertMatch(out, /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\) commit [\w-]+\n$/);
 });
 
 Deno.test("command line: exits quietly if standard output is closed", async () => {

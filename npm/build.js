@@ -2,11 +2,12 @@
  * Bundles the program into `dist/`, because Deno does not run TypeScript inside `node_modules`.
  * Dependency versions come from `deno.json`. Native bindings remain separate packages.
  *
- * Usage: node npm/build.js [--modules DIR] [--output DIR] [--program-only]
+ * Usage: node npm/build.js [--modules DIR] [--output DIR] [--program-only] [--commit HASH]
  *
  *   --modules DIR   Additional `node_modules` directory to resolve packages from
  *   --output DIR    Directory to replace with the result (default: dist)
  *   --program-only  Omit the entry points for embedding, and the client libraries
+ *   --commit HASH   Commit to record (default: that of the source)
  */
 import { existsSync, readdirSync } from "node:fs";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
@@ -15,14 +16,17 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { buildLibraries } from "./build_libraries.js";
+import { buildCommit } from "./commit.js";
 import {
   ASSETS,
+  COMMIT_MODULE,
   LIBRARY,
   NATIVE_PACKAGES,
   OPTIONAL_PEERS,
   PACKAGE_FILES,
   PROGRAM,
   relocateReferences,
+  requireResolvable,
   WORKERS,
 } from "./contents.js";
 import { bundledPackages, collectLicenses, LICENSE_SEPARATOR, LICENSES_FILE } from "./licenses.js";
@@ -35,8 +39,10 @@ const { values: options } = parseArgs({
     "modules": { type: "string" },
     "output": { type: "string" },
     "program-only": { type: "boolean" },
+    "commit": { type: "string" },
   },
 });
+const commit = options.commit ?? buildCommit(root);
 const output = resolve(options.output ?? `${root}dist`);
 const entries = { ...PROGRAM, ...WORKERS, ...options["program-only"] ? {} : LIBRARY };
 
@@ -48,13 +54,19 @@ const alias = Object.fromEntries(
   ]),
 );
 
-/** Fails the build if a module refers to a worker or an asset that `contents.js` does not list. */
+/**
+ * Records the commit, and fails the build if a module refers to a worker or an asset that `contents.js` does
+ * not list.
+ */
 const references = {
   name: "references",
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, async ({ path }) => {
       const name = relative(root, path).replaceAll(sep, "/");
       if (name.split("/").includes("node_modules")) return undefined;
+      if (name === COMMIT_MODULE) {
+        return { contents: `export const COMMIT = ${JSON.stringify(commit)};` };
+      }
       return { contents: relocateReferences(name, await readFile(path, "utf8")), loader: "ts" };
     });
   },
@@ -87,6 +99,7 @@ const packages = [];
 async function bundle(settings) {
   const { metafile } = await build({ ...common, ...settings, metafile: true });
   packages.push(...bundledPackages(metafile, root));
+  return metafile;
 }
 
 function findPackageFile(specifier) {
@@ -103,11 +116,12 @@ if (options.output !== undefined && existsSync(output)) {
   }
 }
 await rm(output, { recursive: true, force: true });
-await bundle({
+const program = await bundle({
   entryPoints: Object.entries(entries).map(([out, file]) => ({ in: file, out })),
   outdir: output,
   target: "esnext",
 });
+requireResolvable(program.outputs);
 if (!options["program-only"]) {
   const zstd = findPackageFile("@bokuweb/zstd-wasm");
   await buildLibraries(bundle, output, join(zstd, "dist/common/zstd.wasm"));

@@ -6,6 +6,7 @@
  *
  * @typedef {Readonly<Record<string, string>>} Table
  */
+import { isBuiltin } from "node:module";
 import { posix } from "node:path";
 
 /** @type {Table} */
@@ -88,6 +89,36 @@ export const NATIVE_PACKAGES = [
  * @type {readonly string[]}
  */
 export const OPTIONAL_PEERS = ["lmdb"];
+
+/**
+ * Optional packages that bundled code can `require`, and that Takhin does not use. The executables contain a
+ * placeholder for each (`tools/staging.ts`).
+ * @type {readonly string[]}
+ */
+export const ABSENT_PACKAGES = ["pg-native"];
+
+/**
+ * Throws if the bundled program imports a package that the executables lack. The bundler accepts such an import
+ * without a warning if it is inside a `try` block.
+ *
+ * @param {Readonly<Record<string, { imports: readonly { path: string, external?: boolean }[] }>>} outputs
+ *   From esbuild's metafile.
+ */
+export function requireResolvable(outputs) {
+  const staged = [...NATIVE_PACKAGES, ...ABSENT_PACKAGES];
+  for (const [file, { imports }] of Object.entries(outputs)) {
+    for (const { path, external } of imports) {
+      if (!external || isBuiltin(path) || staged.includes(path)) continue;
+      throw new Error(
+        `${file} imports ${path}, which is not in the distributions. ` +
+          "Add it to devDependencies in package.json, or to ABSENT_PACKAGES in npm/contents.js.",
+      );
+    }
+  }
+}
+
+/** The module that looks up the commit when Takhin runs from source. The build replaces it. */
+export const COMMIT_MODULE = "lib/commit.ts";
 
 const FILE_REFERENCE = /new URL\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
 

@@ -5,12 +5,14 @@ import packageJson from "../package.json" with { type: "json" };
 import {
   ASSETS,
   CLIENT_LIBRARIES,
+  COMMIT_MODULE,
   LIBRARY,
   NATIVE_PACKAGES,
   OPTIONAL_PEERS,
   PACKAGE_FILES,
   PROGRAM,
   relocateReferences,
+  requireResolvable,
   WORKERS,
 } from "./contents.js";
 
@@ -27,6 +29,7 @@ function shippedSources(): { modules: Map<string, string>; packages: Set<string>
   const modules = new Map<string, string>();
   const packages = new Set<string>();
   for (const path of paths) {
+    if (path === COMMIT_MODULE) continue;
     const source = read(path);
     modules.set(path, source);
     for (const [, specifier] of source.matchAll(IMPORT)) {
@@ -148,6 +151,16 @@ Deno.test("relocateReferences() rejects references that the build cannot follow"
   ];
   for (const source of sources) {
     assertThrows(() => relocateReferences("proxy/new.ts", source), Error, "cannot follow");
+  }
+});
+
+Deno.test("requireResolvable() rejects an import of a package that the executables lack", () => {
+  const importing = (...paths: string[]) => ({
+    "a.js": { imports: [{ path: "b.js" }, ...paths.map((path) => ({ path, external: true }))] },
+  });
+  requireResolvable(importing("node:fs", "util/types", "snappy", "pg-native"));
+  for (const name of ["bufferutil", "lmdb", "./data.json"]) {
+    assertThrows(() => requireResolvable(importing(name)), Error, `a.js imports ${name}, which`);
   }
 });
 

@@ -1,5 +1,6 @@
 /** Assembles the `Services` that request handlers use. */
 import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
+import { BUILD_REPORT } from "./monitoring/build_report.ts";
 import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -151,6 +152,8 @@ function nodeReports(
         ? mirror().report()
         : kind === "storage"
         ? storageReport(services())
+        : kind === "build"
+        ? BUILD_REPORT
         : await serviceHost().reportCollector?.localReport(kind) ?? null,
   };
 }

@@ -8,11 +8,13 @@ import { createGzip } from "node:zlib";
 import { Readable } from "node:stream";
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import project from "../deno.json" with { type: "json" };
+import { isCommit } from "../npm/commit.js";
 import { stage, start } from "./staging.ts";
 import { findTarget } from "./targets.ts";
 
 const OPTIONS = {
   output: { value: "FILE", letter: "o", summary: "File to write" },
+  commit: { value: "HASH", summary: "Commit to record (default: that of the source)" },
 } as const;
 
 /**
@@ -50,10 +52,10 @@ async function header(directory: string, archived: Uint8Array<ArrayBuffer>): Pro
   return new TextEncoder().encode(text.replaceAll(placeholder, offset));
 }
 
-async function bundle(output: string): Promise<void> {
+async function bundle(output: string, commit?: string): Promise<void> {
   const temporary = await Deno.makeTempDir({ prefix: "takhin_bundle_" });
   try {
-    const directory = await stage(temporary, findTarget(Deno.build.target));
+    const directory = await stage(temporary, findTarget(Deno.build.target), commit);
     await Deno.copyFile(Deno.execPath(), `${directory}deno`);
     await Deno.chmod(`${directory}deno`, 0o755);
     const archived = await archive(directory);
@@ -78,9 +80,15 @@ async function bundle(output: string): Promise<void> {
 
 if (import.meta.main) {
   try {
-    const output = readArguments(Deno.args, OPTIONS).text("output");
+    const args = readArguments(Deno.args, OPTIONS);
+    const [output, commit] = [args.text("output"), args.text("commit")];
     if (output === undefined) throw new ArgumentError("missing required option --output FILE");
-    await bundle(output);
+    if (commit !== undefined && !isCommit(commit)) {
+      throw new ArgumentError(
+        `--commit: "${commit}" is not a full commit hash; use the output of \`git rev-parse HEAD\``,
+      );
+    }
+    await bundle(output, commit);
   } catch (error) {
     console.error(`bundle: ${(error as Error).message}`);
     Deno.exit(error instanceof ArgumentError ? 2 : 1);

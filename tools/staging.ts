@@ -1,10 +1,11 @@
 /** Stages the files for both single-file distributions: the bundle and the compiled executable. */
-import { NATIVE_PACKAGES } from "../npm/contents.js";
+import { fileURLToPath } from "node:url";
+import { ABSENT_PACKAGES, NATIVE_PACKAGES } from "../npm/contents.js";
 import { collectLicenses, denoLicense, LICENSE_SEPARATOR, LICENSES_FILE } from "../npm/licenses.js";
 import packageJson from "../package.json" with { type: "json" };
 import { requireBinaryFor, type Target } from "./targets.ts";
 
-export const ROOT = decodeURIComponent(new URL("../", import.meta.url).pathname);
+export const ROOT = fileURLToPath(new URL("../", import.meta.url));
 
 /** Spawns a command that inherits stderr. */
 export function start(
@@ -118,9 +119,10 @@ async function stageNative(work: string, destination: string, target: Target): P
 }
 
 /** Bundles the program, its workers and its assets into `destination`. */
-async function stageProgram(work: string, destination: string): Promise<void> {
+async function stageProgram(work: string, destination: string, commit?: string): Promise<void> {
   const modules = await install(work, packageJson.devDependencies);
   const options = [`--modules=${modules}`, `--output=${destination}`, "--program-only"];
+  if (commit !== undefined) options.push(`--commit=${commit}`);
   await run(Deno.execPath(), ["run", "--allow-all", "npm/build.js", ...options]);
 }
 
@@ -133,12 +135,13 @@ async function appendLicenses(directory: string): Promise<void> {
 
 /**
  * Collects everything that `npm/contents.js` lists for a target in a directory below `temporary`, in the
- * layout that it has at run time. Returns that directory.
+ * layout that it has at run time. Returns that directory. `commit` overrides the commit of the source.
  */
-export async function stage(temporary: string, target: Target): Promise<string> {
+export async function stage(temporary: string, target: Target, commit?: string): Promise<string> {
   const directory = `${temporary}/files/`;
   await stageNative(`${temporary}/native/`, `${directory}node_modules/`, target);
-  await stageProgram(`${temporary}/build/`, `${directory}dist`);
+  for (const name of ABSENT_PACKAGES) await writePlaceholder(`${directory}node_modules/`, name);
+  await stageProgram(`${temporary}/build/`, `${directory}dist`, commit);
   await Deno.copyFile(`${ROOT}LICENSE`, `${directory}LICENSE`);
   await appendLicenses(directory);
   // Without this file, module resolution would use a package.json from a parent directory. For a compiled

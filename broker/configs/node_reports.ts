@@ -17,6 +17,7 @@ const REPORT_KINDS = [
   "connect",
   "storage",
   "mirror",
+  "build",
 ] as const;
 
 export type ReportKind = typeof REPORT_KINDS[number];

@@ -1,4 +1,5 @@
-/** `version`: prints the Takhin and Deno versions. */
+/** `version`: prints the Takhin and Deno versions, and the commit. */
+import { COMMIT } from "../../lib/commit.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { Command } from "../command.ts";
@@ -19,7 +20,7 @@ function readLicenses(): string {
 
 export const version: Command = {
   name: "version",
-  summary: "Print the Takhin and Deno versions",
+  summary: "Print the Takhin and Deno versions, and the commit",
   usage: "version [--licenses] [--json]",
   options: {
     licenses: { summary: "Print the licenses of the included third-party software" },
@@ -35,8 +36,9 @@ export const version: Command = {
     const [{ deno }, { target }] = [Deno.version, Deno.build];
     printResult(
       args,
-      { version: VERSION, deno, target },
-      `takhin ${VERSION} (deno ${deno}, ${target})`,
+      { version: VERSION, deno, target, commit: COMMIT },
+      // Scripts read this as one line and split it into words, so additions go at the end.
+      `takhin ${VERSION} (deno ${deno}, ${target}) commit ${COMMIT ?? "unknown"}`,
     );
     return ExitCode.OK;
   },

@@ -3,6 +3,7 @@ import { cpus, loadavg, release, totalmem, uptime } from "node:os";
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
 import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
+import { COMMIT } from "../../lib/commit.ts";
 import { VERSION } from "../../lib/version.ts";
 import { originText, type RawConfig } from "../config/sources.ts";
 import type { Part } from "./bundle.ts";
@@ -43,6 +44,7 @@ export function machineParts(rawConfig: RawConfig): Part[] {
         const [processor] = cpus();
         const info = {
           takhin: VERSION,
+          commit: COMMIT,
           deno: Deno.version.deno,
           target: Deno.build.target,
           release: release(),

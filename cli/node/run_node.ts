@@ -27,6 +27,7 @@ import { isContainer } from "../container/image.ts";
 import { type NodeLog, nodeLog } from "./node_log.ts";
 import { printNodeError } from "./node_output.ts";
 import { onReloadRequested } from "./signals.ts";
+import { COMMIT } from "../../lib/commit.ts";
 import { VERSION } from "../../lib/version.ts";
 
 /** The default address for metrics and health checks. */
@@ -42,6 +43,7 @@ function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void
     data: config.logDirs,
     listeners: broker.boundAddresses,
     ...broker.httpUrl === null ? {} : { http: broker.httpUrl },
+    commit: COMMIT ?? "unknown",
   });
 }
 

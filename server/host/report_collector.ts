@@ -6,6 +6,7 @@ import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
+import { BUILD_REPORT } from "../monitoring/build_report.ts";
 import { connectionReports, mergeClients } from "../monitoring/client_report.ts";
 import type {
   ClientReport,
@@ -57,6 +58,7 @@ export class ReportCollector implements ClusterReports {
       tiering: async () => await scheduler.run(tieringReport(view.tiering())),
       storage: () => Promise.resolve(storageReport(view.services)),
       connect: () => Promise.resolve(view.connect.localTasks()),
+      build: () => Promise.resolve(BUILD_REPORT),
     };
     return await builders[kind]();
   }
@@ -161,6 +163,11 @@ export class ReportCollector implements ClusterReports {
   async storage(caller: Caller): Promise<[number, Reports["storage"]][]> {
     this.requireDescribeCluster(caller);
     return [...(await this.gather("storage")).reports];
+  }
+
+  async builds(caller: Caller): Promise<[number, Reports["build"]][]> {
+    this.requireDescribeCluster(caller);
+    return [...(await this.gather("build")).reports];
   }
 
   /** Returns the total traffic of all brokers. */

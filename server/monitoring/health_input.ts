@@ -1,5 +1,6 @@
 /** Collects the data for a node's health report. */
 import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
+import { COMMIT } from "../../lib/commit.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
@@ -83,6 +84,7 @@ export function* healthInput(view: NodeView) {
     since: new Date(state.sinceMs).toISOString(),
     notReadyBecause: notReadyReason(view),
     version: VERSION,
+    commit: COMMIT,
     nodeId,
     clusterId,
     controller: activeController(view),

@@ -59,6 +59,7 @@ const healthy: NodeHealthInput = {
   since: "",
   notReadyBecause: null,
   version: "",
+  commit: null,
   nodeId: 1,
   clusterId: "",
   controller: { id: 1, epoch: 1 },

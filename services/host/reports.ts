@@ -95,6 +95,12 @@ export interface StorageReport extends RepairReport {
 }
 
 /** The reports that each node keeps about itself, by kind. */
+export interface BuildReport {
+  readonly version: string;
+  /** Null if it is unknown. */
+  readonly commit: string | null;
+}
+
 export interface Reports {
   readonly clients: readonly ClientReport[];
   /** The last hour, oldest first. */
@@ -103,6 +109,7 @@ export interface Reports {
   readonly storage: StorageReport;
   readonly tiering: TieringReport;
   readonly connect: readonly TaskReport[];
+  readonly build: BuildReport;
 }
 
 export type ReportKind = keyof Reports;
@@ -154,6 +161,8 @@ export interface ClusterReports {
   topicHistory(caller: Caller, topic: Pick<TopicImage, "id" | "name">): Promise<TopicHistory>;
   /** The storage reports of the brokers that responded. */
   storage(caller: Caller): Promise<[nodeId: number, report: StorageReport][]>;
+  /** The builds of the brokers that responded. Releases up to a9bd99b have no such report. */
+  builds(caller: Caller): Promise<[nodeId: number, report: BuildReport][]>;
   /** Health problems of all brokers. `nodeId` is null for a problem of the whole cluster. */
   problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]>;
 }

@@ -101,6 +101,10 @@ const HEALTHY: Scenarios<ClusterFixture> = {
     await expectText(page, "3 of 3 online");
     await expectText(page, "Active voters: 3 of 3; the quorum needs 2.");
     await expectText(tableRow(page, "Log directories", "Broker 3"), /\d%/);
+    const { builds } = (await api<Brokers>(fixture, "brokers")).result;
+    assertEquals(builds.map(({ nodeId }) => nodeId), [1, 2, 3]);
+    const commit = builds[2].commit?.slice(0, 7) ?? "unknown";
+    await expectText(tableRow(page, "Brokers", "Broker 3"), commit);
     await expectAccessible(page);
     await tableRow(page, "Brokers", "Broker 3").getByRole("link").click();
     await expectText(row(page, "orders-2"), "Healthy");

@@ -1,4 +1,5 @@
 /** Metrics of the node itself: its state, event loop, memory, disks and process. */
+import { COMMIT } from "../../../lib/commit.ts";
 import { isDiskFailure } from "../../../lib/fs/files.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { processUsage } from "../../../lib/os/process_usage.ts";
@@ -25,6 +26,8 @@ export const NODE_METRICS = {
     "Broker state: 1 starting, 2 recovering, 3 running, 6 shutting down.",
   ),
   build: gauge("takhin_build_info", "Takhin version.", ["version"]),
+  // A new label on takhin_build_info would change the series that existing queries match.
+  commit: gauge("takhin_commit_info", "Git commit of the build, or `unknown`.", ["commit"]),
   handlerIdle: gauge(
     "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
     IDLE_HELP,
@@ -243,6 +246,7 @@ export function* nodeFamilies(view: NodeView): Steps<Family[]> {
   return [
     single(NODE_METRICS.state, view.state.number),
     rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
+    rows(NODE_METRICS.commit, [COMMIT ?? "unknown"], (commit) => labels({ commit }), () => 1),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
     ...memoryFamilies(view),

@@ -46,6 +46,7 @@ function remoteReports(channel: Channel<NodeCalls>, handles: CredentialHandles):
     trafficHistory: (caller) => get(caller, "trafficHistory"),
     topicHistory: (caller, { id, name }) => get(caller, "topicHistory", { id, name }),
     storage: (caller) => get(caller, "storage"),
+    builds: (caller) => get(caller, "builds"),
     problems: (caller) => get(caller, "problems"),
   };
 }

@@ -55,6 +55,15 @@ export const BrokerStorage = z.object({
 }).meta({ id: "BrokerStorage" });
 export type BrokerStorage = z.infer<typeof BrokerStorage>;
 
+export const BrokerBuild = z.object({
+  nodeId: z.number().int(),
+  version: z.string(),
+  commit: z.string().nullable().meta({
+    description: "The full hash, with `-dirty` if the source was modified. Null if it is unknown",
+  }),
+}).meta({ id: "BrokerBuild" });
+export type BrokerBuild = z.infer<typeof BrokerBuild>;
+
 export const Brokers = z.object({
   nodes: z.array(Node),
   hasController: z.boolean().meta({
@@ -63,6 +72,9 @@ export const Brokers = z.object({
   quorum: Quorum.nullable().meta({ description: "Null if no active controller responded" }),
   issues: z.array(Issue).meta({ description: "As in `GET /cluster`" }),
   storage: z.array(BrokerStorage).meta({ description: "Omits brokers that did not report it" }),
+  builds: z.array(BrokerBuild).meta({
+    description: "Omits brokers that did not respond, or whose release does not report its build",
+  }),
 }).meta({ id: "Brokers" });
 export type Brokers = z.infer<typeof Brokers>;
 

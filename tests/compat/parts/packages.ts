@@ -84,7 +84,12 @@ export async function packages(report: Report): Promise<void> {
       const source = report.isSmall ? await packedPackage() : `git+${pathToFileURL(PROJECT)}`;
       await install(`kafkajs@2 '${source}'`);
     },
-    "npx runs the package": async () => (await runIn(project, "npx takhin version")).trim(),
+    "npx runs the package": async () => {
+      const output = (await runIn(project, "npx takhin version")).trim();
+      const head = (await runIn(PROJECT, "git rev-parse HEAD")).trim();
+      requireTrue(output.endsWith(` commit ${head}`), `expected the commit ${head}: ${output}`);
+      return output;
+    },
     "the documented Node.js tests start a broker and a cluster": async () => {
       const tests = await testsOf("docs/start/testing.md");
       requireTrue(tests.length > 0, "the page has no example that starts with `// NAME.test.js`");

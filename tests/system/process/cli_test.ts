@@ -188,7 +188,10 @@ Deno.test("cli: config lists keys and validates a configuration", async () => {
 Deno.test("cli: the version and a connection error are each one line", async () => {
   const version = await runProgram(["version"]);
   assertEquals(version.code, 0);
-  assertMatch(version.stdout, /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\)\n$/);
+  assertMatch(
+    version.stdout,
+    /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\) commit [\w-]+\n$/,
+  );
 
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;

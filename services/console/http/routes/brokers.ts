@@ -16,11 +16,14 @@ const brokers = operation({
   role: "view",
   response: Brokers,
   async run(_, context) {
-    const [{ nodes, hasController, quorum, issues }, storage] = await Promise.all([
+    const [{ nodes, hasController, quorum, issues }, storage, reports] = await Promise.all([
       surveyBrokers(context),
       readStorage(context),
+      context.serviceHost.reports.builds(context.caller),
     ]);
-    return { nodes, hasController, quorum, issues, storage };
+    const builds = reports.sort(([a], [b]) => a - b)
+      .map(([nodeId, { version, commit }]) => ({ nodeId, version, commit }));
+    return { nodes, hasController, quorum, issues, storage, builds };
   },
 });
 

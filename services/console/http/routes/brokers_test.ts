@@ -1,9 +1,11 @@
+import { COMMIT } from "../../../../lib/commit.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { VERSION } from "../../../../lib/version.ts";
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import type { Brokers, ClusterPartitions } from "../../api/brokers.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-Deno.test("brokers: the quorum and the partitions are listed, within the caller's ACLs", async () => {
+Deno.test("brokers: the builds, the quorum and the partitions are listed, within the caller's ACLs", async () => {
   await using api = await ConsoleNode.start({
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",
@@ -12,9 +14,10 @@ Deno.test("brokers: the quorum and the partitions are listed, within the caller'
   const client = await api.node.connect();
   await createTopic(client, "orders", { partitions: 11 });
   await createTopic(client, "secret");
-  const { nodes: [node], quorum, hasController }: Brokers =
+  const { nodes: [node], quorum, hasController, builds }: Brokers =
     (await api.request("GET", "/brokers")).body;
   assertEquals([node.replicas, node.preferredLeaders, hasController], [12, 12, true]);
+  assertEquals(builds, [{ nodeId: node.id, version: VERSION, commit: COMMIT }]);
   assertEquals(quorum!.members.map(({ id, role, lag }) => [id, role, lag]), [
     [node.id, "leader", 0],
   ]);

@@ -92,7 +92,7 @@ function trackStartTimes(serviceHost: ServiceHost): (key: string) => number {
 }
 
 export interface BrokerSurvey
-  extends Omit<Brokers, "storage">, Pick<Observations, "sizes" | "totals"> {
+  extends Omit<Brokers, "storage" | "builds">, Pick<Observations, "sizes" | "totals"> {
   readonly problems: Cluster["problems"];
 }
 

@@ -61,7 +61,7 @@ function Summary({ state: { nodes, quorum } }: { readonly state: BrokersResponse
 function BrokersTab({ state }: { readonly state: BrokersResponse }) {
   const text = useText();
   const isAdmin = useHasRole("admin");
-  const { nodes, issues, quorum, hasController, storage } = state;
+  const { nodes, issues, quorum, hasController, storage, builds } = state;
   const brokers = nodes.filter(({ isBroker }) => isBroker);
   return (
     <div className="page-body stack brokers">
@@ -69,7 +69,7 @@ function BrokersTab({ state }: { readonly state: BrokersResponse }) {
       {hasController
         ? <ReassignmentProgress />
         : <p className="muted">{text.stale} {isAdmin && text.noActions}</p>}
-      <BrokerTable brokers={brokers} hasController={hasController} />
+      <BrokerTable brokers={brokers} builds={builds} hasController={hasController} />
       <LogDirectories brokers={brokers} storage={storage} />
       <Integrity brokers={brokers} storage={storage} />
       <QuorumTable quorum={quorum} />

@@ -1,4 +1,4 @@
-import type { PartitionState } from "../../../api/brokers.ts";
+import type { BrokerBuild, PartitionState } from "../../../api/brokers.ts";
 import type { Node } from "../../../api/cluster.ts";
 import { useHasRole } from "../../data/me.ts";
 import { bytes, count } from "../../format.ts";
@@ -12,6 +12,9 @@ import { Table, type TableColumn } from "./table.tsx";
 /** The length of the longest IPv4 address. */
 const UNBROKEN_HOST_LENGTH_MAX = 15;
 
+/** The number of digits that are shown of a commit's hash. */
+const SHORT_HASH_LENGTH = 7;
+
 const useText = texts({
   brokers: "Brokers",
   broker: "Broker",
@@ -19,6 +22,8 @@ const useText = texts({
   state: "State",
   address: "Address",
   rack: "Rack",
+  commit: "Commit",
+  unknown: "unknown",
   replicas: "Replicas",
   leaders: "Leaders",
   preferred: "Preferred leaders",
@@ -36,6 +41,8 @@ const useText = texts({
   state: "状态",
   address: "地址",
   rack: "机架",
+  commit: "Commit",
+  unknown: "未知",
   replicas: "副本",
   leaders: "Leader",
   preferred: "首选 Leader",
@@ -90,12 +97,25 @@ function countColumns(text: Text): TableColumn<Node>[] {
   ];
 }
 
+function commitColumn(text: Text, builds: readonly BrokerBuild[]): TableColumn<Node> {
+  return {
+    title: text.commit,
+    cell: ({ id }) => {
+      const commit = builds.find(({ nodeId }) => nodeId === id)?.commit;
+      if (!commit) return <span className="muted">{text.unknown}</span>;
+      const short = commit.replace(/^\w+/, (hash) => hash.slice(0, SHORT_HASH_LENGTH));
+      return <span className="mono" title={commit}>{short}</span>;
+    },
+  };
+}
+
 interface BrokerTableProps {
   readonly brokers: readonly Node[];
+  readonly builds: readonly BrokerBuild[];
   readonly hasController: boolean;
 }
 
-export function BrokerTable({ brokers, hasController }: BrokerTableProps) {
+export function BrokerTable({ brokers, builds, hasController }: BrokerTableProps) {
   const text = useText();
   const total = useTotal();
   const isAdmin = useHasRole("admin");
@@ -135,6 +155,7 @@ export function BrokerTable({ brokers, hasController }: BrokerTableProps) {
       ),
     },
     ...brokers.some(({ rack }) => rack !== null) ? [rack] : [],
+    commitColumn(text, builds),
     ...countColumns(text),
     {
       title: text.size,
