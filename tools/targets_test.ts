@@ -35,9 +35,3 @@ Deno.test("requireBinaryFor() names both targets if they differ", () => {
 Deno.test("findTarget() lists the supported targets if the name is unknown", () => {
   assertThrows(() => findTarget("x86_64-pc-windows-msvc"), Error, TARGETS[0].name);
 });
-
-Deno.test("the release workflow builds every target", async () => {
-  const path = new URL("../.github/workflows/release.yml", import.meta.url);
-  const built = (await Deno.readTextFile(path)).matchAll(/^\s*- target: (\S+)$/gm);
-  assertEquals([...built].map(([, name]) => name), TARGETS.map(({ name }) => name));
-});

@@ -1,6 +1,6 @@
 /**
  * Smoke test for a distribution of Takhin. It loads every native binding, worker and asset directory in
- * `npm/contents.js`. It needs kcat, so `deno task test` runs it only if it is named:
+ * `npm/contents.js`. It needs kcat, so it belongs to no tier. `deno task smoke FILE` runs it, as does:
  *
  *     TEST_PROGRAM=/absolute/path/to/takhin deno task test tests/executable/smoke.ts
  */

@@ -1,0 +1,73 @@
+/** `deno task release`: the steps of the release workflow (docs/internals/releasing.md). */
+import { resolve } from "node:path";
+import { ArgumentError, type Arguments, readArguments } from "../../lib/text/args.ts";
+import { runText } from "../../tests/support/processes/run.ts";
+import { ARTIFACTS, VERSION } from "./artifacts.ts";
+import { build } from "./build.ts";
+import { npmIntegrity, writeChecksums } from "./checksums.ts";
+import { execute } from "./execute.ts";
+import { findPublished, NOTHING_PUBLISHED, planPublication } from "./publish.ts";
+import { declaredVersions, verifyTag } from "./versions.ts";
+
+const DEFAULT_DIRECTORY = ".cache/release";
+
+const OPTIONS = {
+  "directory": { value: "DIR", summary: `Artifact directory (default: ${DEFAULT_DIRECTORY})` },
+  "repository": { value: "OWNER/NAME", summary: "GitHub repository (default: $GITHUB_REPOSITORY)" },
+  "dry-run": { summary: "Print the commands of publish instead of running them" },
+  "help": { summary: "Show this help" },
+} as const;
+
+const USAGE = `Usage: deno task release (verify TAG | build ARTIFACT | publish) [OPTION]...
+
+${
+  Object.entries(OPTIONS).map(([name, { summary }]) => `  --${name.padEnd(12)}${summary}`).join(
+    "\n",
+  )
+}
+
+Artifacts: ${ARTIFACTS.map(({ name }) => name).join(", ")}`;
+
+function repositoryOf(args: Arguments): string {
+  const repository = args.text("repository") ?? Deno.env.get("GITHUB_REPOSITORY") ?? "";
+  if (/^[\w-]+\/[\w.-]+$/.test(repository)) return repository;
+  throw new ArgumentError(`--repository must be OWNER/NAME, got "${repository}"`);
+}
+
+async function publish(directory: string, repository: string, isDryRun: boolean): Promise<void> {
+  const checksums = await writeChecksums(directory);
+  console.log(checksums);
+  // A secret that is not set reaches the workflow as an empty string.
+  const includesNpm = isDryRun || Boolean(Deno.env.get("NODE_AUTH_TOKEN"));
+  if (!includesNpm) console.log("::warning::Not publishing to npm, because there is no token.");
+  const integrity = includesNpm ? await npmIntegrity(directory) : null;
+  const release = { version: VERSION, repository, directory, checksums, npmIntegrity: integrity };
+  const published = isDryRun ? NOTHING_PUBLISHED : await findPublished(release, runText);
+  const commands = planPublication(release, published);
+  for (const command of commands) {
+    if (isDryRun) console.log(`would run: ${command.join(" ")}`);
+    else await execute(command, { cwd: directory });
+  }
+  if (commands.length === 0) console.log(`version ${VERSION} is already published`);
+}
+
+async function main(args: Arguments): Promise<void> {
+  const [command, operand] = args.positional;
+  const operands = args.positional.length - 1;
+  const directory = resolve(args.text("directory") ?? DEFAULT_DIRECTORY);
+  const artifact = ARTIFACTS.find(({ name }) => name === operand);
+  if (args.has("help")) console.log(USAGE);
+  else if (command === "verify" && operands === 1) verifyTag(operand, declaredVersions());
+  else if (command === "build" && operands === 1 && artifact !== undefined) {
+    await build(artifact, directory, () => repositoryOf(args));
+  } else if (command === "publish" && operands === 0) {
+    await publish(directory, repositoryOf(args), args.has("dry-run"));
+  } else throw new ArgumentError(`invalid command "${args.positional.join(" ")}"\n${USAGE}`);
+}
+
+try {
+  await main(readArguments(Deno.args, OPTIONS));
+} catch (error) {
+  console.error(`release: ${(error as Error).message}`);
+  Deno.exit(error instanceof ArgumentError ? 2 : 1);
+}
