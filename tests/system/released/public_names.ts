@@ -2,9 +2,11 @@
 import { COMMANDS } from "../../../cli/mod.ts";
 import { lines, run } from "../../../cli/testing/run.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import * as exported from "../../../mod.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { startNode } from "../../../server/start_node.ts";
+import { DOCUMENTED_METRICS } from "../../../tools/docs/metrics_reference.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { produceBatch } from "../../support/wire_records.ts";
@@ -91,6 +93,7 @@ async function* nodeNames(): AsyncGenerator<string> {
       "listeners": "PLAINTEXT://127.0.0.1:0",
       "log.dirs": directory.join("data"),
       "offsets.topic.num.partitions": "1",
+      "takhin.log.scrub.interval.ms": "100",
       "takhin.http.address": "127.0.0.1:0",
       "takhin.registry.address": "",
       "takhin.proxy.address": "",
@@ -112,6 +115,9 @@ async function* nodeNames(): AsyncGenerator<string> {
   for (const [service, path] of [["console", "/api/v1"], ["proxy", "/proxy"]]) {
     yield* routeNames(service, JSON.parse(await get(`${path}/openapi.json`)) as OpenApiDocument);
   }
+  // This metric appears only after the scrubber's first pass.
+  const scrubMetric = "takhin_last_scrub_timestamp_seconds";
+  await until(async () => (await get("/metrics")).includes(scrubMetric), scrubMetric);
   for (const [, name] of (await get("/metrics")).matchAll(/^# TYPE (\S+)/gm)) {
     yield `metric ${name}`;
   }
@@ -125,6 +131,8 @@ export async function listPublicNames(): Promise<string[]> {
     ...commandNames(),
     ...configs.map((line) => `config ${JSON.parse(line).name}`),
     ...grpcNames(),
+    // A node exports many metrics only while it has a mirror, connectors or tiered topics.
+    ...DOCUMENTED_METRICS.map(({ name }) => `declared metric ${name}`),
     ...await Array.fromAsync(nodeNames()),
   ]);
   return [...names].sort();

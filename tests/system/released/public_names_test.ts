@@ -4,12 +4,26 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
 import { readArguments } from "../../../lib/text/args.ts";
 import * as exported from "../../../mod.ts";
+import * as nodeRoot from "../../../npm/mod.js";
+import * as client from "../../../sdk/client/mod.ts";
+import * as connect from "../../../sdk/connect/mod.ts";
+import * as queue from "../../../sdk/queue/mod.ts";
+import * as streams from "../../../sdk/streams/mod.ts";
 import { listPublicNames } from "./public_names.ts";
+import { declarationsOf, RELEASED_TYPES } from "./types/released_types.ts";
 
-const NAME_COUNTS = { "1db13c1": 4124, "260a153": 6398 };
+const NAME_COUNTS = { "1db13c1": 4124, "260a153": 6398, "a9bd99b": 6980 };
 
 /** The lists were extracted from help text, which quoted a flag of kafka-configs.sh. Takhin never had it. */
 const NEVER_OFFERED = ["command client list --add-config"];
+
+const MODULES: Readonly<Record<string, readonly object[]>> = {
+  "takhin": [exported, nodeRoot],
+  "takhin/client": [client],
+  "takhin/connect": [connect],
+  "takhin/queue": [queue],
+  "takhin/streams": [streams],
+};
 
 async function readLines(path: string): Promise<string[]> {
   return (await readTestText(`released/${path}`)).trim().split("\n");
@@ -38,6 +52,16 @@ for (const [release, nameCount] of Object.entries(NAME_COUNTS)) {
     assertEquals(released.length, nameCount);
     const known = new Set([...await (currentNames ??= listPublicNames()), ...NEVER_OFFERED]);
     assertEquals(released.filter((name) => !known.has(name)), []);
+  });
+}
+
+for (const { release, specifier, files } of RELEASED_TYPES) {
+  Deno.test(`release ${release}: ${specifier} still has its exports at run time`, () => {
+    const { values } = declarationsOf(files);
+    assert(values.size > 0);
+    for (const module of MODULES[specifier]) {
+      assertEquals([...values].filter((name) => !(name in module)), []);
+    }
   });
 }
 

@@ -1,9 +1,8 @@
 /**
- * Records the names, published types and state of this checkout. At a release, run:
+ * Records the names, published types, state and mirror of this checkout. At a release, run:
  *
  *     deno run -A tests/system/released/record.ts tests/testdata/released/COMMIT
  */
-import { readdirSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -12,7 +11,9 @@ import { produceValues } from "../../support/client/topic_contents.ts";
 import { ConnectApi } from "../../support/connect/connect_api.ts";
 import { appendLines, waitForLines, waitForValues } from "../../support/connect/connect_node.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { recordMirror } from "./mirror/record_mirror.ts";
 import { listPublicNames } from "./public_names.ts";
+import { packFiles, type RecordedFiles } from "./recorded_files.ts";
 import {
   CONNECTORS,
   EVENTS,
@@ -24,25 +25,30 @@ import {
 } from "./state_scenario.ts";
 import { readPublishedTypes } from "./types/published_types.ts";
 
-/** Leaves jobs 1 and 3 accepted, job 2 released after one delivery, and jobs 4 and 5 undelivered. */
+/** Leaves jobs 1 and 3 accepted, job 2 with one failed attempt, and jobs 4 and 5 undelivered. */
 async function writeShareGroupState(bootstrapServers: string): Promise<void> {
   const queue = new Queue<number>("jobs", { bootstrapServers });
   await queue.setup({ deliveryLimit: 3, backoffMs: 200, deadLetterTopic: "dlq.jobs" });
   for (const job of [1, 2, 3]) await queue.add(job);
   let completed = 0;
+  let isRetrying = false;
   const failed: (number | undefined)[] = [];
-  const worker = queue.work(async ({ data, signal }) => {
-    if (data === 2) await new Promise((_, reject) => signal.onabort = () => reject(signal.reason));
+  const worker = queue.work(async ({ data, deliveryCount, signal }) => {
+    if (data !== 2) return;
+    if (deliveryCount === 1) throw new Error("job 2 failed");
+    // `stop()` interrupts this attempt, so it does not count.
+    isRetrying = true;
+    await new Promise((_, reject) => signal.onabort = () => reject(signal.reason));
   }, {
     concurrency: 3,
     onCompleted: () => completed++,
     onError: (_, job) => failed.push(job?.offset),
   });
-  await waitUntil(() => completed === 2);
+  await waitUntil(() => completed === 2 && isRetrying);
   await worker.stop({ timeoutMs: 0 });
   for (const job of [4, 5]) await queue.add(job);
   await queue.close();
-  assertEquals(failed, [1], "only job 2 loses its lock");
+  assertEquals(failed, [1, 1], "only job 2 fails, and then loses its lock");
 }
 
 async function writeState(directory: TemporaryDirectory): Promise<void> {
@@ -69,26 +75,22 @@ async function writeState(directory: TemporaryDirectory): Promise<void> {
   await waitForValues(client, "counts", WORDS.length);
 }
 
-/** Returns each file's contents in Base64, by path. Object keys are too long for a tar header. */
-async function recordState(): Promise<Record<string, string>> {
+async function recordState(): Promise<RecordedFiles> {
   await using directory = await TemporaryDirectory.create();
   await writeState(directory);
-  return Object.fromEntries(
-    readdirSync(directory.path, { recursive: true, encoding: "utf8" }).sort()
-      // An evicted segment awaits deletion under this suffix.
-      .filter((path) => !path.endsWith(".deleted"))
-      .filter((path) => Deno.statSync(directory.join(path)).isFile)
-      .map((path) => [path, Deno.readFileSync(directory.join(path)).toBase64()]),
-  );
+  return packFiles(directory);
 }
 
 if (import.meta.main) {
   if (Deno.args.length !== 1) throw new Error("Usage: record.ts OUTPUT_DIRECTORY");
   const [output] = Deno.args;
+  const mirror = await recordMirror();
   const files = {
     "surface.txt.gz": (await listPublicNames()).join("\n"),
     "types.json.gz": JSON.stringify(readPublishedTypes()),
     "state.json.gz": JSON.stringify(await recordState()),
+    "mirror_running.json.gz": JSON.stringify(mirror.running),
+    "mirror_cut_over.json.gz": JSON.stringify(mirror.cutOver),
   };
   await Deno.mkdir(output, { recursive: true });
   for (const [name, text] of Object.entries(files)) {

@@ -1,8 +1,6 @@
 /** Applications resume from the state that a release wrote (`record.ts`), without loss or repetition. */
-import { dirname } from "node:path";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { readTestText } from "../../../lib/testing/testdata.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { Queue } from "../../../sdk/queue/mod.ts";
 import type { Broker } from "../../../server/broker.ts";
@@ -10,6 +8,7 @@ import { committedValues, produceValues } from "../../support/client/topic_conte
 import { ConnectApi } from "../../support/connect/connect_api.ts";
 import { appendLines, waitForLines, waitForValues } from "../../support/connect/connect_node.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { unpackFiles } from "./recorded_files.ts";
 import {
   CONNECTORS,
   EVENTS,
@@ -28,14 +27,6 @@ interface Upgraded {
 
 /** The last word occurs only once, so it marks the end of the input. */
 const NEW_WORDS = ["pear", "apple", "plum"];
-
-async function unpackState(release: string, directory: TemporaryDirectory): Promise<void> {
-  const files = JSON.parse(await readTestText(`released/${release}/state.json.gz`));
-  for (const [path, base64] of Object.entries<string>(files)) {
-    await Deno.mkdir(dirname(directory.join(path)), { recursive: true });
-    await Deno.writeFile(directory.join(path), Uint8Array.fromBase64(base64), { mode: 0o600 });
-  }
-}
 
 async function assertTieringResumes({ directory, client }: Upgraded): Promise<void> {
   assertEquals(await committedValues(client, "events"), [...EVENTS]);
@@ -94,10 +85,10 @@ async function assertProfileWorks({ directory, node }: Upgraded): Promise<void> 
   assertEquals(await runWithProfiles(directory, "consume jobs --profile saved"), "1\n2\n3\n4\n5\n");
 }
 
-for (const release of ["260a153"]) {
+for (const release of ["260a153", "a9bd99b"]) {
   Deno.test(`release ${release}: applications resume from its state`, async (test) => {
     await using directory = await TemporaryDirectory.create();
-    await unpackState(release, directory);
+    await unpackFiles(`${release}/state.json.gz`, directory);
     await appendLines(directory.join("files/in.txt"), ...NEW_WORDS);
     await using node = await startScenarioNode(directory);
     using client = node.serviceHost.internalClient("test");

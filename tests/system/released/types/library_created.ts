@@ -4,6 +4,7 @@
  */
 export const LIBRARY_CREATED: Readonly<Record<string, readonly string[]>> = {
   "takhin": [],
+  "takhin/client": ["CodecTarget", "ConsumerRecord"],
   "takhin/queue": [],
   "takhin/connect": ["ConnectRecord", "Context", "SinkContext", "SinkRecord", "SourceContext"],
   "takhin/streams": [
