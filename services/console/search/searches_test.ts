@@ -10,7 +10,8 @@ import { LoopDeadline, waitFor } from "../../../lib/testing/wait.ts";
 const encode = (text: string) => new TextEncoder().encode(text);
 
 async function start(partitions: number, configs: Record<string, string> = {}) {
-  const api = await ConsoleNode.start(configs);
+  // The records have timestamps from 1970, so retention would delete them during a slow test.
+  const api = await ConsoleNode.start({ "log.retention.ms": "-1", ...configs });
   await createTopic(await api.node.connect(), "orders", { partitions });
   return api;
 }
