@@ -9,15 +9,16 @@ import { KafkaTools } from "./kafka_tools.ts";
 import { runInLanes } from "./lanes.ts";
 import { PARTS } from "./parts.ts";
 import { cached } from "./paths.ts";
-import { chooseFull } from "./plan.ts";
+import { chooseFull, chooseRotating } from "./plan.ts";
 import { Report, Totals } from "./report.ts";
 
 const USAGE = `Usage: deno task compat [OPTION]... [PART]...
 
-Run the named parts at full size. Without PART, run every part at small size, as CI does.
+Run the named parts at full size. Without arguments, run what CI runs: the parts at small size, but
+only some of the slow ones, starting with those that protect changed files.
 
   --all        Run all parts at full size
-  --small      Run the named parts at small size
+  --small      Run the named parts, or all parts, at small size
   --budget=N   Run as many parts at full size as fit in N seconds, starting with those that
                protect changed files
   --install    Only install the dependencies
@@ -61,6 +62,17 @@ function planOf({ names, options, budgetSeconds }: Arguments, { head, paths }: C
   return { full, endSeconds: budgetSeconds };
 }
 
+/** Returns the parts to run, and reports the rotating parts that this commit omits. */
+function selectParts(args: Arguments, { head, paths }: Changes, totals: Totals): string[] {
+  const all = Object.keys(PARTS);
+  if (args.names.length > 0) return all.filter((name) => args.names.includes(name));
+  if (args.options.size > 0 || args.budgetSeconds !== 0) return all;
+  const chosen = chooseRotating(PARTS, head, paths);
+  const omitted = all.filter((name) => PARTS[name].rotates && !chosen.includes(name));
+  for (const name of omitted) new Report(name, totals).notSampled("all checks, on this commit");
+  return all.filter((name) => !omitted.includes(name));
+}
+
 async function runPart(name: string, report: Report, kafkaTools: KafkaTools): Promise<void> {
   const size = report.isSmall ? "small" : "full";
   console.log(`== ${name} (${size})`);
@@ -81,9 +93,7 @@ async function main(args: Arguments): Promise<number> {
   const changes = await findChanges();
   const { full, endSeconds } = planOf(args, changes);
   const kafkaTools = new KafkaTools();
-  const names = Object.keys(PARTS).filter((name) =>
-    args.names.length === 0 || args.names.includes(name)
-  );
+  const names = selectParts(args, changes, totals);
   await runInLanes(names.map((name) => ({
     lane: PARTS[name].lane,
     run: () => {

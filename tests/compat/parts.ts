@@ -51,7 +51,9 @@ export interface Part {
   readonly lane: Lane;
   /** The expected duration on two busy cores. */
   readonly seconds: { readonly small: number; readonly full: number };
-  /** Path prefixes. With `--budget`, the part has priority if a matching file has changed. */
+  /** Whether CI runs the part only on some commits. See `chooseRotating`. */
+  readonly rotates?: true;
+  /** Path prefixes. The part has priority if a matching file has changed. */
   readonly protects: readonly string[];
 }
 
@@ -75,7 +77,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tools: {
     run: tools,
     lane: "parallel",
-    seconds: { small: 120, full: 420 },
+    rotates: true,
+    seconds: { small: 115, full: 420 },
     protects: [
       "broker/handlers/",
       "broker/configs/",
@@ -93,7 +96,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   failover: {
     run: failover,
     lane: "parallel",
-    seconds: { small: 40, full: 865 },
+    rotates: true,
+    seconds: { small: 45, full: 865 },
     protects: [
       "cluster/replication/",
       "coordinator/runtime/",
@@ -110,7 +114,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   directories: {
     run: directories,
     lane: "parallel",
-    seconds: { small: 70, full: 745 },
+    rotates: true,
+    seconds: { small: 75, full: 745 },
     protects: [
       "storage/",
       "cluster/image/",
@@ -158,18 +163,20 @@ export const PARTS: Readonly<Record<string, Part>> = {
   libraries: {
     run: libraries,
     lane: "parallel",
-    seconds: { small: 165, full: 275 },
+    seconds: { small: 100, full: 275 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/libraries/"],
   },
   toolchains: {
     run: toolchains,
     lane: "parallel",
-    seconds: { small: 40, full: 40 },
+    rotates: true,
+    seconds: { small: 90, full: 90 },
     protects: ["npm/", "package.json", "lib/compression/portable/", "tests/compat/toolchains/"],
   },
   "streams-faults": {
     run: streamsFaults,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 50, full: 805 },
     protects: [
       "sdk/streams/cluster/",
@@ -205,7 +212,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   executable: {
     run: executable,
     lane: "parallel",
-    seconds: { small: 70, full: 540 },
+    rotates: true,
+    seconds: { small: 55, full: 540 },
     protects: [
       "npm/",
       "tools/compile",
@@ -279,7 +287,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   streams: {
     run: streams,
     lane: "parallel",
-    seconds: { small: 65, full: 130 },
+    rotates: true,
+    seconds: { small: 55, full: 130 },
     protects: ["coordinator/", "broker/transactions/"],
   },
   streams_groups: {
@@ -301,7 +310,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   alerts: {
     run: alerts,
     lane: "parallel",
-    seconds: { small: 10, full: 10 },
+    rotates: true,
+    seconds: { small: 40, full: 40 },
     protects: [
       "deploy/prometheus/",
       "deploy/grafana/",
@@ -314,12 +324,14 @@ export const PARTS: Readonly<Record<string, Part>> = {
   disaster: {
     run: disaster,
     lane: "parallel",
-    seconds: { small: 60, full: 60 },
+    rotates: true,
+    seconds: { small: 70, full: 70 },
     protects: ["cluster/remote_restore/", "server/connect/", "connect/connectors/s3/"],
   },
   tiered: {
     run: tiered,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 30, full: 30 },
     protects: ["cluster/tiering/", "storage/remote/", "lib/object_store/"],
   },
@@ -332,13 +344,15 @@ export const PARTS: Readonly<Record<string, Part>> = {
   topic_snapshots: {
     run: topicSnapshots,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 35, full: 40 },
     protects: ["storage/backup/", "cluster/backup/", "cli/commands/snapshot.ts"],
   },
   corruption: {
     run: corruption,
     lane: "parallel",
-    seconds: { small: 35, full: 75 },
+    rotates: true,
+    seconds: { small: 30, full: 75 },
     protects: ["storage/"],
   },
   compaction: {
@@ -350,12 +364,14 @@ export const PARTS: Readonly<Record<string, Part>> = {
   connect: {
     run: connect,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 35, full: 35 },
     protects: ["coordinator/group/"],
   },
   connect_rest: {
     run: connectRest,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 55, full: 55 },
     protects: [
       "services/connect/",
@@ -367,7 +383,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   debezium: {
     run: debezium,
     lane: "parallel",
-    seconds: { small: 25, full: 70 },
+    rotates: true,
+    seconds: { small: 30, full: 70 },
     protects: [
       "connect/connectors/postgres/source/",
       "connect/converters/",
@@ -382,6 +399,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   console_api: {
     run: consoleApi,
     lane: "parallel",
+    rotates: true,
     seconds: { small: 20, full: 125 },
     protects: [
       "services/console/api/",

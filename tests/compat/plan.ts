@@ -1,13 +1,16 @@
 /**
- * Chooses the parts to run at full size within the time budget: first those that protect a changed
- * file, then the rest. The order rotates with the commit, so every part is chosen eventually and a
- * commit always gets the same plan. All other parts run at small size.
+ * Chooses parts within a time budget: first those that protect a changed file, then the rest. The
+ * order rotates with the commit, so every part is chosen eventually and a commit always gets the
+ * same plan.
  */
 import { LANES } from "./lanes.ts";
 import type { Part } from "./parts.ts";
 import { rotated } from "./rotation.ts";
 
-type Timed = Pick<Part, "lane" | "seconds" | "protects">;
+type Timed = Pick<Part, "lane" | "seconds" | "protects" | "rotates">;
+
+/** The sum of the expected durations of the rotating parts that CI runs on one commit. */
+export const ROTATING_SECONDS_MAX = 200;
 
 /** Returns the parts that protect a changed file, or all parts if `changed` is null (unknown). */
 export function affectedParts(
@@ -30,17 +33,40 @@ export function duration(
   return Math.max(sum(parallel) / lanes, ...parallel, 0) + sum(sequential);
 }
 
-/** Returns the parts to run at full size, in priority order. */
+function byPriority(
+  parts: Readonly<Record<string, Timed>>,
+  head: string,
+  changed: readonly string[] | null,
+): string[] {
+  const first = affectedParts(parts, changed);
+  const rest = Object.keys(parts).filter((name) => !first.includes(name));
+  return [...rotated(first, head), ...rotated(rest, head)];
+}
+
+/** Returns the rotating parts that CI runs on this commit, at small size. */
+export function chooseRotating(
+  parts: Readonly<Record<string, Timed>>,
+  head: string,
+  changed: readonly string[] | null,
+): string[] {
+  const rotating = Object.fromEntries(Object.entries(parts).filter(([, { rotates }]) => rotates));
+  let secondsLeft = ROTATING_SECONDS_MAX;
+  return byPriority(rotating, head, changed).filter((name) => {
+    const fits = parts[name].seconds.small <= secondsLeft;
+    if (fits) secondsLeft -= parts[name].seconds.small;
+    return fits;
+  });
+}
+
+/** Returns the parts to run at full size, in priority order. The others run at small size. */
 export function chooseFull(
   parts: Readonly<Record<string, Timed>>,
   head: string,
   changed: readonly string[] | null,
   budgetSeconds: number,
 ): string[] {
-  const first = affectedParts(parts, changed);
-  const rest = Object.keys(parts).filter((name) => !first.includes(name));
   const chosen: string[] = [];
-  for (const name of [...rotated(first, head), ...rotated(rest, head)]) {
+  for (const name of byPriority(parts, head, changed)) {
     const full = new Set([...chosen, name]);
     const expected = Object.entries(parts).map(([name, { lane, seconds }]) => ({
       lane,

@@ -1,6 +1,13 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Lane } from "./lanes.ts";
-import { affectedParts, chooseFull, duration } from "./plan.ts";
+import { PARTS as ALL_PARTS } from "./parts.ts";
+import {
+  affectedParts,
+  chooseFull,
+  chooseRotating,
+  duration,
+  ROTATING_SECONDS_MAX,
+} from "./plan.ts";
 import { rotated } from "./rotation.ts";
 
 const part = (lane: Lane, full: number, ...protects: string[]) => ({
@@ -60,4 +67,24 @@ Deno.test("plan: the chosen parts fit the time budget, even if that leaves none"
 Deno.test("rotated: is deterministic for a commit and keeps all items", () => {
   assertEquals(rotated([1, 2, 3], "00000004ff"), [2, 3, 1]);
   assertEquals(rotated([], "00000004ff"), []);
+});
+
+Deno.test("chooseRotating() stays within its budget, and chooses every part on some commit", () => {
+  const rotating = Object.keys(ALL_PARTS).filter((name) => ALL_PARTS[name].rotates);
+  for (const changed of [null, []]) {
+    const plans = rotating.map((_, commit) =>
+      chooseRotating(ALL_PARTS, commit.toString(16), changed)
+    );
+    assertEquals(new Set(plans.flat()), new Set(rotating));
+    for (const plan of plans) {
+      const seconds = plan.reduce((sum, name) => sum + ALL_PARTS[name].seconds.small, 0);
+      assert(seconds <= ROTATING_SECONDS_MAX);
+    }
+  }
+});
+
+Deno.test("chooseRotating() starts with the parts that protect a changed file", () => {
+  for (const commit of ["0", "7", "c"]) {
+    assertEquals(chooseRotating(ALL_PARTS, commit, ["deploy/prometheus/a.yml"])[0], "alerts");
+  }
 });

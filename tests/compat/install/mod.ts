@@ -8,6 +8,7 @@ import {
   installJars,
   KAFKA_CLASS_PATH,
   PREVIOUS_KAFKA_VERSION,
+  runMaven,
 } from "../../support/processes/kafka.ts";
 import { mustDownload, mustRun, succeeds } from "../../support/processes/run.ts";
 import { cached, compatFile, emptyDirectory, filesBelow, PYTHON } from "../paths.ts";
@@ -88,15 +89,12 @@ export function installKafkaRelease(version: string, log: (line: string) => void
 
 /** Kafka's test fixtures have the only RemoteStorageManager that it publishes. It is not on the class path. */
 async function installTieredStorage(directory: string): Promise<void> {
-  await mustDownload([
-    "mvn",
-    "--batch-mode",
-    "--quiet",
-    `--file=${compatFile("install/pom.xml")}`,
+  await runMaven(
+    "pom.xml",
     "dependency:copy",
     "-Dartifact=org.apache.kafka:kafka-storage:${kafka.version}:jar:test-fixtures",
     `-DoutputDirectory=${directory}`,
-  ]);
+  );
 }
 
 async function installPython(directory: string): Promise<void> {
@@ -124,15 +122,13 @@ export async function installPythonGssapi(log: (line: string) => void): Promise<
 
 /** Installs Debezium and Confluent's AvroConverter in the directories of `CONNECT_PLUGIN_PATH`. */
 async function installConnectPlugins(log: (line: string) => void): Promise<void> {
-  const maven = (pom: string, ...args: string[]) =>
-    mustDownload(["mvn", "--batch-mode", "--quiet", `--file=${pom}`, ...args]);
   const debezium = compatFile("install/debezium.xml");
   await buildIfChanged("debezium-plugin", [debezium], log, async (directory) => {
     await installJars("debezium.xml", joinPath(directory, "debezium"));
   });
   const avro = ["install/avro_converter.xml", "install/avro_converter.txt"].map(compatFile);
   await buildIfChanged("avro-converter", avro, log, async (directory) => {
-    await maven(avro[0], "shade:shade", `-DoutputDirectory=${directory}`);
+    await runMaven("avro_converter.xml", "shade:shade", `-DoutputDirectory=${directory}`);
   });
 }
 

@@ -20,7 +20,7 @@ const SUITES: readonly SuiteName[] = [
 ];
 
 /** The number of suites that run at small size. */
-const SUITES_SMALL = 2;
+const SUITES_SMALL = 1;
 
 /** Each suite has its own process, because all of them together exceed a process's timeout. */
 async function runSuite(report: Report, suite: SuiteName): Promise<void> {

@@ -97,7 +97,7 @@ async function checkScenarios(
   settings: object,
 ): Promise<void> {
   await checkClientSuite(report, project, broker, settings);
-  for (const runtime of RUNTIMES) {
+  for (const runtime of report.sample(RUNTIMES, 1, (name) => `the queue and streams on ${name}`)) {
     await report.check(
       `${runtime} with ${broker}: queue retries, codecs, renewal, stopping, TLS and SASL`,
       () => project.runScenarios(runtime, "queue_scenarios.mjs", settings),

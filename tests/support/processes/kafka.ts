@@ -25,12 +25,17 @@ export const KAFKA_READY = /Kafka Server started/;
 
 const FORMAT_HEAP_MIB = 256;
 
-/** Downloads the runtime dependencies of a POM file in `tests/compat/install/`. */
+/** Runs Maven on a POM file in `tests/compat/install/`. */
+export function runMaven(pom: string, ...args: string[]): Promise<void> {
+  const options = [...QUICK_START_OPTIONS, Deno.env.get("MAVEN_OPTS") ?? ""].join(" ");
+  const command = ["mvn", "--batch-mode", "--quiet", `--file=${INSTALL}/${pom}`, ...args];
+  return mustDownload(command, { env: { MAVEN_OPTS: options } });
+}
+
+/** Downloads the runtime dependencies of such a file. */
 export function installJars(pom: string, directory: string, ...options: string[]): Promise<void> {
-  return mustDownload([
-    ...["mvn", "--batch-mode", "--quiet", `--file=${INSTALL}/${pom}`, ...options],
-    ...["dependency:copy-dependencies", "-DincludeScope=runtime", `-DoutputDirectory=${directory}`],
-  ]);
+  const goal = ["dependency:copy-dependencies", "-DincludeScope=runtime"];
+  return runMaven(pom, ...options, ...goal, `-DoutputDirectory=${directory}`);
 }
 
 /** Returns the command line of a test's JVM, with Kafka on its class path. */
