@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
+import { scaled } from "../lib/testing/runs.ts";
 import { metadataRecord, type MetadataRecordData } from "../protocol/metadata_records/mod.ts";
 import { applyRecords } from "./image/apply.ts";
 import { EMPTY_IMAGE, LeaderRecoveryState, type PartitionImage } from "./image/metadata_image.ts";
@@ -402,6 +403,6 @@ Deno.test("changePartition: the leader, ISR and ELR stay consistent under random
       assert(result.leaderEpoch >= 5 && result.partitionEpoch >= 7, "epochs never decrease");
       if (result.leader !== leader) assert(result.leaderEpoch > 5, "a new leader has a new epoch");
     }),
-    { numRuns: 500 },
+    { numRuns: scaled(500) },
   );
 });

@@ -1,5 +1,6 @@
 import { assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
+import { scaled } from "../lib/testing/runs.ts";
 import { replaceReferences } from "./provider_references.ts";
 
 const GRAMMAR = /\$\{([^}:]*):(?:([^}]*?):)?([^}:]*)\}/g;
@@ -12,5 +13,5 @@ Deno.test("provider references: the scanner finds the variables that the grammar
       text.replace(GRAMMAR, "<$1|$2|$3>"),
     );
   });
-  fc.assert(property, { numRuns: 2_000 });
+  fc.assert(property, { numRuns: scaled(2_000) });
 });

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../lib/testing/assert.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
+import { seeds } from "../lib/testing/runs.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { readTestArchive } from "../lib/testing/testdata.ts";
 import { KafkaError } from "../protocol/errors.ts";
@@ -135,7 +136,7 @@ Deno.test("a batch torn by a crash is truncated with a warning", async () => {
 
 // A power failure may drop unsynced data, tear the last write or leave everything intact.
 Deno.test("committed records survive a power failure", async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(40)) {
     const random = new SeededRandom(seed);
     let files = new MemoryFiles();
     let epoch = 0;

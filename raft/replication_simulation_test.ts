@@ -1,11 +1,11 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
-import { assertDetected } from "../lib/testing/patches.ts";
+import { testModelBug } from "../lib/testing/planted_bugs.ts";
+import { seedsOf } from "../lib/testing/runs.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
 
 /** The number of runs and the first seed, for example `REPLICATION_RUNS=500 REPLICATION_SEED=7`. */
-const RUNS = Number(Deno.env.get("REPLICATION_RUNS") ?? 12);
-const SEED = Number(Deno.env.get("REPLICATION_SEED") ?? 1);
+const SEEDS = seedsOf("REPLICATION", 12);
 
 const STEPS = 25;
 
@@ -120,7 +120,7 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
 
 Deno.test("RaftNode simulation: committed records survive crashes and network partitions", async () => {
   let acknowledged = 0;
-  for (let seed = SEED; seed < SEED + RUNS; seed++) {
+  for (const seed of SEEDS) {
     try {
       acknowledged += await runHistory(seed);
     } catch (error) {
@@ -129,16 +129,13 @@ Deno.test("RaftNode simulation: committed records survive crashes and network pa
       });
     }
   }
-  assert(acknowledged > RUNS, "too few writes were acknowledged");
+  assert(acknowledged > SEEDS.length, "too few writes were acknowledged");
 });
 
-Deno.test("RaftNode simulation: detects an injected bug: a replaced disk keeps its directory id", async () => {
-  for (let seed = 1; seed <= FAULT_RUNS_MAX; seed++) {
-    try {
-      await runHistory(seed, true);
-    } catch (error) {
-      return assertDetected(error);
-    }
-  }
-  throw new Error(`not detected in ${FAULT_RUNS_MAX} runs`);
-});
+testModelBug(
+  "RaftNode simulation: detects an injected bug: a replaced disk keeps its directory id",
+  {
+    seedsMax: FAULT_RUNS_MAX,
+    run: (seed) => runHistory(seed, true),
+  },
+);

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { seeds } from "../lib/testing/runs.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { TestQuorum } from "./testing/test_quorum.ts";
 
@@ -83,7 +84,7 @@ Deno.test("a leader that shuts down gracefully is replaced immediately", async (
 });
 
 Deno.test("a leader is elected within a second of a kill, even after a split vote", async () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(30)) {
     const quorum = await TestQuorum.started(new SeededRandom(seed));
     const first = await quorum.elected();
     await quorum.run(100 + 10 * seed);

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
+import { scaled } from "../lib/testing/runs.ts";
 import { type Acl, AclOperation, PatternType, PermissionType, ResourceType } from "./acl.ts";
 import { type AclFilter, matchesAcl } from "./acl_filter.ts";
 import { createAcl } from "./testing/acls.ts";
@@ -45,7 +46,7 @@ Deno.test("matchesAcl: selects exactly the ACLs that equal every field set in th
       const isEqual = fields.every(([, field]) => other[field] === wanted[field]);
       assertEquals(matchesAcl(filter, other), isEqual);
     }),
-    { numRuns: 1000, seed: 1 },
+    { numRuns: scaled(1000), seed: 1 },
   );
 });
 

@@ -6,16 +6,16 @@
  * Set STORAGE_MODEL_RUNS and STORAGE_MODEL_SEED to explore more or different runs.
  */
 import { assert } from "../lib/testing/assert.ts";
-import { fc } from "../lib/testing/fast_check.ts";
-import { assertDetected } from "../lib/testing/patches.ts";
+import { fc, runCase } from "../lib/testing/fast_check.ts";
+import { testModelBug } from "../lib/testing/planted_bugs.ts";
+import { seedsOf } from "../lib/testing/runs.ts";
 import { CLEANING_FAULTS } from "./testing/model/cleaning_faults.ts";
 import { LOG_FAULTS } from "./testing/model/log_faults.ts";
 import { type Counts, type Fault, ModeledNode } from "./testing/model/modeled_node.ts";
 import { LOGS, startConfig, type Step, step } from "./testing/model/steps.ts";
 
 const RUNS_MIN = 100;
-const RUNS = Number(Deno.env.get("STORAGE_MODEL_RUNS") ?? RUNS_MIN);
-const SEED = Number(Deno.env.get("STORAGE_MODEL_SEED") ?? 1);
+const SEEDS = seedsOf("STORAGE_MODEL", RUNS_MIN);
 
 /** Each injected fault must be detected within this many runs. */
 const FAULT_RUNS = 300;
@@ -29,18 +29,15 @@ function withEncryption(step: Step, index: number): Step {
   return { ...step, change: { ...step.change, encrypted: index % 2 === 0 } };
 }
 
-/** Executes random runs and returns fast-check's result. */
-async function explore(
-  numRuns: number,
-  seed: number,
-  { fault = null, counts, encrypted = false }: {
-    readonly fault?: Fault | null;
-    readonly counts?: Counts;
-    /** Whether logs start encrypted and toggle encryption on config changes. */
-    readonly encrypted?: boolean;
-  },
-) {
-  const property = fc.asyncProperty(
+interface ModelOptions {
+  readonly fault?: Fault | null;
+  readonly counts?: Counts;
+  /** Whether logs start encrypted and toggle encryption on config changes. */
+  readonly encrypted?: boolean;
+}
+
+function modelProperty({ fault = null, counts, encrypted = false }: ModelOptions) {
+  return fc.asyncProperty(
     fc.array(startConfig, { minLength: LOGS, maxLength: LOGS }),
     fc.constantFrom(1, 40_000, 1 << 20),
     fc.array(step, { maxLength: STEPS_MAX, size: "max" }),
@@ -53,34 +50,24 @@ async function explore(
       await node.finish();
     },
   );
-  const undo = fault?.patch?.();
-  try {
-    return await fc.check(property, { numRuns, seed, endOnFailure: fault !== null });
-  } finally {
-    undo?.();
-  }
 }
 
 Deno.test("storage: required records appear exactly once and in order, under any failure", async () => {
   const counts: Counts = new Map();
-  const details = await explore(RUNS, SEED, { counts });
+  await fc.assert(modelProperty({ counts }), { numRuns: SEEDS.length, seed: SEEDS[0] });
   console.log(Object.fromEntries([...counts].sort()));
-  if (details.failed) {
-    throw new Error(fc.defaultReportMessage(details), { cause: details.errorInstance });
-  }
-  if (RUNS >= RUNS_MIN) assert(counts.get("steps")! >= 10_000);
+  if (SEEDS.length >= RUNS_MIN) assert(counts.get("steps")! >= 10_000);
 });
 
 Deno.test("storage: the model also holds while encryption is turned on and off", async () => {
-  const details = await explore(Math.ceil(RUNS / 4), SEED + 1, { encrypted: true });
-  if (details.failed) {
-    throw new Error(fc.defaultReportMessage(details), { cause: details.errorInstance });
-  }
+  const runs = { numRuns: Math.ceil(SEEDS.length / 4), seed: SEEDS[0] + 1 };
+  await fc.assert(modelProperty({ encrypted: true }), runs);
 });
 
 for (const [name, fault] of Object.entries({ ...LOG_FAULTS, ...CLEANING_FAULTS })) {
-  Deno.test(`storage: the model detects that ${name}`, async () => {
-    const { errorInstance } = await explore(FAULT_RUNS, 1, { fault });
-    assertDetected(errorInstance);
+  testModelBug(`storage: the model detects that ${name}`, {
+    plant: fault.patch,
+    seedsMax: FAULT_RUNS,
+    run: (n) => runCase(modelProperty({ fault }), 1, n),
   });
 }

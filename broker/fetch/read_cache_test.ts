@@ -4,6 +4,7 @@ import { Watchable } from "../../cluster/replicas/partition_watchers.ts";
 import { requestOf } from "../../cluster/testing/test_controller.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch, type FetchResponse } from "../../protocol/messages/01_fetch.ts";
@@ -186,7 +187,7 @@ class Scenario {
 Deno.test("read cache: generated fetches get the same response at the same time as without it", async () => {
   const seen = new Set<object>();
   let repeated = 0;
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const seed of seeds(4)) {
     const cluster = await Fixture.create(PARTITIONS, [1, 2]);
     const scenario = new Scenario(cluster, new SeededRandom(seed));
     for (let step = 0; step < 80; step++) {

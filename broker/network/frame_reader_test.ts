@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { FrameError, FrameReader } from "./frame_reader.ts";
 import { RequestBuffers } from "./request_buffers.ts";
@@ -127,7 +128,7 @@ Deno.test("frame reader: reassembles frames of any size from chunks of any size"
       reader.release();
       assertEquals(pool.size, 0, "all buffers are released");
     }),
-    { numRuns: 60, seed: 7 },
+    { numRuns: scaled(60), seed: 7 },
   );
 });
 

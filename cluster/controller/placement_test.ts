@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -53,7 +54,7 @@ function loadOf(ids: readonly number[]): Map<number, number> {
 }
 
 Deno.test("placement: leaders and replicas are spread evenly over the brokers", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const placed = place(idsUpTo(5), 25, 3, seed);
     assertEquals(new Set(loadOf(placed.map(([leader]) => leader)).values()), new Set([5]));
     assertEquals(new Set(loadOf(placed.flat()).values()), new Set([15]));
@@ -73,7 +74,7 @@ Deno.test("placement: the first partitions of several topics do not all go to on
 Deno.test("placement: replicas use different racks if there are enough", () => {
   const rackOf = (id: number) => `rack${id % 3}`;
   const brokers = idsUpTo(9).map(({ id }) => ({ id, rack: rackOf(id) }));
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     for (const replicas of place(brokers, 20, 3, seed)) {
       assertEquals(new Set(replicas.map(rackOf)).size, 3, `seed ${seed}: ${replicas}`);
     }
@@ -83,7 +84,7 @@ Deno.test("placement: replicas use different racks if there are enough", () => {
 Deno.test("placement: replicas use different hosts if there are enough", () => {
   const hostOf = (id: number) => `host${id % 3}`;
   const brokers = idsUpTo(9).map(({ id }) => ({ id, host: hostOf(id) }));
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     for (const replicas of place(brokers, 20, 3, seed)) {
       assertEquals(new Set(replicas.map(hostOf)).size, 3, `seed ${seed}: ${replicas}`);
     }
@@ -101,7 +102,7 @@ Deno.test("placement: a failed broker's partitions fail over to many brokers", (
 
 Deno.test("placement: a fenced broker is used only as a last resort and never as leader", () => {
   const brokers = [{ id: 1 }, { id: 2 }, { id: 3, fenced: true }];
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     assertEquals(place(brokers, 6, 2, seed).flat().includes(3), false);
     for (const replicas of place(brokers, 6, 3, seed)) {
       assertEquals([replicas.indexOf(3), new Set(replicas).size], [2, 3]);

@@ -1,4 +1,5 @@
 import { assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import {
   decodeMetadataRecord,
@@ -33,7 +34,7 @@ const STEPS = 80;
 const SEEDS = 25;
 
 Deno.test("imageRecords: a snapshot plus the remaining log equals a full replay", () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) cluster.step();
     const { records, image } = cluster;

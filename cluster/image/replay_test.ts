@@ -3,6 +3,7 @@
  * reproduce it.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { RandomCluster } from "../testing/random_cluster.ts";
 import { applyRecords } from "./apply.ts";
@@ -39,7 +40,7 @@ function epochsOf(image: MetadataImage): Map<string, readonly [leader: number, p
 }
 
 Deno.test("replay: produces the same image regardless of batch boundaries", () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) cluster.step();
     const { records, image } = cluster;
@@ -64,7 +65,7 @@ const copyOf = (image: MetadataImage) =>
   );
 
 Deno.test("replay: invariants hold, epochs never decrease, and older images are not mutated", () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < STEPS; i++) {
       const before = cluster.image;

@@ -3,6 +3,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { Scheduler } from "../../lib/async/scheduler.ts";
 import {
   decodeMetadataRecord,
@@ -257,7 +258,7 @@ Deno.test("SnapshotGenerator: logs a disk failure and retries when the next snap
 });
 
 Deno.test("SnapshotGenerator: a restart restores the same image after random changes", async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of seeds(10)) {
     const cluster = new RandomCluster(seed);
     for (let i = 0; i < 60; i++) cluster.step();
     const test = await TestGenerator.started({ ...NEVER, bytesMax: 3000 });

@@ -1,6 +1,7 @@
 import type { MirrorAction } from "../../config/mirror/model.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { firstSchemaIdOf } from "../image/used_schema_ids.ts";
 import { MirrorController, onTopic, resourceChange } from "../testing/mirror_controller.ts";
@@ -71,7 +72,7 @@ Deno.test("mirror transitions: any sequence follows the state machine, bumps epo
         assertEquals([leader, leaderEpoch, isr], [1, revisions.length - 1, [1]]);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: scaled(200) },
   );
   assertEquals(seen, TRANSITIONS);
 });

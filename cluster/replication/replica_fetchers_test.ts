@@ -4,6 +4,7 @@ import { silentLog } from "../../lib/logging/log_output.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { TEST_TOPIC_ID, TestLog } from "../../storage/testing/test_log.ts";
@@ -108,6 +109,6 @@ Deno.test("ReplicaFetchers: a partition is fetched only from its current leader,
         assertEquals(await follower.fetchedPartitions(), [...expected.values()].sort());
       }
     }),
-    { numRuns: 50, seed: 1 },
+    { numRuns: scaled(50), seed: 1 },
   );
 });

@@ -6,8 +6,10 @@
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { fc } from "../../lib/testing/fast_check.ts";
-import { assertDetected, type Patch, patchMethod } from "../../lib/testing/patches.ts";
+import { fc, runCase } from "../../lib/testing/fast_check.ts";
+import { type Patch, patchMethod } from "../../lib/testing/patches.ts";
+import { testModelBug } from "../../lib/testing/planted_bugs.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { imageOf, topicImage } from "../testing/images.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
@@ -222,7 +224,7 @@ class Model {
 const failoverProperty = (counts = new Map<string, number>()) =>
   fc.asyncProperty(history, (events) => new Model(counts).run(events));
 
-const RUNS = { numRuns: 300, seed: 18137 };
+const RUNS = { numRuns: scaled(300), seed: 18137 };
 
 Deno.test("failover model: acknowledged writes and observed reads survive leader changes", async () => {
   const counts = new Map<string, number>();
@@ -267,14 +269,10 @@ const FAULTS: Readonly<Record<string, Patch>> = {
   ),
 };
 
-for (const [fault, inject] of Object.entries(FAULTS)) {
-  Deno.test(`failover model: detects an injected bug: ${fault}`, async () => {
-    const undo = inject();
-    try {
-      const { errorInstance } = await fc.check(failoverProperty(), { ...RUNS, endOnFailure: true });
-      assertDetected(errorInstance);
-    } finally {
-      undo();
-    }
+for (const [fault, plant] of Object.entries(FAULTS)) {
+  testModelBug(`failover model: detects an injected bug: ${fault}`, {
+    plant,
+    seedsMax: 300,
+    run: (n) => runCase(failoverProperty(), RUNS.seed, n),
   });
 }

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
+import { scaled } from "../testing/runs.ts";
 import { type Clock, inNextIteration } from "./clock.ts";
 import {
   ASYNC_MS_MAX,
@@ -119,7 +120,7 @@ async function historyOf(tasks: readonly Task[]): Promise<History> {
 function testHistories(name: string, check: (history: History) => void | Promise<void>): void {
   Deno.test(`Scheduler: ${name}`, () =>
     fc.assert(fc.asyncProperty(TASKS, async (tasks) => await check(await historyOf(tasks))), {
-      numRuns: 40,
+      numRuns: scaled(40),
     }));
 }
 

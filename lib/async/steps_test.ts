@@ -1,5 +1,6 @@
 import { assertEquals } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 import { mapInSteps, runToCompletion, sortInSteps } from "./steps.ts";
 
 Deno.test("sortInSteps() produces the same order as sort()", () => {
@@ -11,7 +12,7 @@ Deno.test("sortInSteps() produces the same order as sort()", () => {
       );
       assertEquals(runToCompletion(sortInSteps(strings)), strings.toSorted());
     }),
-    { numRuns: 20 },
+    { numRuns: scaled(20) },
   );
 });
 

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "../testing/assert.ts";
+import { seeds } from "../testing/runs.ts";
 import { SeededRandom } from "../testing/seeded_random.ts";
 import { VersionedMap } from "./versioned_map.ts";
 
@@ -6,7 +7,7 @@ const from = (values: Record<string, number>) =>
   VersionedMap.edit(new Map(Object.entries(values))).finish();
 
 Deno.test("VersionedMap: every version matches a copied Map after random changes", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.fraction() * n);
     const versions = [{ map: VersionedMap.empty<string, number>(), model: new Map() }];

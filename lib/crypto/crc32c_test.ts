@@ -1,6 +1,7 @@
 import { assertEquals } from "../testing/assert.ts";
 import { crc32c, crc32cAppend, crc32cSliced } from "./crc32c.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 
 /** From RFC 3720, appendix B.4, plus the standard CRC check value of "123456789". */
 const EXAMPLES: [name: string, bytes: Uint8Array, crc: number][] = [
@@ -34,7 +35,7 @@ Deno.test("crc32c: the native and sliced implementations agree on any range", ()
       const end = Math.max(start, bytes.length - b);
       assertEquals(crc32c(bytes, start, end), crc32cSliced(bytes.slice(start, end)));
     }),
-    { numRuns: 200, seed: 2 },
+    { numRuns: scaled(200), seed: 2 },
   );
 });
 
@@ -44,6 +45,6 @@ Deno.test("crc32c: appending chunks gives the checksum of their concatenation", 
       const joined = new Uint8Array(chunks.flatMap((chunk) => [...chunk]));
       assertEquals(chunks.reduce(crc32cAppend, 0), crc32c(joined));
     }),
-    { numRuns: 100, seed: 3 },
+    { numRuns: scaled(100), seed: 3 },
   );
 });

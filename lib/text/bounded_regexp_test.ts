@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { compileBounded, PatternStepsError } from "./bounded_regexp.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 
 Deno.test("compileBounded() matches the same input as RegExp", () => {
   const atom = fc.constantFrom(
@@ -35,7 +36,7 @@ Deno.test("compileBounded() matches the same input as RegExp", () => {
       }
       assertEquals(compileBounded(pattern).test(text), expected, `${pattern} in ${text}`);
     }),
-    { numRuns: 2000, seed: 7 },
+    { numRuns: scaled(2000), seed: 7 },
   );
 });
 

@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 import { JsonSource, JsonSyntaxError } from "./json_source.ts";
 
 function toValue(json: JsonSource): unknown {
@@ -35,7 +36,7 @@ Deno.test("json source: accepts the same inputs as JSON.parse", () => {
       const text = json.slice(0, position) + edit + json.slice(position + removed);
       assertEquals(succeeds(() => JsonSource.parse(text)), succeeds(() => JSON.parse(text)), text);
     }),
-    { numRuns: 2_000 },
+    { numRuns: scaled(2_000) },
   );
 });
 

@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 import { formatProperties, parseProperties, propertyEntries } from "./properties.ts";
 
 const EXAMPLES: [behavior: string, text: string, entries: [string, string][]][] = [
@@ -62,6 +63,6 @@ Deno.test("formatProperties() round-trips any entries", () => {
     fc.property(fc.array(fc.oneof(entry, fc.tuple(dense, dense)), { maxLength: 5 }), (entries) => {
       assertEquals(parseProperties(formatProperties(entries)), entries);
     }),
-    { numRuns: 300, seed: 3 },
+    { numRuns: scaled(300), seed: 3 },
   );
 });

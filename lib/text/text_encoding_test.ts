@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
+import { scaled } from "../testing/runs.ts";
 import { decodeText, StreamDecoder, TextEncodingError } from "./text_encoding.ts";
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
@@ -118,5 +119,5 @@ Deno.test("text encoding: any bytes give the same result in any chunks, and agre
     assertEquals(unchunked.error === null, utf8(lenient).toHex() === bytes.toHex());
     assertEquals(utf8(unchunked.text), bytes.slice(0, utf8(unchunked.text).length));
   });
-  await fc.assert(property, { seed: 28, numRuns: 1000 });
+  await fc.assert(property, { seed: 28, numRuns: scaled(1000) });
 });

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import { ALL_MESSAGES, messageByName } from "../all_messages.ts";
 import type { Field, Message } from "../schema/schema.ts";
@@ -115,7 +116,7 @@ Deno.test("codec: compiled and interpreted codecs agree and round-trip in every 
         assertEquals(JSON.stringify(first, canonical), JSON.stringify(value, canonical));
         assertEquals(Object.keys(first), [...Object.keys(message.fields), "unknownTaggedFields"]);
       }),
-      { numRuns: 12, seed: version + 1 },
+      { numRuns: scaled(12), seed: version + 1 },
     );
   }
   assert(versions.length > 500);

@@ -1,5 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { getInt64, setInt64 } from "./batch.ts";
 import { readInt16, readInt32, readInt64, readInt8, writeInt32, writeInt64 } from "./integers.ts";
 
@@ -31,6 +32,6 @@ Deno.test("integers: reads and writes match DataView, also out of bounds", () =>
         assertEquals(bytes, expected);
       }
     }),
-    { numRuns: 500, seed: 1 },
+    { numRuns: scaled(500), seed: 1 },
   );
 });

@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { Writer } from "../codec/writer.ts";
 import { buildBatch } from "./builder.ts";
 import { BATCH_HEADER_BYTES } from "./batch.ts";
@@ -85,7 +86,7 @@ Deno.test("record cursor: reads any int64 timestamp delta, and unsafe ones as in
     fc.property(fc.maxSafeInteger(), (delta) => {
       assertEquals(read(record(delta, 0, -1, -1, 0)), delta);
     }),
-    { numRuns: 200, seed: 4 },
+    { numRuns: scaled(200), seed: 4 },
   );
   const largest = Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01);
   const smallest = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01);
@@ -146,6 +147,6 @@ Deno.test("record cursor: random corruption throws only InvalidRecordError", () 
         }
       },
     ),
-    { numRuns: 1000, seed: 5 },
+    { numRuns: scaled(1000), seed: 5 },
   );
 });

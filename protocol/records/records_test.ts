@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,
@@ -45,7 +46,7 @@ Deno.test("records: a built batch round-trips with every codec", () => {
         });
       },
     ),
-    { numRuns: 150, seed: 1 },
+    { numRuns: scaled(150), seed: 1 },
   );
 });
 

@@ -1,18 +1,18 @@
 import { assert } from "../../lib/testing/assert.ts";
-import { assertDetected } from "../../lib/testing/patches.ts";
+import { testModelBug } from "../../lib/testing/planted_bugs.ts";
+import { seedsOf } from "../../lib/testing/runs.ts";
 import { runHistory } from "./testing/histories.ts";
 import type { InjectedBug } from "./testing/simulated_quorum.ts";
 
 /** The number of runs and the first seed, for example `QUORUM_RUNS=5000 QUORUM_SEED=7`. */
-const RUNS = Number(Deno.env.get("QUORUM_RUNS") ?? 200);
-const SEED = Number(Deno.env.get("QUORUM_SEED") ?? 1);
+const SEEDS = seedsOf("QUORUM", 200);
 
 /** An injected bug must be detected within this many runs. */
 const FAULT_RUNS_MAX = 5000;
 
 Deno.test("quorum: committed records survive crashes, network partitions and disk replacements", () => {
   let acknowledged = 0;
-  for (let seed = SEED; seed < SEED + RUNS; seed++) {
+  for (const seed of SEEDS) {
     try {
       acknowledged += runHistory(seed);
     } catch (error) {
@@ -21,7 +21,7 @@ Deno.test("quorum: committed records survive crashes, network partitions and dis
       });
     }
   }
-  assert(acknowledged > RUNS, "too few writes were acknowledged");
+  assert(acknowledged > SEEDS.length, "too few writes were acknowledged");
 });
 
 const FAULTS: readonly InjectedBug[] = [
@@ -34,14 +34,8 @@ const FAULTS: readonly InjectedBug[] = [
 ];
 
 for (const fault of FAULTS) {
-  Deno.test(`quorum: simulation detects an injected bug: ${fault}`, () => {
-    for (let seed = 1; seed <= FAULT_RUNS_MAX; seed++) {
-      try {
-        runHistory(seed, fault);
-      } catch (error) {
-        return assertDetected(error);
-      }
-    }
-    throw new Error(`not detected in ${FAULT_RUNS_MAX} runs`);
+  testModelBug(`quorum: simulation detects an injected bug: ${fault}`, {
+    seedsMax: FAULT_RUNS_MAX,
+    run: (seed) => runHistory(seed, fault),
   });
 }

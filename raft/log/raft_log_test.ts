@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { MalformedFileError, readLeaderEpochs } from "../../storage/text_formats.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
@@ -375,7 +376,7 @@ Deno.test("acknowledged records survive a kill before any file operation", async
 });
 
 Deno.test("acknowledged records survive a power failure before any file operation", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seeds(1)) {
     const random = new SeededRandom(seed);
     const { disks, appended } = await run((files) => files.afterPowerLoss(random));
     for (const disk of disks) await assertRecovers(disk, appended);

@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
@@ -42,7 +43,7 @@ Deno.test("metadata log: an epoch ends at the start offset of the next", () => {
 });
 
 Deno.test("metadata log: truncated records stay deleted after a power failure", async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of seeds(10)) {
     const files = new MemoryFiles();
     const log = logOf(files, 1, 2);
     await log.sync();

@@ -2,6 +2,7 @@ import { silentLog } from "../../lib/logging/log_output.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { VoterHistory } from "../log/voter_history.ts";
 import type { PeerTransport, QuorumPeers } from "../transport/peers.ts";
@@ -66,6 +67,6 @@ Deno.test("AutoJoin: retries one request at a time until stopped, whenever start
       assertEquals(joiner.inFlight.length, isStopped ? 0 : 1);
       await startup;
     }),
-    { numRuns: 100, seed: 1 },
+    { numRuns: scaled(100), seed: 1 },
   );
 });

@@ -2,6 +2,7 @@
 import { ConfigError } from "../../config/parse.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { type TestMember, TestQuorum } from "../testing/test_quorum.ts";
 import { VoterChanges } from "./voter_changes.ts";
@@ -39,7 +40,7 @@ for (const role of ["follower", "leader"] as const) {
   });
 
   Deno.test(`the replaced disk of a ${role} is a voter within two fetch timeouts`, async () => {
-    for (let seed = 1; seed <= 3; seed++) {
+    for (const seed of seeds(3)) {
       using test = await started(seed);
       const { quorum, [role]: replaced } = test;
       quorum.crash(replaced);

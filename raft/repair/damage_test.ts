@@ -1,6 +1,7 @@
 /** Damages the files of Raft members. `tests/sim/metadata_damage_test.ts` does so to whole nodes. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
@@ -176,7 +177,7 @@ for (const [name, lose] of Object.entries(LOSSES)) {
 }
 
 Deno.test("voters that are all damaged in different batches repair each other", async () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const seed of seeds(4)) {
     using quorum = await quorumWithValues(seed);
     for (const member of quorum.members) {
       quorum.crash(member);

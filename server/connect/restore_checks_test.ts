@@ -4,6 +4,7 @@ import { CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
 import { FatalError } from "../../connect/data/errors.ts";
 import { OffsetPartition, offsetRecord, outputRecord } from "../../connect/store/offset_records.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { checkRestoredSource } from "./restore_checks.ts";
 
@@ -32,7 +33,7 @@ function verdict(
 
 Deno.test("a restored source resumes only if its partitions have exactly its restored commits", () => {
   const outcomes = new Set<string>();
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200, 0)) {
     const random = new SeededRandom(seed);
     const ends = [0, 0];
     const commits = [0, 1, random.below(2), random.below(2), random.below(2)].map((partition) => {

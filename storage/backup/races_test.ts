@@ -5,6 +5,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { CompactedLog, keyedBatch, textOf } from "../testing/cleaning.ts";
 import {
@@ -17,7 +18,7 @@ import { SnapshotError } from "./create.ts";
 import { readManifest, type SnapshotPartition } from "./manifest.ts";
 import { verifySnapshot } from "./verify.ts";
 
-const RUNS = 300;
+const RUNS = scaled(300);
 const KEYS = ["a", "b", "c", "d"];
 /** The tombstone retention (`delete.retention.ms`). */
 const DELETE_RETENTION_MS = 10;

@@ -1,6 +1,7 @@
 import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { transactionRecords } from "../../protocol/transaction_records/mod.ts";
@@ -114,7 +115,7 @@ function* committedIn({ files, log }: TestLog): Generator<string> {
 }
 
 Deno.test("a snapshot of interleaved transactions restores exactly the committed ones", async () => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (const seed of seeds(100)) {
     const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
     const live = new Transactions();
     const { files, clock } = live.logs.get("a")!;

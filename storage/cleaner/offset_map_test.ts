@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertGreater } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KeyHash } from "./key_hash.ts";
 import { ENTRY_BYTES, OffsetMap } from "./offset_map.ts";
@@ -43,7 +44,7 @@ Deno.test("OffsetMap: returns the latest offset of each key, like a plain Map", 
         }
       },
     ),
-    { numRuns: 50, seed: 1 },
+    { numRuns: scaled(50), seed: 1 },
   );
 });
 

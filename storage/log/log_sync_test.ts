@@ -1,5 +1,6 @@
 /** Tests when `flush.messages` and `flush.ms` cause an fsync. */
 import { assertEquals, assertGreater } from "../../lib/testing/assert.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogConfig } from "./log_config.ts";
@@ -210,7 +211,7 @@ Deno.test("sync: with flush.messages=1, acknowledged records survive a power fai
   node.append(log);
   node.test.endIteration();
   assertEquals(node.flushed.at(-1), 3);
-  for (let seed = 0; seed < 20; seed++) {
+  for (const seed of seeds(20, 0)) {
     const restarted = new TestManager(node.test.files.afterPowerLoss(new SeededRandom(seed)));
     assertGreater(restarted.open("t").logEndOffset, 2);
   }

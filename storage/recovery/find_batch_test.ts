@@ -1,5 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
@@ -102,7 +103,7 @@ Deno.test("findBatchAfter: finds the intact batches around any corruption, and n
         }
       },
     ),
-    { numRuns: 500, seed: 1 },
+    { numRuns: scaled(500), seed: 1 },
   );
 });
 

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { isLeftover } from "../log/swap_recovery.ts";
@@ -208,7 +209,7 @@ Deno.test("repairLog: the log serves its intact batches after any corruption", (
         assertEquals(countSavedFiles(test.files) > 0 || retained.length === 12, true);
       },
     ),
-    { numRuns: 200, seed: 3 },
+    { numRuns: scaled(200), seed: 3 },
   );
 });
 

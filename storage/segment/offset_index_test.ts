@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { CorruptIndexError, PAGE_ENTRIES } from "./index_entries.ts";
 import { IndexPageCache } from "./index_page_cache.ts";
 import { OffsetIndex } from "./offset_index.ts";
@@ -159,6 +160,6 @@ Deno.test("offset index: lookups match a linear search, before and after reloadi
         assertEquals(reopened.lookup(offset), index.lookup(offset));
       }
     }),
-    { numRuns: 100, seed: 7 },
+    { numRuns: scaled(100), seed: 7 },
   );
 });

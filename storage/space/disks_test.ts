@@ -4,6 +4,7 @@ import { DiskCapacity } from "../../lib/testing/disk_capacity.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { CHECK_INTERVAL_MS, type Disk, Disks } from "./disks.ts";
@@ -227,7 +228,7 @@ Deno.test("disk space: startup on a full disk removes leftovers and nothing else
 });
 
 Deno.test("disk space: an index is current or absent on a full disk, and is written back later", async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
     const [test, model] = [new TestDisk(), new TestDisk()];
     test.fill();

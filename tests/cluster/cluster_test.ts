@@ -6,9 +6,10 @@
  * - `CLUSTER_FAULT_NAMES="kill a leader"` selects faults (comma-separated).
  * - `CLUSTER_LOGS=DIR` saves the nodes' logs.
  *
- * The five-node tests need `CLUSTER_ROUNDS`; CI runs five nodes in the `five_nodes` part of
+ * The five-node tests need `CLUSTER_ROUNDS` or the full size; CI runs five nodes in the `five_nodes` part of
  * `compat`.
  */
+import { integerVariable, IS_FULL_SIZE } from "../../lib/testing/runs.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { NETWORK_FAULTS } from "./network_faults.ts";
 import { type FaultName, runFaultHistory } from "./history.ts";
@@ -16,7 +17,7 @@ import { NODE_FAULTS } from "./node_faults.ts";
 import { whyNetworkUnavailable } from "./network.ts";
 import { runInOwnNetwork } from "./own_network.ts";
 
-const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
+const rounds = integerVariable("CLUSTER_ROUNDS", IS_FULL_SIZE ? 1 : 0, 0);
 const seed = Number(Deno.env.get("FAULT_SEED") ?? 1);
 const chosen = Deno.env.get("CLUSTER_FAULT_NAMES")?.split(",").filter(Boolean);
 

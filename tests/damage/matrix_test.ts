@@ -1,8 +1,9 @@
 /** A sample of the damage matrix. DAMAGE_RUNS is a number of trials or `all`; DAMAGE_SEED selects them. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { IS_FULL_SIZE, scaled } from "../../lib/testing/runs.ts";
 import { Matrix } from "./matrix.ts";
 
-const RUNS = Deno.env.get("DAMAGE_RUNS") ?? "16";
+const RUNS = Deno.env.get("DAMAGE_RUNS") ?? (IS_FULL_SIZE ? "all" : `${scaled(16)}`);
 const SEED = Number(Deno.env.get("DAMAGE_SEED") ?? 1);
 
 Deno.test("damage matrix: three nodes repair a damaged file, and a single node reports it", async () => {

@@ -1,11 +1,12 @@
 import { assert } from "../../lib/testing/assert.ts";
+import { integerVariable, scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { check, describeFailure, KIB, type Target } from "./harness.ts";
 import { expand, mutated, pumped } from "./inputs.ts";
 import { TARGETS } from "./targets.ts";
 
-const SEED = Number(Deno.env.get("FUZZ_SEED") ?? 1);
-const RUNS = Number(Deno.env.get("FUZZ_RUNS") ?? 150);
+const SEED = integerVariable("FUZZ_SEED", 1, 0);
+const RUNS = integerVariable("FUZZ_RUNS", scaled(150));
 const RUNS_PER_PUMPED_INPUT = 15;
 /** Enough nesting to overflow the stack. */
 const PUMPED_SIZE = 32 * KIB;

@@ -6,6 +6,7 @@
  * `deno task simulate` runs many histories on all cores.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { seedsOf } from "../../lib/testing/runs.ts";
 import { CLUSTER_BUGS } from "./bugs/cluster_bugs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
@@ -25,8 +26,7 @@ import {
 } from "./workloads/scenarios.ts";
 
 const DEFAULT_RUNS = 10;
-const RUNS = Number(Deno.env.get("CLUSTER_RUNS") ?? DEFAULT_RUNS);
-const SEED = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
+const SEEDS = seedsOf("CLUSTER", DEFAULT_RUNS);
 const OPTIONS: HistoryOptions = {
   scenario: Deno.env.get("CLUSTER_SCENARIO") as ScenarioName | undefined,
   faults: Number(Deno.env.get("CLUSTER_FAULTS") ?? 0) || undefined,
@@ -54,9 +54,9 @@ const REQUIRED_EVENTS = new Map<string, HistoryOptions>([
 Deno.test("cluster simulation: acknowledged data survives every kind of fault", async () => {
   const cluster = await prepareCluster();
   const counts: EventCounts = new Map();
-  let seed = SEED;
-  while (seed < SEED + RUNS) await simulateCluster(seed++, cluster, counts, OPTIONS);
-  const isReplay = RUNS < DEFAULT_RUNS || Object.values(OPTIONS).some(Boolean);
+  for (const seed of SEEDS) await simulateCluster(seed, cluster, counts, OPTIONS);
+  let seed = SEEDS[0] + SEEDS.length;
+  const isReplay = SEEDS.length < DEFAULT_RUNS || Object.values(OPTIONS).some(Boolean);
   const required = isReplay ? [] : [...REQUIRED_EVENTS];
   // A few random histories miss some kinds, and any change to the product alters which ones.
   for (const [event, options] of required) {
@@ -72,14 +72,14 @@ Deno.test("cluster simulation: acknowledged data survives every kind of fault", 
 Deno.test("cluster simulation: the same seed produces the same history", async () => {
   const cluster = await prepareCluster();
   for (const scenario of SCENARIO_NAMES) {
-    const first = await simulateCluster(SEED, cluster, new Map(), { scenario });
-    assertEquals(await simulateCluster(SEED, cluster, new Map(), { scenario }), first);
+    const first = await simulateCluster(SEEDS[0], cluster, new Map(), { scenario });
+    assertEquals(await simulateCluster(SEEDS[0], cluster, new Map(), { scenario }), first);
   }
 });
 
 for (const [name, bug] of Object.entries(CLUSTER_BUGS)) {
-  Deno.test(`cluster simulation: detects that ${name}`, async () => {
+  Deno.test(`cluster simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), bug)));
+    await findBug(t, bug, (seed) => simulateCluster(seed, cluster, new Map(), bug));
   });
 }

@@ -1,6 +1,7 @@
 /** A source and its mirror under faults. `MIRROR_SEED` and `MIRROR_RUNS` select other histories. */
 import { verifyTopics } from "../../client/mirror/verify.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { IS_FULL_SIZE, seedsOf } from "../../lib/testing/runs.ts";
 import { MIRROR_BUGS } from "./bugs/mirror_bugs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { type EventCounts, Simulation } from "./core/simulation.ts";
@@ -12,16 +13,15 @@ import { runOnPair, simulateMirror, startMirror } from "./workloads/mirror/histo
 import { awaitResolved } from "./workloads/mirror/site.ts";
 import { COMPACTED } from "./workloads/mirror/source_topics.ts";
 
-const FIRST_SEED = Number(Deno.env.get("MIRROR_SEED") ?? 1);
-const RUNS = Number(Deno.env.get("MIRROR_RUNS") ?? 3);
+const SEEDS = seedsOf("MIRROR", IS_FULL_SIZE ? 12 : 3);
 
-/** A run of this size also tests the simulation itself. */
-const IS_FULL_SIZE = RUNS >= 60;
+/** A run of this size must include the rare events too. */
+const FULL_RUNS = 60;
 
 const EXPECTED_EVENTS = [
   "entry copied",
   "record acknowledged by the mirror",
-  ...IS_FULL_SIZE
+  ...SEEDS.length >= FULL_RUNS
     ? [
       "group offset compared",
       "log start offset followed",
@@ -40,7 +40,7 @@ const EXPECTED_EVENTS = [
 
 Deno.test("mirror simulation: the mirror has the source's records or reports a failure", async () => {
   const counts: EventCounts = new Map();
-  for (let i = 0; i < RUNS; i++) await simulateMirror(FIRST_SEED + i, counts);
+  for (const seed of SEEDS) await simulateMirror(seed, counts);
   for (const event of EXPECTED_EVENTS) assert(counts.get(event), `no history had: ${event}`);
 });
 
@@ -77,12 +77,12 @@ Deno.test("mirror verify: an open transaction that the source has since compacte
 
 if (IS_FULL_SIZE) {
   Deno.test("mirror simulation: a seed determines its history", async () => {
-    assertEquals(await simulateMirror(FIRST_SEED), await simulateMirror(FIRST_SEED));
+    assertEquals(await simulateMirror(SEEDS[0]), await simulateMirror(SEEDS[0]));
   });
+}
 
-  for (const [name, bug] of Object.entries(MIRROR_BUGS)) {
-    Deno.test(`mirror simulation: detects that ${name}`, async () => {
-      console.log(await findBug(bug, (seed) => simulateMirror(seed, new Map(), bug.scenario)));
-    });
-  }
+for (const [name, bug] of Object.entries(MIRROR_BUGS)) {
+  Deno.test(`mirror simulation: detects that ${name}`, async (t) => {
+    await findBug(t, bug, (seed) => simulateMirror(seed, new Map(), bug.scenario));
+  });
 }

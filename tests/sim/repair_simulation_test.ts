@@ -3,6 +3,7 @@
  * `deno task simulate --scenario repair`.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { REPAIR_BUGS } from "./bugs/repair_bugs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
@@ -10,10 +11,10 @@ import type { EventCounts } from "./core/simulation.ts";
 import { DAMAGE_EVENTS } from "./workloads/repair/damage_injector.ts";
 import { type HistoryOptions, simulateCluster } from "./workloads/scenarios.ts";
 
-const RUNS = 5;
+const RUNS = scaled(5);
 
 /** Further histories run only while an event is missing. */
-const RUNS_MAX = 30;
+const RUNS_MAX = scaled(30);
 
 const OPTIONS: HistoryOptions = { scenario: "repair" };
 
@@ -31,8 +32,8 @@ Deno.test("repair simulation: no consumer skips a record, and all replicas end u
 });
 
 for (const [name, bug] of Object.entries(REPAIR_BUGS)) {
-  Deno.test(`repair simulation: detects that ${name}`, async () => {
+  Deno.test(`repair simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), RELOADING)));
+    await findBug(t, bug, (seed) => simulateCluster(seed, cluster, new Map(), RELOADING));
   });
 }

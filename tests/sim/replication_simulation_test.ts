@@ -3,6 +3,7 @@
  * Use `cluster_simulation_test.ts` with CLUSTER_SCENARIO=replication to run other seeds.
  */
 import { assert } from "../../lib/testing/assert.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { RANDOM_REPLICATION_BUGS } from "./bugs/cluster_bugs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
@@ -10,7 +11,7 @@ import type { EventCounts } from "./core/simulation.ts";
 import { RECORD_ACKNOWLEDGED } from "./workloads/replication_scenario.ts";
 import { simulateCluster } from "./workloads/scenarios.ts";
 
-const RUNS = 6;
+const RUNS = scaled(6);
 const RECORDS_PER_RUN_MIN = 20;
 
 Deno.test("replication simulation: no acknowledged record is lost, duplicated or reordered", async () => {
@@ -27,8 +28,8 @@ Deno.test("replication simulation: no acknowledged record is lost, duplicated or
 });
 
 for (const [name, bug] of Object.entries(RANDOM_REPLICATION_BUGS)) {
-  Deno.test(`replication simulation: detects that ${name}`, async () => {
+  Deno.test(`replication simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), bug)));
+    await findBug(t, bug, (seed) => simulateCluster(seed, cluster, new Map(), bug));
   });
 }

@@ -2,16 +2,17 @@
  * Random histories of a share group. To run other seeds, use `deno task simulate --scenario share`.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { SHARE_BUGS } from "./bugs/share_bugs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
 import type { EventCounts } from "./core/simulation.ts";
 import { simulateCluster } from "./workloads/scenarios.ts";
 
-const RUNS = 2;
+const RUNS = scaled(2);
 
 /** Further histories run only while an event is missing. */
-const RUNS_MAX = 30;
+const RUNS_MAX = scaled(30);
 
 const REQUIRED_EVENTS = [
   "dead letter",
@@ -36,9 +37,9 @@ Deno.test("share simulation: no record is lost, held twice, or delivered after i
 });
 
 for (const [name, bug] of Object.entries(SHARE_BUGS)) {
-  Deno.test(`share simulation: detects that ${name}`, async () => {
+  Deno.test(`share simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
     const options = { ...bug, scenario: "share" } as const;
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), options)));
+    await findBug(t, bug, (seed) => simulateCluster(seed, cluster, new Map(), options));
   });
 }

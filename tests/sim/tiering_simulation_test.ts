@@ -3,6 +3,7 @@
  * `deno task simulate --scenario tiering`.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { scaled } from "../../lib/testing/runs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { TIERING_BUGS } from "./bugs/tiering_bugs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
@@ -11,10 +12,10 @@ import { type HistoryOptions, simulateCluster } from "./workloads/scenarios.ts";
 import { STORE_EVENTS } from "./workloads/tiering/simulated_store.ts";
 import { TIERING_EVENTS } from "./workloads/tiering/store_checks.ts";
 
-const RUNS = 3;
+const RUNS = scaled(3);
 
 /** Further histories run only while an event is missing. */
-const RUNS_MAX = 30;
+const RUNS_MAX = scaled(30);
 
 const OPTIONS: HistoryOptions = { scenario: "tiering" };
 
@@ -29,8 +30,8 @@ Deno.test("tiering simulation: records within retention stay readable, and no ob
 });
 
 for (const [name, bug] of Object.entries(TIERING_BUGS)) {
-  Deno.test(`tiering simulation: detects that ${name}`, async () => {
+  Deno.test(`tiering simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), OPTIONS)));
+    await findBug(t, bug, (seed) => simulateCluster(seed, cluster, new Map(), OPTIONS));
   });
 }

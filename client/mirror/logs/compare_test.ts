@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   compact,
@@ -31,7 +32,7 @@ Deno.test("compareBatches() ignores leader epochs and finds any changed, missing
         assertEquals((await compareBatches(rangeOf(other, entries)))?.offset, entries[at].offset);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: scaled(40) },
   );
 });
 

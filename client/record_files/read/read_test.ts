@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { assertPairs, assertStops, chunksOf, read, readChunks } from "../../testing/read_file.ts";
 import { readRecordFile } from "./read.ts";
 import type { ReadOptions } from "../types.ts";
@@ -126,6 +127,6 @@ Deno.test("record files: the result for any text does not depend on chunk bounda
         );
       },
     ),
-    { numRuns: 1_000 },
+    { numRuns: scaled(1_000) },
   );
 });

@@ -3,6 +3,7 @@ import { GROUP_METADATA_TOPIC as OFFSETS } from "../../../config/internal_topics
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import {
@@ -17,7 +18,7 @@ import { reconcileGroups } from "./reconcile_groups.ts";
 import { RestoredLog, type RestoredTopic } from "./restored_log.ts";
 import { ModelLog, NO_TRANSACTION } from "./testing/model_log.ts";
 
-const SEEDS = Number(Deno.env.get("RECONCILE_SEEDS") ?? 90);
+const SEEDS = scaled(90);
 /** Its restore aborts a commit for which compaction has removed the previous one. */
 const RARE_SEED = 1998;
 const [CHANGELOG, REPARTITION, TOPOLOGY] = ["app-s-changelog", "app-k-repartition", "app-topology"];

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import {
   restoredAt,
@@ -189,7 +190,7 @@ async function run(world: World, config: RawConfig, log: SinkRecord[], random: S
 }
 
 Deno.test("S3 sink: each record is stored once, whenever the task crashes", async () => {
-  for (let seed = 0; seed < 30; seed++) {
+  for (const seed of seeds(30, 0)) {
     const random = new SeededRandom(seed);
     const world = new World();
     const layout = [{}, BY_FIELD, HOURLY][seed % 3];
@@ -225,7 +226,7 @@ Deno.test("S3 sink: new records with the offsets and values of lost ones are sto
 });
 
 Deno.test("S3 sink: restores to any offset and any earlier commit lose no record", async () => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (const seed of seeds(60, 0)) {
     const random = new SeededRandom(seed);
     const world = new World();
     world.isReadable = seed % 4 > 0;
@@ -277,7 +278,7 @@ Deno.test("S3 sink: alternating schemas get one object each, within the limit of
 });
 
 Deno.test("S3 sink: records with mixed schemas are stored once, whenever the task crashes", async () => {
-  for (let seed = 0; seed < 15; seed++) {
+  for (const seed of seeds(15, 0)) {
     const random = new SeededRandom(seed);
     const world = new World();
     const log = Array.from({ length: 40 }, (_, id) => structRecord(id, random.below(3)));

@@ -1,10 +1,11 @@
 /** Model-based tests of classic groups, and checks that the model detects injected bugs. */
-import { fc } from "../../../lib/testing/fast_check.ts";
-import { assertDetected } from "../../../lib/testing/patches.ts";
+import { fc, runCase } from "../../../lib/testing/fast_check.ts";
+import { testModelBug } from "../../../lib/testing/planted_bugs.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { classicGroupProperty } from "./testing/arbitrary_steps.ts";
 import { INJECTED_BUGS } from "./testing/injected_bugs.ts";
 
-const RUNS = { numRuns: 300, seed: 1 };
+const RUNS = { numRuns: scaled(300), seed: 1 };
 
 Deno.test("classic group model: invariants hold under random operations and the group converges", () => {
   const counts = new Map<string, number>();
@@ -13,10 +14,10 @@ Deno.test("classic group model: invariants hold under random operations and the 
 });
 
 for (const [bug, withBug] of Object.entries(INJECTED_BUGS)) {
-  Deno.test(`classic group model: detects an injected bug: ${bug}`, () => {
-    withBug(() => {
-      const { errorInstance } = fc.check(classicGroupProperty(), { ...RUNS, endOnFailure: true });
-      assertDetected(errorInstance);
-    });
+  testModelBug(`classic group model: detects an injected bug: ${bug}`, {
+    seedsMax: 300,
+    run(n) {
+      withBug(() => runCase(classicGroupProperty(), RUNS.seed, n));
+    },
   });
 }

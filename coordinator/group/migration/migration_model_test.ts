@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { fc } from "../../../lib/testing/fast_check.ts";
-import { assertDetected } from "../../../lib/testing/patches.ts";
+import { fc, runCase } from "../../../lib/testing/fast_check.ts";
+import { testModelBug } from "../../../lib/testing/planted_bugs.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import {
   checkComplete,
@@ -238,7 +239,7 @@ Deno.test("migration model: no partition ever has two owners, and all are eventu
   const counts = new Map<string, number>();
   fc.assert(
     fc.property(history, (events) => new Model(null, counts).run(events)),
-    { numRuns: 300, seed: 848 },
+    { numRuns: scaled(300), seed: 848 },
   );
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
   for (const key of REQUIRED_COVERAGE) {
@@ -282,11 +283,9 @@ const FAULTS: readonly ConsumerFault[] = [
 ];
 
 for (const fault of FAULTS) {
-  Deno.test(`migration model: detects an injected bug: ${fault.name}`, () => {
-    const { errorInstance } = fc.check(
-      fc.property(history, (events) => new Model(fault, new Map()).run(events)),
-      { numRuns: 300, seed: 848, endOnFailure: true },
-    );
-    assertDetected(errorInstance);
+  const property = fc.property(history, (events) => new Model(fault, new Map()).run(events));
+  testModelBug(`migration model: detects an injected bug: ${fault.name}`, {
+    seedsMax: 300,
+    run: (n) => runCase(property, 848, n),
   });
 }

@@ -1,6 +1,7 @@
 /** Property tests: after random offset operations, replaying the log reproduces the live state. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { type LogEntry, replayed, RETENTION_MS, TestOffsets } from "./testing/test_offsets.ts";
 
 const ID_OF_TOPIC = {
@@ -143,7 +144,7 @@ Deno.test("offsets: replaying the log reproduces the state", () => {
       const { test, log } = logOf(run);
       assertEquals(visibleState(replayed(log.entries())), visibleState(test));
     }),
-    { numRuns: 300 },
+    { numRuns: scaled(300) },
   );
 });
 
@@ -153,6 +154,6 @@ Deno.test("offsets: replaying a compacted log reproduces the state", () => {
       const { test, log } = logOf(run);
       assertEquals(visibleState(replayed(compacted(log))), visibleState(test));
     }),
-    { numRuns: 300 },
+    { numRuns: scaled(300) },
   );
 });

@@ -1,5 +1,6 @@
 /** Random histories of one share group, with failing state writes and coordinator reloads. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupShard } from "../group_shard.ts";
@@ -137,7 +138,7 @@ class Model {
 }
 
 Deno.test("share group model: replay equals the live state, assigned partitions have state, and state epochs only rise", async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const model = new Model(seed);
     try {
       for (let step = 1; step <= STEPS; step++) {

@@ -1,5 +1,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { assertDetected, patchMethod } from "../../../lib/testing/patches.ts";
+import { patchMethod } from "../../../lib/testing/patches.ts";
+import { testModelBug } from "../../../lib/testing/planted_bugs.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { TaskOwners } from "./task_owners.ts";
@@ -205,8 +207,8 @@ class Model {
   }
 }
 
-function runHistories(seen = new Set<string>()): void {
-  for (let seed = 1; seed <= HISTORIES; seed++) {
+function runHistories(seen: Set<string>): void {
+  for (const seed of seeds(HISTORIES)) {
     try {
       new Model(seed, seen).run();
     } catch (error) {
@@ -224,15 +226,8 @@ Deno.test("streams group model: no task is held twice, all are eventually assign
   assertEquals(seen, new Set([...states, ...errors]));
 });
 
-Deno.test("streams group model: detects a task that is assigned before it is revoked", () => {
-  const restore = patchMethod(TaskOwners, "isAvailable", () => () => true)();
-  let failure: unknown;
-  try {
-    runHistories();
-  } catch (error) {
-    failure = error;
-  } finally {
-    restore();
-  }
-  assertDetected(failure);
+testModelBug("streams group model: detects a task that is assigned before it is revoked", {
+  plant: patchMethod(TaskOwners, "isAvailable", () => () => true),
+  seedsMax: HISTORIES,
+  run: (seed) => new Model(seed, new Set()).run(),
 });

@@ -1,24 +1,20 @@
 /** Model-based tests of the share-partition, and checks that the model detects injected bugs. */
 import { assert } from "../../../lib/testing/assert.ts";
-import { assertDetected, type Patch, patchMethod } from "../../../lib/testing/patches.ts";
+import { type Patch, patchMethod } from "../../../lib/testing/patches.ts";
+import { testModelBug } from "../../../lib/testing/planted_bugs.ts";
+import { seedsOf } from "../../../lib/testing/runs.ts";
 import { DeliveryState } from "../persister.ts";
 import { RecordStates } from "./record_states.ts";
 import { Run } from "./runs.ts";
 import { ShareModel } from "./testing/model.ts";
 
-const SEEDS = Number(Deno.env.get("SHARE_MODEL_SEEDS") ?? 100);
-
-async function runSeeds(counts?: Map<string, number>): Promise<void> {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+Deno.test("share-partition model: no record is lost, held twice or delivered after its acknowledgement", async () => {
+  const counts = new Map<string, number>();
+  for (const seed of seedsOf("SHARE_MODEL", 100)) {
     await new ShareModel(seed, counts).run().catch((cause) => {
       throw new Error(`seed ${seed} failed`, { cause });
     });
   }
-}
-
-Deno.test("share-partition model: no record is lost, held twice or delivered after its acknowledgement", async () => {
-  const counts = new Map<string, number>();
-  await runSeeds(counts);
   const events = ["redelivery", "window full", "ambiguous write", "unload", "failed dead letter"];
   for (const event of events) assert(counts.get(event)! > 10, `too few cases of ${event}`);
 });
@@ -83,13 +79,10 @@ const INJECTED_BUGS: Readonly<Record<string, Patch>> = {
   ),
 };
 
-for (const [bug, patch] of Object.entries(INJECTED_BUGS)) {
-  Deno.test(`share-partition model: detects an injected bug: ${bug}`, async () => {
-    const revert = patch();
-    try {
-      assertDetected(await runSeeds().then(() => null, (error) => error));
-    } finally {
-      revert();
-    }
+for (const [bug, plant] of Object.entries(INJECTED_BUGS)) {
+  testModelBug(`share-partition model: detects an injected bug: ${bug}`, {
+    plant,
+    seedsMax: 100,
+    run: (seed) => new ShareModel(seed).run(),
   });
 }

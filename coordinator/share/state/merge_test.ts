@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import type { StateBatch } from "../persister.ts";
 import { mergeBatches } from "./merge.ts";
 
@@ -39,7 +40,7 @@ Deno.test("share state merge: any writes in any order give each offset its highe
       assert(each.firstOffset > lastOffset + (isEqual ? 1 : 0));
     });
   });
-  fc.assert(property, { numRuns: 1000 });
+  fc.assert(property, { numRuns: scaled(1000) });
 });
 
 Deno.test("share state merge: terminates for offsets at the limits of int64", () => {

@@ -2,6 +2,7 @@ import { zstdDecompressSync } from "node:zlib";
 import { asBuffer, concatenate } from "../../bytes.ts";
 import { assert, assertEquals, assertThrows } from "../../testing/assert.ts";
 import { fc } from "../../testing/fast_check.ts";
+import { scaled } from "../../testing/runs.ts";
 import { lz4Compress, lz4Decompress } from "../lz4.ts";
 import { OutputLimitError } from "../output_buffer.ts";
 import { snappyCompress, snappyUncompress } from "../snappy.ts";
@@ -51,7 +52,7 @@ for (
         assert(asBuffer(bytes).equals(nativeDecompress(compress(bytes))));
         assert(asBuffer(bytes).equals(decompress(nativeCompress(bytes))));
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 
@@ -77,7 +78,7 @@ Deno.test("portable snappy: a changed byte has the same result as in the binding
       bytes[position % bytes.length] = byte;
       assertEquals(resultOf(uncompressSync, bytes), resultOf(snappyUncompress, bytes));
     }),
-    { numRuns: 1000 },
+    { numRuns: scaled(1000) },
   );
 });
 

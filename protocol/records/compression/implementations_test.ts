@@ -4,6 +4,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { concatenate, plainBytes } from "../../../lib/bytes.ts";
 import type { Implementation } from "../../../lib/compression/implementation.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import {
   compress,
@@ -87,7 +88,7 @@ for (const id of [GZIP, LZ4, ZSTD]) {
         for (const [at, byte] of edits) bytes[(at + 12 * bytes.length) % bytes.length] = byte;
         verdicts.add(compare(id, bytes, max));
       }),
-      { numRuns: 1000, seed: 3 },
+      { numRuns: scaled(1000), seed: 3 },
     );
     assertEquals(verdicts.size, 2);
   });

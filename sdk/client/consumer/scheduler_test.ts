@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { FetchedPartition } from "../../../client/consumer/fetcher.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { type BatchOptions, buildBatch } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
@@ -89,7 +90,7 @@ Deno.test("scheduler: an evicted partition keeps the leader epoch that detects t
 });
 
 Deno.test("record buffer: any sequence of operations returns each record in order", () => {
-  for (let seed = 0; seed < 100; seed++) {
+  for (const seed of seeds(100, 0)) {
     const random = new SeededRandom(seed);
     // Each batch has three records, and is followed by a gap of one offset.
     const isMarker = Array.from({ length: 12 }, () => random.below(3) === 0);

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { type AssignorMember, assignTasks, NO_OWNER } from "./assignor.ts";
 
@@ -37,7 +38,7 @@ function rebalance(ids: readonly string[], members: readonly AssignorMember[]) {
 }
 
 Deno.test("assignTasks: any history of joins and leaves is balanced after one follow-up", () => {
-  for (let seed = 0; seed < 300; seed++) {
+  for (const seed of seeds(300, 0)) {
     const random = new SeededRandom(seed * 7919);
     const ids = subtopologies(
       ...Array.from({ length: random.below(8) }, () => 1 + random.below(9)),
@@ -59,7 +60,7 @@ Deno.test("assignTasks: any history of joins and leaves is balanced after one fo
 });
 
 Deno.test("assignTasks: a full restart returns every task to the member with its latest state", () => {
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200, 0)) {
     const random = new SeededRandom(seed * 7919);
     const ids = subtopologies(...Array.from({ length: 5 }, () => 1 + random.below(9)));
     const { owners, settled } = rebalance(ids, new Array(1 + random.below(6)).fill(NEW));

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Timer } from "../api.d.ts";
 import type { NodePlan, SourcePlan } from "../model/plan.ts";
@@ -112,7 +113,7 @@ async function run(seed: number, mapping: Mapping, calls: ManualCalls): Promise<
 
 Deno.test("mapAsync: random topologies have the results of map, in any order of completion", async () => {
   const seen = { overlapping: 0, chained: 0, serial: 0 };
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     const calls = new ManualCalls();
     let pendingMax = 0;
     const sync: Mapping = (name, next) => map(name, (value) => name + value, next);

@@ -1,6 +1,7 @@
 /** The behavior that both backends share. */
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import type { StateDefinition, StateStorage } from "../model/stores.ts";
 import { openLmdbStorage } from "./lmdb_storage.ts";
@@ -47,7 +48,7 @@ async function isRetained(storage: StateStorage, definition: StateDefinition): P
 }
 
 test("random operations give the results of a model, and so does the changelog", async (storage) => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(SEEDS)) {
     let state = await storage.open(`${seed}`, DEFINITION);
     const model = new Model(seed, state, async () => {
       await state.close();

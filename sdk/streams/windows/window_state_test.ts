@@ -1,5 +1,6 @@
 /** Tests what the test driver cannot show: restarts, rollbacks, the changelog and the number of store operations. */
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { JoinWindow } from "../api.d.ts";
 import { codec } from "../../codecs/codecs.ts";
@@ -166,7 +167,7 @@ function randomRecords(random: SeededRandom): Parameters<Host["send"]>[] {
 }
 
 Deno.test("window operators: rollbacks and restores at random points do not change the output", () => {
-  for (let seed = 0; seed < 20; seed++) {
+  for (const seed of seeds(20, 0)) {
     const random = new SeededRandom(seed * 7919);
     const records = randomRecords(random);
     for (const [index, create] of everyOperator((bound) => random.below(bound)).entries()) {
@@ -193,7 +194,7 @@ Deno.test("window operators: rollbacks and restores at random points do not chan
 });
 
 Deno.test("final results: each accepted record is in exactly one, if grace and keep change between starts", () => {
-  for (let seed = 0; seed < 40; seed++) {
+  for (const seed of seeds(40, 0)) {
     const random = new SeededRandom(seed * 7919);
     const create = (): Create => {
       const lifetime = { grace: random.below(20), keep: random.below(20) };

@@ -1,5 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { ByteSearch } from "./byte_search.ts";
 
 Deno.test("ByteSearch: agrees with string search", () => {
@@ -15,6 +16,6 @@ Deno.test("ByteSearch: agrees with string search", () => {
         text === pattern,
       ]);
     }),
-    { seed: 1, numRuns: 2_000 },
+    { seed: 1, numRuns: scaled(2_000) },
   );
 });

@@ -7,6 +7,7 @@
  * - `CLUSTER_LOGS=DIR` saves the nodes' logs.
  */
 import { assert } from "../../../lib/testing/assert.ts";
+import { integerVariable, IS_FULL_SIZE } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { postgresTest } from "../../support/connect/postgres.ts";
 import { between } from "../node_faults.ts";
@@ -44,7 +45,7 @@ postgresTest(
   "connect: under faults, each change is streamed once and the sink's tables equal the source's",
   async () => {
     const seed = Number(Deno.env.get("CONNECT_SEED") ?? 1);
-    const rounds = Number(Deno.env.get("CONNECT_ROUNDS") ?? 0);
+    const rounds = integerVariable("CONNECT_ROUNDS", IS_FULL_SIZE ? 1 : 0, 0);
     const all = Object.keys(FAULTS) as FaultName[];
     const faults = selection("CONNECT_FAULT_NAMES", all);
     const steps = rounds === 0 && faults === null

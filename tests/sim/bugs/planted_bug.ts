@@ -1,5 +1,6 @@
 /** Bugs are planted on purpose, to prove that the simulations detect them. */
 import type { Patch } from "../../../lib/testing/patches.ts";
+import { assertFinds } from "../../../lib/testing/planted_bugs.ts";
 import { InvariantViolationError } from "../core/simulation.ts";
 
 export interface PlantedBug {
@@ -14,29 +15,24 @@ export const COMMITTED_RECORDS_LOST =
 
 const SEEDS_MAX = 100;
 
-/**
- * Plants a bug and runs histories from seed 1 on, until one shows the symptom. Returns the first
- * line of that violation. Throws if no history shows it.
- */
+/** Plants a bug, and throws unless a history shows its symptom. */
 export async function findBug(
+  test: Deno.TestContext,
   { plant, symptom }: PlantedBug,
   simulate: (seed: number) => Promise<unknown>,
-): Promise<string> {
-  const unrelated: string[] = [];
-  const undo = plant();
-  try {
-    for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-      try {
-        await simulate(seed);
-      } catch (error) {
-        if (!(error instanceof InvariantViolationError)) throw error;
-        const [violation] = error.message.split("\n", 1);
-        if (symptom.test(violation)) return violation;
-        unrelated.push(violation);
-      }
+): Promise<void> {
+  const detects = async (seed: number) => {
+    try {
+      await simulate(seed);
+      return false;
+    } catch (error) {
+      if (!(error instanceof InvariantViolationError)) throw error;
+      const [violation] = error.message.split("\n", 1);
+      const isSymptom = symptom.test(violation);
+      console.log(isSymptom ? violation : `unrelated to ${symptom}: ${violation}`);
+      return isSymptom;
     }
-  } finally {
-    undo();
-  }
-  throw new Error([`none of ${SEEDS_MAX} histories showed ${symptom}`, ...unrelated].join("\n"));
+  };
+  const undo = plant();
+  await assertFinds(test.name, { seedsMax: SEEDS_MAX, detects }).finally(undo);
 }

@@ -1,5 +1,6 @@
-/** Replays what other programs run in the image. `IMAGE_RUNS=all` runs every case, and not only the first. */
+/** Replays what other programs run in the image. Only the full size runs more than the first case. */
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { IS_FULL_SIZE } from "../../../lib/testing/runs.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
 import { canRunSandbox, CMD, ENTRYPOINT, Sandbox } from "./sandbox.ts";
 import { KEYSTORE, MAPPED_PORT, MODULE_CASES, type ModuleCase } from "./testcontainers_cases.ts";
@@ -75,6 +76,6 @@ const TESTS: readonly (readonly [name: string, run: () => Promise<void>])[] = [
   ["edited start scripts apply, and commands reach a listener on a host name", runComposeCommands],
 ];
 
-for (const [name, run] of Deno.env.get("IMAGE_RUNS") === "all" ? TESTS : TESTS.slice(0, 1)) {
+for (const [name, run] of IS_FULL_SIZE ? TESTS : TESTS.slice(0, 1)) {
   Deno.test(`image layout: ${name}`, { ignore: !canRunSandbox }, run);
 }

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert
 import { systemClock } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { Produce } from "../../../protocol/messages/00_produce.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";
@@ -132,7 +133,7 @@ Deno.test("import: resuming after failed writes and fixes writes every record ex
       assertEquals(await fixture.values(), numbers(count));
     },
   );
-  await fc.assert(property, { numRuns: 12, seed: 28 });
+  await fc.assert(property, { numRuns: scaled(12), seed: 28 });
 });
 
 Deno.test("import: a batch without a response is unconfirmed, and only it is written twice", async () => {

@@ -10,6 +10,7 @@ import { searchChunk } from "../../../services/records/scan/chunk.ts";
 import { withSchemas } from "../../../services/records/scan/with_schemas.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../lib/testing/runs.ts";
 import {
   buildBatch,
   type CompleteRecord,
@@ -21,7 +22,7 @@ import type { RegisteredSchema, Serdes } from "../../../services/registry/serdes
 import { encode, fingerprint, records, SCHEMAS, withPrefix } from "./samples.ts";
 
 const PARTITION = 3;
-const RUNS = Number(Deno.env.get("PROPERTY_RUNS") ?? 150);
+const RUNS = scaled(150);
 
 const registered: RegisteredSchema[] = await withParsers(() =>
   SCHEMAS.map(({ type, text }, i) => ({

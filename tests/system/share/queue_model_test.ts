@@ -1,13 +1,13 @@
-/** With `QUEUE_MODEL_RUNS`, histories are longer and have the default backoff. `QUEUE_MODEL_SEED` selects the first. */
+/** At full size or with `QUEUE_MODEL_RUNS`, histories are longer and have the default backoff. `QUEUE_MODEL_SEED` selects the first. */
 import { systemRandom } from "../../../lib/random.ts";
+import { IS_FULL_SIZE, seedsOf } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 import { generateJobs, runModel } from "./queue_model.ts";
 
-const FIRST_SEED = Number(Deno.env.get("QUEUE_MODEL_SEED") ?? 1);
-const RUNS = Deno.env.get("QUEUE_MODEL_RUNS");
-const IS_LONG = RUNS !== undefined;
+const SEEDS = seedsOf("QUEUE_MODEL", 1);
+const IS_LONG = IS_FULL_SIZE || Deno.env.has("QUEUE_MODEL_RUNS");
 
 /** A crashed member keeps its partitions until its session times out. */
 const CONFIGS = {
@@ -20,7 +20,7 @@ const CONFIGS = {
   "group.share.session.timeout.ms": "3000",
 };
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + Number(RUNS ?? 1); seed++) {
+for (const seed of SEEDS) {
   Deno.test(`queue model: exactly the failing jobs become dead letters, seed ${seed}`, async () => {
     const random = new SeededRandom(seed);
     using ports = ReservedPorts.find([0], systemRandom);

@@ -5,6 +5,7 @@ import {
   assertRejects,
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
+import { seeds } from "../../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import {
@@ -184,7 +185,7 @@ function historyWithGaps(random: SeededRandom) {
 
 const SNAPSHOTS: Cases = {
   async "a snapshot replaces the rows, however concurrent tasks interleave and replay"(db) {
-    for (let seed = 1; seed <= 3; seed++) {
+    for (const seed of seeds(3)) {
       await db.reset("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (99, 0)");
       const random = new SeededRandom(seed);
       const { partitions, expected } = historyWithGaps(random);

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import type { AssignmentSpec } from "./assignor.ts";
 import { rangeAssignor } from "./range.ts";
 import { anyGroup, assertComplete, groupOf, namesOf } from "./testing/groups.ts";
@@ -75,6 +76,6 @@ Deno.test("range: each subscriber gets one contiguous range, and sizes differ by
         assert(Math.max(...topicSizes) - Math.min(...topicSizes) <= 1, `sizes ${topicSizes}`);
       }
     }),
-    { numRuns: 500, seed: 1 },
+    { numRuns: scaled(500), seed: 1 },
   );
 });

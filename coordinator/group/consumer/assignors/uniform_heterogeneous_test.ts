@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import { anyGroup, assertComplete, groupOf, namesOf, sizeOf } from "./testing/groups.ts";
 import { assignHeterogeneous } from "./uniform_heterogeneous.ts";
 
@@ -56,6 +57,6 @@ Deno.test("uniform (heterogeneous): no single partition move would improve the b
         }
       }
     }),
-    { numRuns: 1000, seed: 1 },
+    { numRuns: scaled(1000), seed: 1 },
   );
 });

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import type { AssignmentSpec } from "./assignor.ts";
 import {
   anyGroup,
@@ -103,7 +104,7 @@ Deno.test("uniform (homogeneous): assigns all partitions, with counts that diffe
       const sizes = [...result.values()].map(sizeOf);
       assert(Math.max(...sizes) - Math.min(...sizes) <= 1, `sizes ${sizes}`);
     }),
-    { numRuns: 1000, seed: 1 },
+    { numRuns: scaled(1000), seed: 1 },
   );
 });
 
@@ -124,7 +125,7 @@ Deno.test("uniform (homogeneous): members keep as many partitions as balance all
       }
       assertEquals(retained, expected + Math.min(overQuota, total % spec.members.size));
     }),
-    { numRuns: 1000, seed: 2 },
+    { numRuns: scaled(1000), seed: 2 },
   );
 });
 
@@ -135,7 +136,7 @@ Deno.test("uniform: is idempotent", () => {
       const again = uniformAssignor.assign(withTarget(spec, result));
       assertEquals(namesOf(again), namesOf(result));
     }),
-    { numRuns: 1000, seed: 3 },
+    { numRuns: scaled(1000), seed: 3 },
   );
 });
 
@@ -155,6 +156,6 @@ Deno.test("uniform: adding a member to a balanced group moves only that member's
       assertEquals(moved, Math.floor(total / members.size));
       assertEquals(moved, sizeOf(after.get("joined")!));
     }),
-    { numRuns: 500, seed: 4 },
+    { numRuns: scaled(500), seed: 4 },
   );
 });

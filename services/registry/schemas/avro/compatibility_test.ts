@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import type { RecordType } from "../../../../lib/avro/types.ts";
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
 import { avroIncompatibilities } from "./compatibility.ts";
 import { parseAvro } from "./parse.ts";
@@ -144,7 +145,7 @@ Deno.test("Avro: a compatible reader schema can read the writer's data", () => {
         for (const payload of payloads) read.fromBuffer(payload, resolver);
       },
     ),
-    { numRuns: 1000, seed: 3 },
+    { numRuns: scaled(1000), seed: 3 },
   );
   assert(compatible > 200, `only ${compatible} were compatible`);
 });

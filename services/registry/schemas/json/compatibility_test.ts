@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import {
   type CompatibilityPolicy,
   type ParsedSchema,
@@ -187,7 +188,7 @@ Deno.test("JSON Schema: a compatible reader schema accepts all of the writer's d
         assertEquals(accepts(reader, value), true, text);
       }
     }),
-    { numRuns: 300, seed: 11 },
+    { numRuns: scaled(300), seed: 11 },
   );
   assert(compared > 200, `only ${compared} values were compared`);
 });

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import { parseProtobufSchema } from "./mod.ts";
 
 /**
@@ -158,7 +159,7 @@ Deno.test("Protobuf: a compatible reader schema can read the writer's data", () 
         }
       },
     ),
-    { numRuns: 600, seed: 5 },
+    { numRuns: scaled(600), seed: 5 },
   );
   assert(compared > 200, `only ${compared} fields were compared`);
 });

@@ -4,6 +4,7 @@ import {
   assertThrows,
 } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { scaled } from "../../../../lib/testing/runs.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { parseProtobufSchema } from "./mod.ts";
 import { FileDescriptorProtoSchema, fromBinary, toBinary } from "./runtime.ts";
@@ -137,7 +138,7 @@ Deno.test("Protobuf: any bytes survive a string literal", () => {
       assertEquals(literal.isWellFormed(), true);
       assertEquals([...stringToBytes(unescapeLiterals([literal.slice(1, -1)]))], bytes);
     }),
-    { numRuns: 500, seed: 9 },
+    { numRuns: scaled(500), seed: 9 },
   );
 });
 

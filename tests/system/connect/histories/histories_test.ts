@@ -1,5 +1,6 @@
 /** `CDC_RUNS` and `CDC_SEED` select the histories. With `CDC_WORKERS=processes`, kills are real. */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { IS_FULL_SIZE, seedsOf } from "../../../../lib/testing/runs.ts";
 import { ConnectNode } from "../../../support/connect/connect_node.ts";
 import { PostgresServer, postgresTest } from "../../../support/connect/postgres.ts";
 import { SMALL_INTERNAL_TOPICS } from "../../../support/connect/task_fixture.ts";
@@ -7,8 +8,6 @@ import { ROLE_SQL } from "./guide.ts";
 import { runHistory } from "./history.ts";
 import { InlineWorkers } from "./inline_workers.ts";
 
-const RUNS = Number(Deno.env.get("CDC_RUNS") ?? 2);
-const FIRST_SEED = Number(Deno.env.get("CDC_SEED") ?? 1);
 const USES_PROCESSES = Deno.env.get("CDC_WORKERS") === "processes";
 
 const CONCURRENT_HISTORIES = USES_PROCESSES ? 3 : 6;
@@ -49,7 +48,7 @@ async function runOnNewServers(seeds: number[]): Promise<number[]> {
 postgresTest(
   "CDC pipeline: after random writes, migrations, pauses and kills, the reported remedies make the tables equal",
   async () => {
-    const seeds = Array.from({ length: RUNS }, (_, i) => FIRST_SEED + i);
+    const seeds = seedsOf("CDC", IS_FULL_SIZE ? 10 : 2);
     const failed: number[] = [];
     while (seeds.length > 0) {
       failed.push(...await runOnNewServers(seeds.splice(0, HISTORIES_PER_NODE)));

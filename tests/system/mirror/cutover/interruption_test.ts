@@ -1,5 +1,6 @@
-/** Kills `promote` and `rollback` at each request that changes something, or at every request if `CUTOVER_RUNS=all`. */
+/** Kills `promote` and `rollback` at each request that changes something, or at every request at full size. */
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
+import { IS_FULL_SIZE } from "../../../../lib/testing/runs.ts";
 import { forEachConcurrently } from "../../../../client/mirror/logs/log_reader.ts";
 import {
   commit,
@@ -15,8 +16,7 @@ import {
 import { MirrorPair } from "../../../support/mirror/mirror_pair.ts";
 import { addTopics } from "../../../support/topics.ts";
 
-const IS_EXHAUSTIVE = Deno.env.get("CUTOVER_RUNS") === "all";
-const POINTS = IS_EXHAUSTIVE ? 150 : 5;
+const POINTS = IS_FULL_SIZE ? 150 : 5;
 const WRITES = ["IncrementalAlterConfigs", "Produce", "OffsetCommit"];
 
 /** Each of these values needs a separate Produce request. */
@@ -35,7 +35,7 @@ async function interrupt(
   using sides = intercept(pair, (apiName, send) => {
     if (count > point) return Promise.reject(killed);
     const isWrite = WRITES.includes(apiName);
-    if (!(isWrite || IS_EXHAUSTIVE) || count++ < point) return send();
+    if (!(isWrite || IS_FULL_SIZE) || count++ < point) return send();
     if (isWrite) inFlight.push(send);
     return Promise.reject(killed);
   });
@@ -52,7 +52,7 @@ Deno.test("promote and rollback complete exactly once after an interruption at a
   const { source, mirror } = pair;
   const cases = Array.from({ length: 4 * POINTS }, (_, i) => (
     { name: `t${i}`, point: i >> 2, isLate: (i & 1) > 0, isForced: (i & 2) > 0 }
-  )).filter(({ isLate }) => !(isLate && IS_EXHAUSTIVE));
+  )).filter(({ isLate }) => !(isLate && IS_FULL_SIZE));
   await addTopics(source.client, cases);
   await forEachConcurrently(cases, ({ name }) => write(source, name, "a", "b"));
   await pair.startMirror();

@@ -1,5 +1,6 @@
 /** Gaps and log start offsets. MIRROR_GAPS_RUNS sets the number of random histories. */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { IS_FULL_SIZE, seedsOf } from "../../../../lib/testing/runs.ts";
 import { BatchView, emptyBatch } from "../../../../protocol/records/batch.ts";
 import { batchOf } from "../../../support/wire_records.ts";
 import { contentOf, copyTest, replicaOn } from "./fixture.ts";
@@ -109,7 +110,7 @@ copyTest("the log start offset stays if the source's moves backward", {}, async 
   assertEquals(pair.topic.state, "mirroring");
 });
 
-for (let seed = 1; seed <= Number(Deno.env.get("MIRROR_GAPS_RUNS") ?? 1); seed++) {
+for (const seed of seedsOf("MIRROR_GAPS", IS_FULL_SIZE ? 4 : 1)) {
   const options = { seed, nodes: seed % 2 === 0 ? 3 : 1, mirror: SCRUBBING };
   copyTest(
     `random gaps, trims and crashes end in the source's log (seed ${seed})`,

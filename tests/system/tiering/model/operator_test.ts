@@ -2,11 +2,12 @@
  * Whatever an operator does, no foreign object changes, no record within retention is deleted, and no
  * erased record returns. TIERING_HISTORIES runs more histories.
  */
+import { integerVariable, scaled } from "../../../../lib/testing/runs.ts";
 import { NODE_IDS } from "../../../sim/core/machine.ts";
 import { TieredCluster } from "../tiered_cluster.ts";
 import { Operator } from "./operator.ts";
 
-const HISTORIES = Number(Deno.env.get("TIERING_HISTORIES") ?? 8);
+const HISTORIES = integerVariable("TIERING_HISTORIES", scaled(8));
 const STEPS = 12;
 
 const config = {

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { assert, assertEquals, assertThrows } from "../../../../../lib/testing/assert.ts";
+import { seeds } from "../../../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../../../lib/testing/seeded_random.ts";
 import { TaskProblemError } from "../../../../data/task_problem.ts";
 import { CopySplitter } from "../../copy_splitter.ts";
@@ -72,7 +73,7 @@ class Receiver {
 }
 
 Deno.test("value filter: keys and captured values are intact, wherever the reads end", async () => {
-  for (let seed = 0; seed < 100; seed++) {
+  for (const seed of seeds(100, 0)) {
     const random = new SeededRandom(seed);
     const text = () => "dé".repeat(1 + random.below(20));
     const sent: Buffer[] = [], notices: Buffer[] = [], expected: unknown[] = [];
