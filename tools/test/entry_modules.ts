@@ -9,26 +9,37 @@ export interface EntryModule {
   readonly files: readonly string[];
 }
 
-/** Each of these files has its own module. They take longest, so they start first. */
+/** These take longest, so they start first. */
 export const LONG_PREFIXES: readonly string[] = ["tests/cluster/", "tests/sim/"];
+
+/** Smaller groups are merged, up to this share of all files. More modules would balance better. */
+const MERGED_SHARE_MAX = 1 / 8;
 
 const isLong = (path: string) => LONG_PREFIXES.some((prefix) => path.startsWith(prefix));
 
 /** Files in one group import mostly the same modules. */
 function groupOf(path: string): string {
-  if (isLong(path)) return path.replace(/_test\.tsx?$/, "");
-  return path.split("/").slice(0, -1).slice(0, path.startsWith("tests/system/") ? 3 : 1).join("/");
+  if (path.startsWith("tests/cluster/")) return path.replace(/_test\.tsx?$/, "");
+  const depth = path.startsWith("tests/system/") ? 3 : path.startsWith("tests/") ? 2 : 1;
+  return path.split("/").slice(0, -1).slice(0, depth).join("/");
 }
 
 /** Puts each file in one module. Small modules come last, so that the workers finish together. */
 export function groupFiles(paths: readonly string[]): EntryModule[] {
   const size = (files: readonly string[]) => isLong(files[0]) ? paths.length : files.length;
-  return [...Map.groupBy(paths, groupOf)]
-    .sort(([, a], [, b]) => size(b) - size(a))
-    .map(([group, files], i) => ({
-      name: `${String(i).padStart(2, "0")}_${group.replaceAll("/", "_")}.js`,
-      files,
-    }));
+  const modules: { name: string; files: string[] }[] = [];
+  // Neighbors in the alphabet often share their imports too.
+  for (const [name, files] of Map.groupBy(paths.toSorted(), groupOf)) {
+    const fits = (each: EntryModule) =>
+      size(each.files) + size(files) <= paths.length * MERGED_SHARE_MAX;
+    const merged = modules.findLast(fits);
+    if (merged === undefined) modules.push({ name, files });
+    else merged.files.push(...files);
+  }
+  return modules.sort((a, b) => size(b.files) - size(a.files)).map(({ name, files }, i) => ({
+    name: `${String(i).padStart(2, "0")}_${name.replaceAll("/", "_")}.js`,
+    files,
+  }));
 }
 
 export function sourceOf({ files }: EntryModule, root: URL): string {

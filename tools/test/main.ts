@@ -17,7 +17,6 @@ const ROOT = new URL("../../", import.meta.url);
 /** Tests wait for timers, disks and processes, so one worker per core would leave the cores idle. */
 const EXTRA_WORKERS: Readonly<Record<Tier, number>> = {
   quick: 1,
-  model: 0,
   system: 2,
   simulation: 0,
 };

@@ -2,7 +2,13 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { parseSourceFile, readSourceFiles } from "../layers/import_graph.ts";
 import { denoTestArguments, hasPath } from "./arguments.ts";
 import { groupFiles, LONG_PREFIXES } from "./entry_modules.ts";
-import { assignTiers, SYSTEM_HARNESSES, TIER_BY_PREFIX } from "./tiers.ts";
+import {
+  ABOVE_BROKER,
+  assignTiers,
+  NODE_HARNESS,
+  SYSTEM_HARNESSES,
+  TIER_BY_PREFIX,
+} from "./tiers.ts";
 
 const FILES = readSourceFiles(new URL("../../", import.meta.url));
 const PATHS = FILES.map(({ path }) => path);
@@ -18,7 +24,7 @@ Deno.test("test tiers: every file that Deno would discover is in exactly one ent
 
 Deno.test("test tiers: every path in the rules matches a file", () => {
   const prefixes = TIER_BY_PREFIX.map(([prefix]) => prefix)
-    .concat(SYSTEM_HARNESSES, LONG_PREFIXES);
+    .concat(SYSTEM_HARNESSES, NODE_HARNESS, ABOVE_BROKER, LONG_PREFIXES);
   assertEquals(prefixes.filter((prefix) => !PATHS.some((path) => path.startsWith(prefix))), []);
 });
 
@@ -31,6 +37,12 @@ Deno.test("assignTiers() follows indirect imports of a system harness, but not t
     file("lib/b_test.ts", "type { B }", "./fixture.ts"),
   ]);
   assertEquals([...tiers], [["lib/a_test.ts", "system"], ["lib/b_test.ts", "quick"]]);
+});
+
+Deno.test("assignTiers() keeps a test with a node in the quick tier only below the services", () => {
+  const source = `import { a } from "../${NODE_HARNESS}";`;
+  const files = ["broker/a_test.ts", "cli/b_test.ts"].map((path) => parseSourceFile(path, source));
+  assertEquals([...assignTiers(files).values()], ["quick", "system"]);
 });
 
 Deno.test("hasPath() distinguishes a path from the value of an option", () => {

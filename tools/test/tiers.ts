@@ -3,39 +3,61 @@ import type { SourceFile } from "../layers/import_graph.ts";
 import { isTestFile } from "../layers/violations.ts";
 
 /**
- * `deno task test` runs the first two tiers, and `deno task test:system` the others. Models and
- * simulations only compute, and coverage would double their cost, so CI runs them separately.
+ * `deno task test` runs the first tier, and `deno task test:system` the others. Simulations and
+ * models only compute, and coverage would double their cost, so CI runs them separately.
  */
-export const TIERS = ["quick", "model", "system", "simulation"] as const;
+export const TIERS = ["quick", "system", "simulation"] as const;
 
 export type Tier = typeof TIERS[number];
 
 /** Path prefixes that decide a file's tier. The first match applies. */
 export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] = [
   ["tests/sim/core/", "quick"],
-  ["tests/sim/one_seed_test.ts", "model"],
-  ["tests/fuzz/", "model"],
+  ["tests/sim/one_seed_test.ts", "quick"],
+  ["tests/fuzz/", "simulation"],
   ["tests/sim/", "simulation"],
   ["tests/damage/matrix_test.ts", "simulation"],
+  // These repeat a scenario for each crash point or input, which takes seconds.
+  ["cluster/backup/groups/reconcile_groups_test.ts", "simulation"],
+  ["cluster/log_dirs/replica_moves_crash_test.ts", "simulation"],
+  ["cluster/metadata/metadata_recovery_test.ts", "simulation"],
+  ["protocol/codec/fuzz_test.ts", "simulation"],
+  ["raft/failure_test.ts", "simulation"],
+  ["storage/backup/races_test.ts", "simulation"],
+  ["storage/backup/transaction_cut_test.ts", "simulation"],
+  ["storage/manager/log_closing_test.ts", "simulation"],
+  ["tests/system/replication/range_repair_test.ts", "simulation"],
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],
   ["tests/system/released/types/", "quick"],
   ["tests/system/", "system"],
   ["tests/cluster/", "system"],
+  // These replay hundreds of recorded cases.
+  ["connect/transforms/java_comparison_test.ts", "system"],
+  ["tests/compat/streams_library/oracle/recorded_test.ts", "system"],
   // These test the checkers and the harness of `compat`.
   ["tests/compat/", "quick"],
   // It downloads the code generator, which is not in the lock file.
   ["tools/grpc_test.ts", "system"],
-  // These need curl.
-  ["services/console/http/docs_test.ts", "system"],
-  ["services/proxy/examples_test.ts", "system"],
+  // These spend seconds in child processes, the type checker or TLS handshakes.
+  ["connect/plugins/typescript/sandbox_test.ts", "system"],
+  ["lib/tls/tls_certificates_test.ts", "system"],
+  ["npm/commit_test.ts", "system"],
+  ["tools/docs/streams_pages_test.ts", "system"],
+  ["tools/layers/module_lists_test.ts", "system"],
+  ["tools/layers/startup_imports_test.ts", "system"],
 ];
 
 /** Any other test is a system test if it imports one of these, even indirectly. */
 export const SYSTEM_HARNESSES: readonly string[] = [
   "tests/support/conda_package.ts",
   "tests/support/processes/takhin.ts",
+  "tests/support/test_cluster.ts",
 ];
+
+/** So is a test of a layer above the broker, if it starts a node in the test's process. */
+export const NODE_HARNESS = "tests/support/test_broker.ts";
+export const ABOVE_BROKER: readonly string[] = ["bench/", "cli/", "server/", "services/"];
 
 const MODEL_TEST = /[/_](model|simulation)_test\.ts$/;
 
@@ -55,8 +77,11 @@ function dependentsOf(files: readonly SourceFile[], targets: readonly string[]):
 /** Maps the path of each test file to its tier. */
 export function assignTiers(files: readonly SourceFile[]): Map<string, Tier> {
   const needsSystem = dependentsOf(files, SYSTEM_HARNESSES);
+  for (const path of dependentsOf(files, [NODE_HARNESS])) {
+    if (ABOVE_BROKER.some((prefix) => path.startsWith(prefix))) needsSystem.add(path);
+  }
   const tierOf = (path: string): Tier =>
     TIER_BY_PREFIX.find(([prefix]) => path.startsWith(prefix))?.[1] ??
-      (needsSystem.has(path) ? "system" : MODEL_TEST.test(path) ? "model" : "quick");
+      (needsSystem.has(path) ? "system" : MODEL_TEST.test(path) ? "simulation" : "quick");
   return new Map(files.map(({ path }) => path).filter(isTestFile).map((it) => [it, tierOf(it)]));
 }
