@@ -4,6 +4,7 @@
  * random time, including during compaction, retention and recovery. After each restart, all
  * acknowledged data must be intact.
  */
+import { KafkaError } from "../../../protocol/errors.ts";
 import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
@@ -82,6 +83,9 @@ const RECORDS_PER_RUN = [500, 8000] as const;
 /** The maximum delay between a trigger and the kill, in milliseconds. */
 const DELAY_MS_MAX = 30;
 
+const TIMEOUTS_MAX = 20;
+const RETRY_BACKOFF_MS = 100;
+
 /** The events that trigger a kill. */
 const TRIGGERS = ["records", "records", "log compacted", "old segments deleted", "start"] as const;
 type Trigger = typeof TRIGGERS[number];
@@ -111,6 +115,23 @@ export async function killUnderLoad(options: KillOptions): Promise<KillCounts> {
     const reason = error instanceof Error ? error.message : String(error);
     const message = `With seed ${options.seed}, after the kills [${rounds.history}]: ${reason}`;
     throw new Error(message, { cause: error });
+  }
+}
+
+/** The node fails a retried batch with a timeout while it reads the producer's earlier ones from the disk. */
+async function writeWithRetries(
+  writer: LoadWriter,
+  connection: ClientConnection,
+  shouldContinue: () => boolean,
+): Promise<void> {
+  for (let attempt = 1;; attempt++) {
+    try {
+      return await writer.write(connection, shouldContinue);
+    } catch (error) {
+      const isTimeout = error instanceof KafkaError && error.errorName === "REQUEST_TIMED_OUT";
+      if (!isTimeout || attempt === TIMEOUTS_MAX) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_BACKOFF_MS));
+    }
   }
 }
 
@@ -242,7 +263,7 @@ class KillRounds {
     const work = [
       (connection: ClientConnection) => this.commit(connection),
       ...this.writers.map((writer) => (connection: ClientConnection) =>
-        writer.write(connection, () => true)
+        writeWithRetries(writer, connection, () => true)
       ),
     ];
     await Promise.all(work.map(async (run) => {
@@ -319,7 +340,7 @@ class KillRounds {
       await node.withClient((client) => this.check(client));
       for (const writer of this.writers) {
         const connection = await ClientConnection.connect({ host: node.host, port: node.port });
-        await writer.write(connection, () => false);
+        await writeWithRetries(writer, connection, () => false);
         connection.close();
       }
       assertEquals(await node.stop(), 0);

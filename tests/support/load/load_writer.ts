@@ -98,6 +98,8 @@ export class LoadWriter {
     const retries = [...this.pending];
     const inFlight: Promise<void>[] = [];
     this.failed = 0;
+    // A caller that retries must not see the responses to this attempt.
+    await using _ = { [Symbol.asyncDispose]: async () => void await Promise.allSettled(inFlight) };
     while (retries.length > 0 || shouldContinue()) {
       if (retries.length === 0) await this.options.pace?.();
       const delivery = this.deliver(connection, retries.shift() ?? this.nextBatch());
