@@ -147,7 +147,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
   packages: {
     run: packages,
     lane: "parallel",
-    seconds: { small: 135, full: 345 },
+    rotates: true,
+    seconds: { small: 100, full: 345 },
     protects: [
       "npm/",
       "tools/bundle",

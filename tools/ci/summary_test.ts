@@ -43,7 +43,7 @@ Deno.test("productCoverage() counts neither test code nor files outside the proj
   assertEquals(productCoverage(lcov, "/p/"), { covered: 7, lines: 100 });
 });
 
-const REPORTS = ["quick.xml", "system.xml", "simulation.xml", "compat.json"];
+const REPORTS = ["quick.xml", "integration.xml", "system.xml", "simulation.xml", "compat.json"];
 
 function reportOf(name: string, passed: number, failures: string[], skips: string[]): string {
   const counts = { passed, failed: failures.length, skipped: skips.length };
@@ -67,7 +67,7 @@ Deno.test("summarize() passes with an allowed skip in any report, and prints its
   const [[skip, reason]] = ALLOWED_SKIPS;
   for (const name of REPORTS) {
     const { hasPassed, lines } = summarizeWith(name, reportOf(name, 2, [], [skip]));
-    assertEquals([hasPassed, lines.at(-1)], [true, "tests: 5 passed, 0 failed, 1 skipped"]);
+    assertEquals([hasPassed, lines.at(-1)], [true, "tests: 6 passed, 0 failed, 1 skipped"]);
     assertStringIncludes(lines.join("\n"), reason);
   }
 });

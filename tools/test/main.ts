@@ -17,6 +17,7 @@ const ROOT = new URL("../../", import.meta.url);
 /** Tests wait for timers, disks and processes, so one worker per core would leave the cores idle. */
 const EXTRA_WORKERS: Readonly<Record<Tier, number>> = {
   quick: 1,
+  integration: 2,
   system: 2,
   simulation: 0,
 };

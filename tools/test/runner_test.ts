@@ -5,6 +5,7 @@ import { groupFiles, LONG_PREFIXES } from "./entry_modules.ts";
 import {
   ABOVE_BROKER,
   assignTiers,
+  CLUSTER_HARNESS,
   NODE_HARNESS,
   SYSTEM_HARNESSES,
   TIER_BY_PREFIX,
@@ -24,7 +25,7 @@ Deno.test("test tiers: every file that Deno would discover is in exactly one ent
 
 Deno.test("test tiers: every path in the rules matches a file", () => {
   const prefixes = TIER_BY_PREFIX.map(([prefix]) => prefix)
-    .concat(SYSTEM_HARNESSES, NODE_HARNESS, ABOVE_BROKER, LONG_PREFIXES);
+    .concat(SYSTEM_HARNESSES, CLUSTER_HARNESS, NODE_HARNESS, ABOVE_BROKER, LONG_PREFIXES);
   assertEquals(prefixes.filter((prefix) => !PATHS.some((path) => path.startsWith(prefix))), []);
 });
 
@@ -42,7 +43,7 @@ Deno.test("assignTiers() follows indirect imports of a system harness, but not t
 Deno.test("assignTiers() keeps a test with a node in the quick tier only below the services", () => {
   const source = `import { a } from "../${NODE_HARNESS}";`;
   const files = ["broker/a_test.ts", "cli/b_test.ts"].map((path) => parseSourceFile(path, source));
-  assertEquals([...assignTiers(files).values()], ["quick", "system"]);
+  assertEquals([...assignTiers(files).values()], ["quick", "integration"]);
 });
 
 Deno.test("hasPath() distinguishes a path from the value of an option", () => {

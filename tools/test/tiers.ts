@@ -3,10 +3,10 @@ import type { SourceFile } from "../layers/import_graph.ts";
 import { isTestFile } from "../layers/violations.ts";
 
 /**
- * `deno task test` runs the first tier, and `deno task test:system` the others. Simulations and
- * models only compute, and coverage would double their cost, so CI runs them separately.
+ * `deno task test` runs the first tier, and `deno task test:system` the others. Coverage doubles
+ * the cost of a test, so CI collects it only in the first two.
  */
-export const TIERS = ["quick", "system", "simulation"] as const;
+export const TIERS = ["quick", "integration", "system", "simulation"] as const;
 
 export type Tier = typeof TIERS[number];
 
@@ -30,18 +30,21 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],
   ["tests/system/released/types/", "quick"],
+  // Their subjects have few unit tests, and they run in the test's process.
+  ["tests/system/client_library/", "integration"],
+  ["tests/system/mirror/", "integration"],
   ["tests/system/", "system"],
   ["tests/cluster/", "system"],
   // These replay hundreds of recorded cases.
-  ["connect/transforms/java_comparison_test.ts", "system"],
-  ["tests/compat/streams_library/oracle/recorded_test.ts", "system"],
+  ["connect/transforms/java_comparison_test.ts", "integration"],
+  ["tests/compat/streams_library/oracle/recorded_test.ts", "integration"],
   // These test the checkers and the harness of `compat`.
   ["tests/compat/", "quick"],
   // It downloads the code generator, which is not in the lock file.
   ["tools/grpc_test.ts", "system"],
   // These spend seconds in child processes, the type checker or TLS handshakes.
-  ["connect/plugins/typescript/sandbox_test.ts", "system"],
-  ["lib/tls/tls_certificates_test.ts", "system"],
+  ["connect/plugins/typescript/sandbox_test.ts", "integration"],
+  ["lib/tls/tls_certificates_test.ts", "integration"],
   ["npm/commit_test.ts", "system"],
   ["tools/docs/streams_pages_test.ts", "system"],
   ["tools/layers/module_lists_test.ts", "system"],
@@ -52,10 +55,10 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
 export const SYSTEM_HARNESSES: readonly string[] = [
   "tests/support/conda_package.ts",
   "tests/support/processes/takhin.ts",
-  "tests/support/test_cluster.ts",
 ];
 
-/** So is a test of a layer above the broker, if it starts a node in the test's process. */
+/** An integration test starts a cluster in the test's process, or a node for a layer above the broker. */
+export const CLUSTER_HARNESS = "tests/support/test_cluster.ts";
 export const NODE_HARNESS = "tests/support/test_broker.ts";
 export const ABOVE_BROKER: readonly string[] = ["bench/", "cli/", "server/", "services/"];
 
@@ -77,11 +80,16 @@ function dependentsOf(files: readonly SourceFile[], targets: readonly string[]):
 /** Maps the path of each test file to its tier. */
 export function assignTiers(files: readonly SourceFile[]): Map<string, Tier> {
   const needsSystem = dependentsOf(files, SYSTEM_HARNESSES);
+  const needsNodes = dependentsOf(files, [CLUSTER_HARNESS]);
   for (const path of dependentsOf(files, [NODE_HARNESS])) {
-    if (ABOVE_BROKER.some((prefix) => path.startsWith(prefix))) needsSystem.add(path);
+    if (ABOVE_BROKER.some((prefix) => path.startsWith(prefix))) needsNodes.add(path);
   }
-  const tierOf = (path: string): Tier =>
-    TIER_BY_PREFIX.find(([prefix]) => path.startsWith(prefix))?.[1] ??
-      (needsSystem.has(path) ? "system" : MODEL_TEST.test(path) ? "simulation" : "quick");
+  const tierOf = (path: string): Tier => {
+    const listed = TIER_BY_PREFIX.find(([prefix]) => path.startsWith(prefix));
+    if (listed !== undefined) return listed[1];
+    if (needsSystem.has(path)) return "system";
+    if (needsNodes.has(path)) return "integration";
+    return MODEL_TEST.test(path) ? "simulation" : "quick";
+  };
   return new Map(files.map(({ path }) => path).filter(isTestFile).map((it) => [it, tierOf(it)]));
 }
