@@ -36,7 +36,7 @@ function createLog(logDirectory: string, topic: string, batch: BatchView): Recov
     bytes: bytes.length,
     recoveryPoint: 0,
     logStartOffset: 0,
-    hasOtherReplicas: false,
+    hasCompleteReplica: false,
     indexIntervalBytes: DEFAULT_LOG_CONFIG.indexIntervalBytes,
     segmentIndexBytes: DEFAULT_LOG_CONFIG.segmentIndexBytes,
     producerIdExpirationMs: DEFAULT_LOG_CONFIG.producerIdExpirationMs,

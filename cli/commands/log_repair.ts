@@ -5,7 +5,7 @@ import { type FileLock, lockFile } from "../../lib/fs/file_lock.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { LOCK_FILE } from "../../storage/manager/log_directory.ts";
 import { describeFault } from "../../storage/recovery/batch_check.ts";
-import { describeOffsets } from "../../storage/recovery/corruption.ts";
+import { describeOffsets, lastOffsetOf } from "../../storage/recovery/corruption.ts";
 import {
   corruptSegments,
   inspectLog,
@@ -41,10 +41,11 @@ function printCorruption({ segments, files, ...inspection }: LogInspection): voi
   let bytes = 0;
   let regions = 0;
   for (const { path, corrupt } of segments) {
-    for (const { kind, position, end, firstOffset, lastOffset } of corrupt) {
+    for (const range of corrupt) {
+      const { kind, position, end } = range;
       printLine(
         `${path}: bytes ${position} to ${end - 1} are corrupt: the batch there ` +
-          `${describeFault(kind)}; ${describeOffsets(firstOffset, lastOffset)}`,
+          `${describeFault(kind)}; ${describeOffsets(range)}`,
       );
       bytes += end - position;
       regions++;
@@ -64,9 +65,11 @@ function inspectionJson({ directory, segments, files }: LogInspection): object {
     segments: segments.length,
     validBatches: segments.reduce((sum, { batches }) => sum + batches, 0),
     corruptRegions: segments.flatMap(({ path, corrupt }) =>
-      corrupt.map(({ kind, position, end, firstOffset, lastOffset }) => (
-        { path, kind, position, bytes: end - position, firstOffset, lastOffset }
-      ))
+      corrupt.map((range) => {
+        const { kind, position, end, firstOffset } = range;
+        const lastOffset = lastOffsetOf(range);
+        return { path, kind, position, bytes: end - position, firstOffset, lastOffset };
+      })
     ),
     corruptFiles: files,
   };
@@ -75,7 +78,7 @@ function inspectionJson({ directory, segments, files }: LogInspection): object {
 function repair(args: Arguments, directory: string): number {
   const asJson = args.has("json");
   const report = asJson ? printError : printLine;
-  if (args.has("apply")) finishSwaps(systemFiles, systemClock, directory, report);
+  if (args.has("apply")) finishSwaps(systemFiles, directory, report);
   const inspection = inspectLog(systemFiles, directory);
   if (inspection.segments.length === 0) {
     throw new ArgumentError(`${directory} is not a partition directory: it contains no segments`);

@@ -44,8 +44,7 @@ export function describeDamage(
   const listed = lost.length > 0 ? lost : affected;
   const ranges = listed.flatMap(({ integrity }) => integrity.damage)
     .filter(({ firstOffset, nextOffset }) => firstOffset < nextOffset);
-  const offsets = ranges.slice(0, RANGES_LISTED_MAX)
-    .map(({ firstOffset, nextOffset }) => describeOffsets(firstOffset, nextOffset - 1));
+  const offsets = ranges.slice(0, RANGES_LISTED_MAX).map(describeOffsets);
   if (offsets.length < ranges.length) offsets.push(`${ranges.length - offsets.length} more ranges`);
   const state = lost.length > 0 ? "lost" : obstacle === null ? "repairing" : "waiting";
   const remedies: Record<RepairState, string> = {

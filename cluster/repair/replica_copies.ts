@@ -100,7 +100,7 @@ export class ReplicaCopies {
 
   /** A gap may be a loss that its replica never noticed, so it counts only if no other fills it. */
   private combine(offers: readonly Uint8Array[], offset: number, endOffset: number): Copy {
-    const { config, integrity, logStartOffset } = this.partition.log;
+    const { config, segments, logStartOffset } = this.partition.log;
     const hasAllResponses = this.failures.size === 0;
     if (offers.length === 0 || (!hasAllResponses && !config.compact)) {
       return { batches: null, nextOffset: endOffset, isLost: hasAllResponses };
@@ -108,7 +108,7 @@ export class ReplicaCopies {
     const found = union(offers, endOffset);
     const batches = concatenate(found.map(({ bytes, at, end }) => bytes.subarray(at, end)));
     const nextOffset = Math.max(endOffset, found.at(-1)?.nextOffset ?? 0);
-    const from = Math.max(offset, logStartOffset, integrity!.parts.segments.contiguousFrom);
+    const from = Math.max(offset, logStartOffset, segments.contiguousFrom);
     if (!config.compact && recordsIn(batches) < nextOffset - from) this.acceptedLossAt ??= from;
     return { batches, nextOffset, isLost: false };
   }

@@ -11,7 +11,6 @@ import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { copySegment, repairSegment } from "../../storage/integrity/repair_segment.ts";
 import { repairTransactions } from "../../storage/integrity/repair_transactions.ts";
 import { Scrubber } from "../../storage/integrity/scrubber.ts";
-import { SegmentReader } from "../../storage/integrity/segment_reader.ts";
 import { verifySegment } from "../../storage/integrity/verify_log.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
@@ -145,8 +144,7 @@ export class ReplicaRepairs {
       this.onFailure(repair, error);
     }
     if (!this.isRunning || !log.isInUse) return void this.repairs.delete(log);
-    integrity.saveSoon();
-    integrity.isUnderRepair = integrity.needsRepair;
+    integrity.onRepairAttempted();
     if (integrity.isUnderRepair || log.segments.closed.some((each) => each.integrity.isNew)) {
       return this.schedule(repair);
     }
@@ -162,7 +160,7 @@ export class ReplicaRepairs {
     // The next attempt sees the log as it is by then.
     if (error instanceof JobAbortedError || error instanceof DamagedReadError) return;
     if (!this.isRunning || !log.isInUse) return;
-    if (isDiskFailure(error)) log.integrity!.parts.onFailure(error);
+    if (isDiskFailure(error)) log.integrity!.onDiskFailure(error);
     else if (log.isUnderRepair) this.report(repair, String(error));
     else this.options.logger.warn("failed to verify log", { log: log.name, error: String(error) });
   }
@@ -170,12 +168,10 @@ export class ReplicaRepairs {
   private async attempt(repair: Repair, partition: Partition): Promise<void> {
     const { log } = repair;
     const integrity = log.integrity!;
-    for (const segment of [...integrity.parts.segments]) {
+    for (const segment of [...log.segments.closed, log.segments.active]) {
       const { suspicion, isNew } = segment.integrity;
       if (suspicion === null && !isNew) continue;
-      await this.verifications.run(() =>
-        verifySegment(new SegmentReader(integrity.parts, segment, this.pause))
-      );
+      await this.verifications.run(() => verifySegment(integrity.readerOf(segment, this.pause)));
     }
     await this.checkGaps(partition);
     if (!integrity.needsRepair) return;
@@ -198,12 +194,11 @@ export class ReplicaRepairs {
     const { log } = partition;
     const copies = new ReplicaCopies(partition, this.options.nodeId, this.options.brokers);
     for (const { integrity } of log.segments.closed) {
-      const { olderGap, version } = integrity;
+      const [olderGap, { version }] = [integrity.takeOlderGap(), integrity];
       if (olderGap === null) continue;
-      integrity.olderGap = null;
       const { batches } = await copies.fetch(olderGap.firstOffset, olderGap.nextOffset);
       if (!batches?.length || integrity.isDamaged || integrity.version !== version) continue;
-      integrity.damage = [olderGap];
+      integrity.addDamage(olderGap);
       log.integrity!.onSuspect();
     }
   }
@@ -213,13 +208,12 @@ export class ReplicaRepairs {
     const { nodeId, brokers, logs, logger } = this.options;
     await this.pause();
     const { log } = partition;
-    const { parts } = log.integrity!;
     const copies = new ReplicaCopies(partition, nodeId, brokers);
     await logs.restartCleaning(log);
     for (const segment of log.segments.closed) {
       const { suspicion, isDamaged, needsRewrite, needsCopy } = segment.integrity;
       if (suspicion !== null || !(isDamaged || needsRewrite || needsCopy)) continue;
-      const reader = new SegmentReader(parts, segment, this.pause);
+      const reader = log.integrity!.readerOf(segment, this.pause);
       if (isDamaged || needsRewrite) await repairSegment(reader, copies.fetch);
       else await copySegment(reader, copies.fetchConsistent);
     }

@@ -67,7 +67,7 @@ export class StartupLogs {
       config: this.options.configOf(partition.topic),
       directory: partitionDir.directory,
       path: partitionDirectoryPath(partitionDir),
-      hasOtherReplicas: hasOtherCompleteReplica(state, this.options.nodeId),
+      hasCompleteReplica: hasOtherCompleteReplica(state, this.options.nodeId),
       isReplicated: state.replicas.length > 1,
     };
   }

@@ -285,7 +285,7 @@ export class Uploader {
       endPosition,
       baseOffset,
       nextOffset,
-      contiguousFrom: log.integrity?.parts.segments.contiguousFrom,
+      contiguousFrom: log.integrity === null ? undefined : log.segments.contiguousFrom,
       digest: isWhole ? segment.integrity.knownDigest : null,
       aborted: log.segments.abortedBetween(baseOffset, nextOffset),
       snapshotPath: joinPath(log.directory, snapshot),

@@ -15,7 +15,11 @@ import {
 } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts";
+import {
+  LOG_SUFFIX,
+  offsetFileName,
+  segmentBaseOffsets,
+} from "../../storage/segment/file_names.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
 import { isTornTail } from "./torn_tail.ts";
 
@@ -30,10 +34,7 @@ export interface CheckedLog {
 
 /** Returns the base offsets of a log's segments in ascending order. */
 export function segmentOffsets(files: FileSystem, directory: string): number[] {
-  return files.list(directory)
-    .filter(({ name }) => /^\d{20}\.log$/.test(name))
-    .map(({ name }) => Number(name.slice(0, -LOG_SUFFIX.length)))
-    .sort((a, b) => a - b);
+  return segmentBaseOffsets(files.list(directory).map(({ name }) => name));
 }
 
 export interface CheckOptions {

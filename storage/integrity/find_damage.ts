@@ -2,25 +2,21 @@
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { type BatchFault, faultOf } from "../recovery/batch_check.ts";
-import { findBatchAfter, findBatchFrom, type FoundBatch } from "../recovery/find_batch.ts";
+import { findBatchAfter, findBatchFrom, type FoundBatch, isZero } from "../recovery/find_batch.ts";
 import { type ExpectedBatches, hasOtherEpoch } from "../segment/read_checks.ts";
-import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
+import {
+  addRange,
+  addToDigest,
+  type DamagedRange,
+  type Verification,
+} from "../segment/segment_integrity.ts";
 import type { SegmentReader } from "./segment_reader.ts";
 
 /** The search for the next valid batch finds those of up to half the size of its window. */
 const SEARCH_BYTES_MIN = 4 * 1024 * 1024;
 const SEARCH_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Further ranges of a segment are merged into the last one. */
-const RANGES_MAX = 1024;
-
-export interface Findings {
-  readonly damage: readonly DamagedRange[];
-  /** The digest of the batches that the segment's digest does not cover yet. */
-  readonly earlierDigest: number;
-  /** The offsets between the last batch and the next segment, if there are any. */
-  readonly gap: DamagedRange | null;
-  readonly matchesEpochs: boolean;
+export interface Findings extends Omit<Verification, "needsRewrite" | "needsTransactions"> {
   /** The number of aborted transactions that have both records and their marker in the segment. */
   readonly aborts: number;
 }
@@ -28,16 +24,6 @@ export interface Findings {
 /** Returns null if the segment has a message format from before Kafka 0.11, which is not verified. */
 export function findDamage(reader: SegmentReader): Promise<Findings | null> {
   return new DamageScan(reader).run();
-}
-
-/** Appends a range, or extends the last one if they are adjacent. */
-export function addRange(ranges: DamagedRange[], range: DamagedRange): void {
-  const last = ranges.at(-1);
-  if (last === undefined || (last.end < range.position && ranges.length < RANGES_MAX)) {
-    ranges.push(range);
-  } else if (range.end >= last.end) {
-    ranges[ranges.length - 1] = { ...last, end: range.end, nextOffset: range.nextOffset };
-  }
 }
 
 class DamageScan {
@@ -57,6 +43,7 @@ class DamageScan {
   private earlierDigest = 0;
   private readonly inTransaction = new Set<number>();
   private aborts = 0;
+  private hasContent = false;
 
   constructor(private readonly reader: SegmentReader) {
     const { segment: { size, baseOffset, integrity }, parts, endOffset } = reader;
@@ -83,7 +70,8 @@ class DamageScan {
     const damage = isUnchanged ? this.damage : this.explainDigest();
     return {
       damage,
-      gap,
+      gap: reader.parts.segments.config.compact ? null : gap,
+      isBlank: size > 0 && !this.hasContent,
       earlierDigest,
       aborts,
       matchesEpochs: !isUnchanged || doubtful.length === 0,
@@ -93,6 +81,7 @@ class DamageScan {
   private visit(batch: BatchView, position: number): boolean {
     const { nextOffset: firstOffset, expected } = this;
     const end = position + batch.size;
+    this.hasContent = true;
     const kind = faultOf(batch, firstOffset, expected) ??
       (position < this.digestFrom && this.hasCorruptEpoch(batch) ? "epoch" : null);
     if (kind !== null) {
@@ -175,6 +164,7 @@ class DamageScan {
     const stepBytes = Math.ceil(Math.min(wanted, SEARCH_BYTES_MAX) / 2);
     for (let from = fault.position; from < this.size; from += stepBytes) {
       const bytes = await this.reader.read(from, Math.min(2 * stepBytes, this.size - from));
+      this.hasContent ||= !isZero(bytes);
       const window = {
         size: from + bytes.length,
         readInto(target: Uint8Array, position: number): number {

@@ -57,7 +57,9 @@ export async function repairSegment(reader: SegmentReader, fetchCopy: FetchCopy)
 async function requireCopy(reader: SegmentReader): Promise<void> {
   const { segments, integrity } = reader.parts;
   const compactedEnd = Math.max(reader.endOffset, segments.contiguousFrom);
-  for (const each of segments.closed) each.integrity.needsCopy ||= each.baseOffset < compactedEnd;
+  for (const each of segments.closed) {
+    if (each.baseOffset < compactedEnd) each.integrity.setNeedsCopy(true);
+  }
   await integrity!.saveDurably();
   reader.requireCurrent();
 }
@@ -68,15 +70,12 @@ export async function copySegment(reader: SegmentReader, fetchCopy: FetchCopy): 
   const writer = new SegmentWriter(parts, segment);
   try {
     const { missing } = await copyRange(reader, writer, endOffset, fetchCopy);
-    if (missing !== null) {
-      segment.integrity.needsCopy = !missing.isLost;
-      return;
-    }
+    if (missing !== null) return segment.integrity.setNeedsCopy(!missing.isLost);
     await writer.finish(endOffset, await abortedIn(reader));
     reader.requireCurrent();
     for (const { integrity } of writer.swap()) {
-      integrity.needsCopy = false;
-      integrity.needsTransactions = true;
+      integrity.setNeedsCopy(false);
+      integrity.setNeedsTransactions(true);
     }
   } finally {
     await writer.discard();
@@ -95,7 +94,7 @@ async function isAnyAvailable({ segment }: SegmentReader, fetchCopy: FetchCopy):
       offset = copy.nextOffset;
     }
   }
-  segment.integrity.isLost = isLost;
+  segment.integrity.onUnavailable(isLost);
   return false;
 }
 
@@ -144,7 +143,7 @@ async function abortedIn({ parts, segment }: SegmentReader): Promise<AbortedTran
     });
   } catch (error) {
     if (!(error instanceof CorruptIndexError)) throw error;
-    segment.integrity.needsTransactions = true;
+    segment.integrity.setNeedsTransactions(true);
     return [];
   }
 }

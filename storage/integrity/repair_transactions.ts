@@ -7,12 +7,14 @@ import { ProducerState } from "../producer/producer_state.ts";
 import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
-import { type Pause, SegmentReader } from "./segment_reader.ts";
+import { type Pause } from "./segment_reader.ts";
 
 /** Stops at a damaged segment. Throws `JobAbortedError` if the log changes meanwhile. */
 export async function repairTransactions(log: PartitionLog, pause: Pause): Promise<void> {
   const integrity = log.integrity!;
-  const { parts, parts: { segments, environment: { files } }, staleProducersFrom } = integrity;
+  const { staleProducersFrom } = integrity;
+  const { parts } = integrity.readerOf(log.segments.active, pause);
+  const { segments, environment: { files } } = parts;
   const staleBase = staleProducersFrom === null
     ? Infinity
     : segments.locate(staleProducersFrom).segment.baseOffset;
@@ -25,7 +27,7 @@ export async function repairTransactions(log: PartitionLog, pause: Pause): Promi
   for (let offset = producers.endOffset;;) {
     const { segment } = segments.locate(offset);
     if (segment.integrity.isDamaged || segment.integrity.needsCopy) return;
-    const reader = new SegmentReader(parts, segment, pause);
+    const reader = integrity.readerOf(segment, pause);
     const aborted: AbortedTransaction[] = [];
     for (let position = 0; position < segment.size;) {
       await reader.scanIntact(position, position = segment.size, (batch) => {
@@ -37,7 +39,7 @@ export async function repairTransactions(log: PartitionLog, pause: Pause): Promi
     // Nothing is awaited from the last batch until the state is replaced, so no append is missed.
     reader.requireCurrent();
     if (isRebuilt(segment)) segment.transactionIndex.rewrite(aborted);
-    segment.integrity.needsTransactions = false;
+    segment.integrity.setNeedsTransactions(false);
     const { nextBaseOffset } = segments.locate(offset);
     if (staleBase < Infinity && nextBaseOffset === undefined) adoptProducers(parts, producers);
     else if (segment.baseOffset >= staleBase) {
@@ -75,5 +77,5 @@ function adoptProducers(parts: OpenLogState, replayed: ProducerState): void {
   producerState.restore({ offset: logEndOffset, entries: [] });
   replayed.endOffset = logEndOffset;
   producerState.copyFrom(replayed);
-  parts.integrity!.staleProducersFrom = null;
+  parts.integrity!.onProducersRebuilt();
 }

@@ -6,7 +6,6 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "../manager/log_directory.ts";
 import { isInternalTopic } from "../topic_partition.ts";
-import { SegmentReader } from "./segment_reader.ts";
 import { restoreSmallFiles, verifySegment } from "./verify_log.ts";
 
 /** Holds `TOPIC-N OFFSET` during a long pass. It only sets the order, so any content is harmless. */
@@ -128,7 +127,7 @@ export class Scrubber {
     if (integrity === null || !log.isInUse) return;
     const { segment } = log.segments.locate(offset);
     const isFirst = segment === log.segments.first;
-    await verifySegment(new SegmentReader(integrity.parts, segment, this.pause));
+    await verifySegment(integrity.readerOf(segment, this.pause));
     if (segment === log.segments.active) integrity.onScrubbed();
     const restored = isFirst ? await restoreSmallFiles(log, this.pause) : [];
     for (const file of restored) {

@@ -4,7 +4,6 @@ import { UNSYNCED_BYTES_MAX } from "../cleaner/cleaned_segment.ts";
 import type { OpenLogState } from "../log/open_log_state.ts";
 import { POSITION_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
-import { addRange } from "./find_damage.ts";
 
 /** Startup deletes these files. The cleaner's suffix could collide with a job that is aborting. */
 const TEMPORARY_SUFFIX = ".tmp";
@@ -58,9 +57,7 @@ export class SegmentWriter {
     const { output, nextOffset: firstOffset } = this;
     const position = output.size;
     output.append(new Uint8Array(BATCH_HEADER_BYTES));
-    const damage = [...output.integrity.damage];
-    addRange(damage, { position, end: output.size, firstOffset, nextOffset });
-    output.integrity.damage = damage;
+    output.integrity.addDamage({ position, end: output.size, firstOffset, nextOffset });
     this.nextOffset = nextOffset;
   }
 
@@ -106,13 +103,7 @@ export class SegmentWriter {
     }
     for (const [at, output] of this.outputs.splice(0).entries()) {
       const { integrity, indexFiles } = repaired[at];
-      // The operator may still restore the original of an incomplete segment.
-      if (!output.integrity.isDamaged) integrity.setDigest(output.integrity.digest);
-      integrity.uncheckedEnd = 0;
-      integrity.rewrites = old.integrity.rewrites + 1;
-      integrity.damage = output.integrity.damage;
-      integrity.needsTransactions = old.integrity.needsTransactions;
-      integrity.needsCopy = old.integrity.needsCopy;
+      integrity.onRewritten(old.integrity, output.integrity);
       indexFiles.forEach((index, i) => index.expect(output.indexFiles[i].summary));
     }
     parts.syncs.scheduleDirectorySync();

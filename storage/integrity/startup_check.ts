@@ -4,6 +4,7 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
 import { CorruptLogError } from "../recovery/corruption.ts";
 import type { RepairOutput } from "../recovery/recovery.ts";
+import { decide } from "../recovery/recovery_table.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
 import { LOG_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -87,12 +88,13 @@ export function restoreFiles(
   if (shortfalls.length === 0 && !restored.includes(true)) return inventory;
   const damaged = new Set<number>();
   for (const shortfall of shortfalls) {
-    const { baseOffset, path, size, expectedSize, isActive } = shortfall;
-    if (isActive && expectedSize > 0 && !log.isReplicated) throw lostEndError(shortfall, log);
+    const { baseOffset, path, size, expectedSize, isActive: isLogEnd } = shortfall;
+    const { isReplicated } = log;
+    const { action } = decide("short", { isLogEnd, isFsynced: expectedSize > 0, isReplicated });
+    if (action === "offline") throw lostEndError(shortfall, log);
     log.report(`${path} is missing or was shortened to ${size} bytes`);
-    // A replica fetches a lost end from its leader (ADR 11).
-    padFile(files, path, isActive ? 0 : expectedSize);
-    if (!isActive) damaged.add(baseOffset);
+    padFile(files, path, action === "repair" ? expectedSize : 0);
+    if (action === "repair") damaged.add(baseOffset);
   }
   const segments = inventory.segments.map((each): InventoriedSegment =>
     damaged.has(each.baseOffset) ? { ...each, isDamaged: true } : each
@@ -109,7 +111,7 @@ function lostEndError(shortfall: Shortfall, { directory }: CheckedDirectory): Co
     position: size,
     end: expectedSize,
     firstOffset: baseOffset,
-    lastOffset: endOffset === null ? null : endOffset - 1,
+    nextOffset: endOffset ?? Infinity,
     reason: "the file was deleted or shortened",
   });
 }
@@ -206,14 +208,12 @@ export function applyInventory(
     const { integrity, logPath, baseOffset, size } = segment;
     const entry = entries.get(baseOffset);
     if (entry === undefined) continue;
-    integrity.needsTransactions = entry.needsTransactions ?? false;
-    integrity.needsCopy = entry.needsCopy ?? false;
-    if (entry.isDamaged) integrity.suspicion = `${logPath} is corrupt`;
+    integrity.setNeedsTransactions(entry.needsTransactions ?? false);
+    integrity.setNeedsCopy(entry.needsCopy ?? false);
+    if (entry.isDamaged) integrity.suspect(`${logPath} is corrupt`);
     const mayHaveGrown = entry === inventory.segments.at(-1);
     if (entry.size === undefined || (size !== entry.size && mayHaveGrown)) continue;
-    if (size !== entry.size) {
-      integrity.suspicion = `${logPath} has ${size} bytes, not ${entry.size}`;
-    }
+    if (size !== entry.size) integrity.suspect(`${logPath} has ${size} bytes, not ${entry.size}`);
     if (typeof entry.digest === "number") integrity.setDigest(entry.digest);
     if (reindexed.has(baseOffset)) continue;
     segment.indexFiles.forEach((index, at) => index.expect(entry.indexes?.[at] ?? null));
@@ -223,10 +223,8 @@ export function applyInventory(
 /** Marks the damage that recovery has left in the segments. */
 export function applyRecovery(found: RepairOutput, segments: Iterable<Segment>): void {
   for (const { baseOffset, integrity, logPath } of segments) {
-    if (found.staleTransactions.includes(baseOffset)) integrity.needsTransactions = true;
-    const damage = found.damage.get(baseOffset);
-    if (damage === undefined) continue;
-    integrity.damage = damage;
-    integrity.suspicion ??= `${logPath} is corrupt`;
+    if (found.staleTransactions.includes(baseOffset)) integrity.setNeedsTransactions(true);
+    for (const range of found.damage.get(baseOffset) ?? []) integrity.addDamage(range);
+    if (found.damage.has(baseOffset)) integrity.suspect(`${logPath} is corrupt`);
   }
 }

@@ -12,7 +12,6 @@ import {
   segmentPaths,
 } from "../segment/file_names.ts";
 import type { IndexEntries } from "../segment/index_entries.ts";
-import { NO_DAMAGE } from "../segment/segment_integrity.ts";
 import { syncFile } from "../segment/sync_file.ts";
 import {
   LEADER_EPOCH_CHECKPOINT,
@@ -21,7 +20,7 @@ import {
 } from "../text_formats.ts";
 import { findDamage } from "./find_damage.ts";
 import { inventoryName } from "./inventory.ts";
-import { CHUNK_BYTES, type Pause, SegmentReader } from "./segment_reader.ts";
+import { CHUNK_BYTES, type Pause, type SegmentReader } from "./segment_reader.ts";
 import { hasEpochs, hasTopicId, padFile, readIfIntact } from "./startup_check.ts";
 
 /** Larger producer snapshots and inventories are verified only when they are used. */
@@ -37,28 +36,20 @@ export async function verifySegment(reader: SegmentReader): Promise<void> {
   for (const index of segment.indexFiles) areIntact.push(await verifyIndex(reader, index));
   reader.requireCurrent();
   if (integrity.damage !== damage) return; // A faster verification has newer findings.
-  // A read that failed during the scan may have found newer damage.
-  if (suspicion !== null) integrity.suspicion = null;
-  integrity.isNew = false;
-  integrity.uncheckedEnd = 0;
-  if (findings === null) return;
-  const isIntact = findings.damage.length === 0;
-  integrity.damage = isIntact ? NO_DAMAGE : findings.damage;
-  if (!isIntact && !reader.isDetached) padFile(files, segment.logPath, segment.writtenSize);
-  integrity.isLost &&= !isIntact;
-  integrity.matchesEpochs = findings.matchesEpochs;
-  if (isIntact && digestFrom === integrity.digestFrom) {
-    integrity.setDigest((integrity.digest + findings.earlierDigest) | 0);
+  const isIntact = findings?.damage.length === 0;
+  if (findings && !isIntact && !reader.isDetached) {
+    padFile(files, segment.logPath, segment.writtenSize);
   }
-  // If a read failed although the batches are intact, an index misled it or a sector is failing.
-  const isUnexplained = suspicion !== null && isIntact && !integrity.isRewritten;
-  integrity.needsRewrite ||= !areIntact[0] || !areIntact[1] || isUnexplained ||
-    reader.isDetached || !files.exists(segment.logPath);
-  integrity.needsTransactions ||= !areIntact[2] ||
-    (isIntact && transactionIndex.count < findings.aborts);
-  integrity.olderGap = isIntact && !parts.segments.config.compact ? findings.gap : null;
+  const found = findings && {
+    ...findings,
+    needsRewrite: !areIntact[0] || !areIntact[1] || reader.isDetached ||
+      !files.exists(segment.logPath),
+    needsTransactions: !areIntact[2] || (isIntact && transactionIndex.count < findings.aborts),
+  };
+  integrity.onVerified({ suspicion, digestFrom }, found);
+  if (found === null) return;
   if (integrity.needsRepair) parts.integrity!.onSuspect();
-  else if (integrity.olderGap !== null) parts.integrity!.requestCheck();
+  else if (found.gap !== null) parts.integrity!.requestCheck();
 }
 
 /** Compares an index file with its checksum, or records the checksum if it is unknown. */
@@ -86,8 +77,8 @@ async function verifyIndex(reader: SegmentReader, index: IndexEntries): Promise<
 export async function restoreSmallFiles(log: PartitionLog, pause: Pause): Promise<string[]> {
   const { topicId, leaderEpochs, syncs } = log;
   const integrity = log.integrity!;
-  const { files } = integrity.parts.environment;
-  const reader = new SegmentReader(integrity.parts, log.segments.active, pause);
+  const reader = integrity.readerOf(log.segments.active, pause);
+  const { files } = reader.parts.environment;
   const restored: string[] = [];
   // Loading a file first keeps its parser from waiting for the disk.
   await load(reader, PARTITION_METADATA);

@@ -46,7 +46,10 @@ const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
 export class PartitionLog {
   /** For inspection only: every change to the segments goes through the log. */
   readonly segments: Readonly<
-    Pick<LogSegments, "first" | "closed" | "active" | "count" | "locate" | "abortedBetween">
+    Pick<
+      LogSegments,
+      "first" | "closed" | "active" | "count" | "locate" | "abortedBetween" | "contiguousFrom"
+    >
   >;
   readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
@@ -87,7 +90,6 @@ export class PartitionLog {
     const integrity = new LogIntegrity(this.parts, topicId, state, () => repairs.check(this));
     state.segments.owner = this.parts.integrity = integrity;
     state.segments.contiguousFrom = Math.min(state.segments.contiguousFrom, state.logEndOffset);
-    integrity.isUnderRepair = integrity.needsRepair;
   }
 
   /** Null if corruption is not repaired. */

@@ -10,6 +10,7 @@ import {
   inventoryName,
   replaceInventory,
 } from "../integrity/inventory.ts";
+import { type Pause, SegmentReader } from "../integrity/segment_reader.ts";
 import { checksumOfSnapshot } from "../integrity/startup_check.ts";
 import type { SegmentOwner } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -26,10 +27,8 @@ const SAVE_DELAY_MS_PER_SEGMENT = 1;
 export class LogIntegrity implements SegmentOwner {
   /** The name of the inventory on disk, if there is one. */
   fileName: string | null;
-  /** See `Inventory`. */
-  staleProducersFrom: number | null;
-  /** Whether a verification or repair is pending. */
-  isUnderRepair = false;
+  private staleFrom: number | null;
+  private isRepairPending: boolean;
   private generation: number;
   /** The inventory on disk, if this process has written it and it is partial. */
   private partial: Inventory | null = null;
@@ -42,7 +41,7 @@ export class LogIntegrity implements SegmentOwner {
 
   /** @param requestCheck Asks the broker to verify and repair the log. */
   constructor(
-    readonly parts: OpenLogState,
+    private readonly parts: OpenLogState,
     private readonly topicId: string,
     state: LogState,
     readonly requestCheck: () => void,
@@ -51,7 +50,18 @@ export class LogIntegrity implements SegmentOwner {
     this.fileName = state.inventoryName ?? null;
     this.generation = inventory?.generation ?? 0;
     this.wasIncomplete = inventory?.isPartial ?? inventory?.contiguousFrom === ANY_GAPS;
-    this.staleProducersFrom = state.staleProducersFrom ?? null;
+    this.staleFrom = state.staleProducersFrom ?? null;
+    this.isRepairPending = this.needsRepair;
+  }
+
+  /** See `Inventory`. */
+  get staleProducersFrom(): number | null {
+    return this.staleFrom;
+  }
+
+  /** Whether a verification or repair is pending. */
+  get isUnderRepair(): boolean {
+    return this.isRepairPending;
   }
 
   get needsRepair(): boolean {
@@ -78,7 +88,7 @@ export class LogIntegrity implements SegmentOwner {
     if (parts.offsets.logEndOffset > active.baseOffset) return parts.roll(0);
     parts.environment.openFiles.close(active);
     active.create(0);
-    active.integrity.needsRewrite = active.integrity.needsCopy = false;
+    active.integrity.onRecreated();
   }
 
   /** Completes the inventory after a crash, or after Kafka or an earlier version has removed it. */
@@ -111,14 +121,26 @@ export class LogIntegrity implements SegmentOwner {
   }
 
   onSuspect(): void {
-    this.isUnderRepair = true;
+    this.isRepairPending = true;
     this.requestCheck();
   }
 
-  /** The gaps of a compacted segment can hide a corrupt offset, so its digest is computed now. */
+  onRepairAttempted(): void {
+    this.saveSoon();
+    this.isRepairPending = this.needsRepair;
+  }
+
+  /** Takes the log offline. */
+  onDiskFailure(error: unknown): void {
+    this.parts.onFailure(error);
+  }
+
+  readerOf(segment: Segment, pause: Pause): SegmentReader {
+    return new SegmentReader(this.parts, segment, pause);
+  }
+
   onCompacted({ integrity }: Segment): void {
-    integrity.uncheckedEnd = 0;
-    integrity.isNew = true;
+    integrity.onCompacted();
     this.requestCheck();
   }
 
@@ -134,8 +156,12 @@ export class LogIntegrity implements SegmentOwner {
       integrity.suspicion !== null ||
       integrity.damage.some(({ nextOffset }) => nextOffset > offset);
     if (![...this.parts.segments].some(isAffected)) return;
-    this.staleProducersFrom = Math.min(offset, this.staleProducersFrom ?? offset);
+    this.staleFrom = Math.min(offset, this.staleFrom ?? offset);
     this.onSuspect();
+  }
+
+  onProducersRebuilt(): void {
+    this.staleFrom = null;
   }
 
   epochAt(offset: number): number {
@@ -148,7 +174,7 @@ export class LogIntegrity implements SegmentOwner {
     if (!this.awaitsAppend || syncs.blocksAcks) return;
     this.awaitsAppend = false;
     // The inventory of a clean shutdown still holds, unless it lists the active segment as empty.
-    if (this.fileName === null || segments.active.integrity.uncheckedEnd === 0) this.saveSoon();
+    if (this.fileName === null || segments.active.integrity.unchecked.isEmpty) this.saveSoon();
   }
 
   invalidate({ addsGaps, deletes }: Parameters<SegmentOwner["invalidate"]>[0] = {}): void {

@@ -68,9 +68,8 @@ export interface LoadOptions {
   /** Whether the parent log directory was shut down cleanly. */
   readonly clean: boolean;
   readonly logStartOffset: number;
-  /** See `RecoveryJob`. */
-  readonly hasOtherReplicas?: boolean;
-  /** See `RecoveryJob`. */
+  /** See `Evidence` for these facts. */
+  readonly hasCompleteReplica?: boolean;
   readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
@@ -404,8 +403,8 @@ function recoveryJob(
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
-  const { hasOtherReplicas = false, highWatermark } = options;
-  const leaderEpoch = hasOtherReplicas ? repairs?.leaderEpochOf(partition) : undefined;
+  const { hasCompleteReplica = false, highWatermark } = options;
+  const leaderEpoch = hasCompleteReplica ? repairs?.leaderEpochOf(partition) : undefined;
   const leaderEpochMax = leaderEpoch === undefined
     ? undefined
     : Math.max(leaderEpoch, leaderEpochs.latestEpoch);
@@ -414,7 +413,6 @@ function recoveryJob(
     intactTransactions,
     leaderEpochMax,
     highWatermark,
-    isCompacted: config.compact,
   };
   const isScanned = new Set(scanned);
   segments.close(); // Recovery reopens them.
@@ -430,7 +428,10 @@ function recoveryJob(
     recoveryPoint: clean ? Infinity : recoveryPoint,
     logStartOffset,
     isTiered: isTiered(config, markers),
-    hasOtherReplicas,
+    isReplicated: options.isReplicated,
+    hasCompleteReplica,
+    isMirror: config.isMirroring,
+    isCompacted: config.compact,
     ...repairs && { repair },
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,

@@ -19,7 +19,7 @@ import type { OpenLogState } from "./open_log_state.ts";
 import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
-import { replayInSteps } from "../recovery/recover_producers.ts";
+import { replayInSteps } from "../recovery/replay.ts";
 
 /** How long a truncation may block the event loop before it yields. */
 const SLICE_MS_MAX = 5;

@@ -21,6 +21,7 @@ import {
   type RecoveryRunners,
 } from "../recovery/recover_logs.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
+import { decide } from "../recovery/recovery_table.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
 /** How many logs are inspected per event loop iteration. */
@@ -38,9 +39,8 @@ export interface LogToOpen {
   readonly path?: string;
   /** The first offset of a new log (default: 0). */
   readonly baseOffset?: number;
-  /** Whether other replicas have the committed records. See `RecoveryJob`. */
-  readonly hasOtherReplicas?: boolean;
-  /** Whether the partition has other replicas. See `RecoveryJob`. */
+  /** See `Evidence` for these facts. */
+  readonly hasCompleteReplica?: boolean;
   readonly isReplicated?: boolean;
 }
 
@@ -57,16 +57,6 @@ interface PreparedLog {
 
 function pathOf({ path, directory, partition }: LogToOpen): string {
   return path ?? partitionPath(directory, partition);
-}
-
-function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen): RecoveryJob {
-  // A mirror fetches a truncated tail again, but would never notice a hole.
-  if (config.isMirroring) return { ...job, isReplicated: true, treatsGapAsLoss: true };
-  // Compaction also leaves gaps, so a compacted log is truncated at one only if other replicas have
-  // the committed records.
-  return isReplicated
-    ? { ...job, isReplicated, treatsGapAsLoss: !config.compact || job.hasOtherReplicas }
-    : job;
 }
 
 export class LogOpener {
@@ -98,7 +88,7 @@ export class LogOpener {
       if (i % LOGS_PER_ITERATION === LOGS_PER_ITERATION - 1) await this.yieldToEventLoop();
       if (!jobs.has(log.directory)) jobs.set(log.directory, []);
       const prepared = this.prepare(log);
-      if ("scanned" in prepared) jobs.get(log.directory)!.push(withReplication(prepared, log));
+      if ("scanned" in prepared) jobs.get(log.directory)!.push(prepared);
       else this.prepared.set(pathOf(log), { topicId: log.topicId, state: prepared });
     }
     for (const [directory, directoryJobs] of jobs) this.reportRecovery(directory, directoryJobs);
@@ -117,7 +107,7 @@ export class LogOpener {
     let state: PreparedLog["state"];
     try {
       state = "scanned" in prepared
-        ? recoverLog(this.environment.files, withReplication(prepared, log), context)
+        ? recoverLog(this.environment.files, prepared, context)
         : prepared;
     } catch (error) {
       state = error as Error;
@@ -143,7 +133,7 @@ export class LogOpener {
     const { files } = this.environment;
     const marker = joinPath(pathOf(log), REPAIR_MARKER);
     removeInventory(files, pathOf(log));
-    if (log.hasOtherReplicas) throw new RepairedLogError(pathOf(log));
+    if (decide("repaired", log).action === "offline") throw new RepairedLogError(pathOf(log));
     files.remove(marker);
     if (!log.isReplicated) return;
     this.logger.warn(
@@ -199,7 +189,7 @@ export class LogOpener {
   }
 
   private loadOptions(log: LogToOpen): LoadOptions {
-    const { partition, topicId, config, directory, baseOffset = 0, hasOtherReplicas } = log;
+    const { partition, topicId, config, directory, baseOffset = 0, hasCompleteReplica } = log;
     const name = partitionDirectoryName(partition);
     const { state } = directory;
     const path = pathOf(log);
@@ -215,7 +205,7 @@ export class LogOpener {
       isTopicIdVerified: log.isTopicIdVerified,
       config,
       clean: state.clean,
-      hasOtherReplicas,
+      hasCompleteReplica,
       isReplicated: log.isReplicated,
       logStartOffset: checkpointed(state.logStartOffsets),
       recoveryPoint: checkpointed(state.recoveryPoints),

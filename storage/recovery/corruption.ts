@@ -2,21 +2,15 @@
  * Corruption that recovery must not repair automatically, because truncating would also delete
  * valid records.
  */
-import { describeFault, type FaultKind } from "./batch_check.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
+import { describeFault } from "./batch_check.ts";
+import type { InvalidRange } from "./scan_segment.ts";
 
 /** A corrupt byte range in a segment that a crash does not explain. */
-export interface LogCorruption {
+export interface LogCorruption extends InvalidRange {
   /** The partition directory. `path` is the segment's log file in it. */
   readonly directory: string;
   readonly path: string;
-  readonly kind: FaultKind;
-  readonly position: number;
-  /** The position of the next valid batch, or the end of the file. */
-  readonly end: number;
-  /** The first affected offset. */
-  readonly firstOffset: number;
-  /** The last affected offset, or null if it is unknown. */
-  readonly lastOffset: number | null;
   /** Why this is not treated as a torn write and truncated. */
   readonly reason: string;
 }
@@ -27,12 +21,17 @@ export interface ReadableEnd {
   readonly endOffset: number;
 }
 
-/** Formats a range of offsets for a message. */
-export function describeOffsets(firstOffset: number, lastOffset: number | null): string {
-  if (lastOffset === null) return `offsets ${firstOffset} and later`;
-  return lastOffset === firstOffset
-    ? `offset ${firstOffset}`
-    : `offsets ${firstOffset} to ${lastOffset}`;
+type Offsets = Pick<DamagedRange, "firstOffset" | "nextOffset">;
+
+/** Returns null if the number of affected records is unknown. */
+export function lastOffsetOf({ firstOffset, nextOffset }: Offsets): number | null {
+  return nextOffset > firstOffset && nextOffset < Infinity ? nextOffset - 1 : null;
+}
+
+export function describeOffsets(range: Offsets): string {
+  const [first, last] = [range.firstOffset, lastOffsetOf(range)];
+  if (last === null) return `offsets ${first} and later`;
+  return last === first ? `offset ${first}` : `offsets ${first} to ${last}`;
 }
 
 /** Returns the operator's options for a corrupt partition directory. */
@@ -46,10 +45,10 @@ export class CorruptLogError extends Error {
   override name = "CorruptLogError";
 
   constructor(readonly corruption: LogCorruption) {
-    const { path, position, kind, firstOffset, lastOffset, reason, directory } = corruption;
+    const { path, position, kind, reason, directory } = corruption;
     super(
       `the batch at position ${position} of ${path} ${describeFault(kind)}, and ${reason}: ` +
-        `corruption affects ${describeOffsets(firstOffset, lastOffset)}; ` +
+        `corruption affects ${describeOffsets(corruption)}; ` +
         `${remedyFor(directory)}`,
     );
   }

@@ -13,7 +13,7 @@ import {
   upTo,
 } from "../testing/segmented_log.ts";
 import { TestLog } from "../testing/test_log.ts";
-import { CorruptLogError } from "./corruption.ts";
+import { CorruptLogError, lastOffsetOf } from "./corruption.ts";
 
 Deno.test("corruption: a flipped bit followed by valid batches is reported without truncating", () => {
   const test = segmented(9);
@@ -91,7 +91,7 @@ Deno.test("corruption: a fault below the recovery point is never treated as a to
     rewrite(test, 3, change);
     const filesCopy = test.files.copy();
     const corruption = corruptionOf(test, { recoveryPoint: 5 });
-    assertEquals([corruption.position, corruption.firstOffset, corruption.lastOffset], [
+    assertEquals([corruption.position, corruption.firstOffset, lastOffsetOf(corruption)], [
       100,
       4,
       null,

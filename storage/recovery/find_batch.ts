@@ -6,6 +6,7 @@
  * data. This keeps a batch that is embedded in a record value from being mistaken for one of the
  * log's.
  */
+import { Buffer } from "node:buffer";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
@@ -167,6 +168,7 @@ function isValidExceptForLength(bytes: BatchBytes, position: number): boolean {
   return new BatchView(rest).crc === crc32c(rest, ATTRIBUTES_AT);
 }
 
-function isZero(bytes: Uint8Array): boolean {
-  return bytes.every((byte) => byte === 0);
+export function isZero(bytes: Uint8Array): boolean {
+  // Comparing the bytes with their successors runs natively, which matters for a large hole.
+  return !bytes[0] && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;
 }

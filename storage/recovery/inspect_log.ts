@@ -1,5 +1,7 @@
 /** Scans a partition directory for corruption without modifying it. */
+import { type InvalidRange, scanSegment } from "./scan_segment.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import {
   type EpochEntry,
   LEADER_EPOCH_CHECKPOINT,
@@ -16,22 +18,9 @@ import {
 } from "../integrity/inventory.ts";
 import { findShortfalls, type Shortfall } from "../integrity/startup_check.ts";
 import { readAround } from "../segment/bad_sectors.ts";
-import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
+import { addToDigest } from "../segment/segment_integrity.ts";
 import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
-import { checkBatches, type FaultKind } from "./batch_check.ts";
-import { findBatchAfter } from "./find_batch.ts";
-import type { ValidRange } from "./rewrite_segment.ts";
-
-/** A byte range of a segment that contains no valid batches. */
-export interface CorruptRange {
-  readonly kind: FaultKind;
-  readonly position: number;
-  readonly end: number;
-  readonly firstOffset: number;
-  /** Null if the number of affected records is unknown. */
-  readonly lastOffset: number | null;
-}
 
 export interface InspectedSegment {
   readonly baseOffset: number;
@@ -40,8 +29,7 @@ export interface InspectedSegment {
   readonly batches: number;
   /** See `addToDigest`. */
   readonly digest: number;
-  readonly valid: readonly ValidRange[];
-  readonly corrupt: readonly CorruptRange[];
+  readonly corrupt: readonly InvalidRange[];
 }
 
 /** A malformed metadata file in the partition directory. */
@@ -88,7 +76,9 @@ export function inspectLog(files: FileSystem, directory: string): LogInspection 
     const hasChanged = segment.digest !== (entry?.digest ?? segment.digest);
     const hidden = entry?.lost?.filter(({ isHidden }) => isHidden || hasChanged) ?? [];
     if (segment.corrupt.length > 0 || hidden.length === 0) return segment;
-    if (!hidden[0].isUnlocated) return withDamage(segment, hidden);
+    // The running node has found this damage in fields that no CRC covers.
+    const corrupt = hidden.map((range): InvalidRange => ({ ...range, kind: "header" }));
+    if (!hidden[0].isUnlocated) return { ...segment, corrupt };
     problems.push({
       name: inventoryName(inventoryBytes(inventory!)),
       problem: `${path}: all batches are valid, but an offset or leader epoch has changed, or ` +
@@ -119,63 +109,33 @@ function withBytes<T>(
   }
 }
 
-/** Adds the damage that the running node has found in fields that no CRC covers. */
-function withDamage(segment: InspectedSegment, damage: readonly DamagedRange[]): InspectedSegment {
-  const corrupt = damage.map(({ nextOffset, ...range }): CorruptRange => (
-    { ...range, kind: "header", lastOffset: nextOffset - 1 }
-  ));
-  const valid = [0, ...damage.map(({ end }) => end)]
-    .map((from, i) => ({ from, to: damage.at(i)?.position ?? segment.size }));
-  return { ...segment, corrupt, valid: valid.filter(({ from, to }) => from < to) };
-}
-
-/**
- * Splits a segment into valid and corrupt ranges, and appends the leader epochs of valid batches to
- * `epochs`.
- */
+/** Finds a segment's corrupt ranges, and appends the leader epochs of valid batches to `epochs`. */
 function ranges(
   bytes: BatchBytes,
   baseOffset: number,
-  nextBase: number | undefined,
+  nextBaseOffset: number | undefined,
   epochs: EpochEntry[],
   contiguousFrom: number | undefined,
-): Pick<InspectedSegment, "batches" | "digest" | "valid" | "corrupt"> {
-  const offsetLimit = Math.min(nextBase ?? Infinity, baseOffset + 2 ** 31);
-  const valid: ValidRange[] = [];
-  const corrupt: CorruptRange[] = [];
-  let batches = 0;
-  let digest = 0;
-  for (let at = { position: 0, nextOffset: baseOffset, offsetLimit, contiguousFrom };;) {
-    const newEpochs: (EpochEntry & { readonly position: number })[] = [];
-    let lastPosition = -1;
-    let latest = epochs.at(-1)?.epoch ?? -1;
-    const { end, nextOffset, fault } = checkBatches(bytes, at, (batch, position) => {
-      batches++;
-      digest = addToDigest(digest, batch);
-      lastPosition = position;
-      if (batch.leaderEpoch <= latest) return;
-      latest = batch.leaderEpoch;
-      newEpochs.push({ epoch: latest, startOffset: batch.baseOffset, position });
-    });
+): Pick<InspectedSegment, "batches" | "digest" | "corrupt"> {
+  const corrupt: InvalidRange[] = [];
+  let [batches, digest, lastPosition, epochPosition] = [0, 0, -1, -1];
+  const visit = (batch: BatchView, position: number) => {
+    batches++;
+    digest = addToDigest(digest, batch);
+    lastPosition = position;
+    if (batch.leaderEpoch <= (epochs.at(-1)?.epoch ?? -1)) return;
+    epochs.push({ epoch: batch.leaderEpoch, startOffset: batch.baseOffset });
+    epochPosition = position;
+  };
+  const onRange = (range: InvalidRange) => {
     // The last visited batch may itself be the fault.
-    if (lastPosition >= end) batches--;
-    for (const { position, ...entry } of newEpochs) if (position < end) epochs.push(entry);
-    if (end > at.position) valid.push({ from: at.position, to: end });
-    if (fault === null) return { batches, digest, valid, corrupt };
-    const next = findBatchAfter(bytes, fault, { nextOffset, offsetLimit, onProgress() {} });
-    const nextValidOffset = next?.baseOffset ?? nextBase;
-    corrupt.push({
-      kind: fault.kind,
-      position: fault.position,
-      end: next?.position ?? bytes.size,
-      firstOffset: nextOffset,
-      lastOffset: nextValidOffset === undefined || nextValidOffset <= nextOffset
-        ? null
-        : nextValidOffset - 1,
-    });
-    if (next === null) return { batches, digest, valid, corrupt };
-    at = { ...at, position: next.position, nextOffset: next.baseOffset };
-  }
+    if (lastPosition >= range.position) batches--;
+    if (epochPosition >= range.position) epochs.pop();
+    corrupt.push(range);
+    return true;
+  };
+  scanSegment(bytes, { baseOffset, nextBaseOffset, contiguousFrom, visit, onRange });
+  return { batches, digest, corrupt };
 }
 
 function corruptFiles(files: FileSystem, directory: string): CorruptFile[] {

@@ -17,26 +17,19 @@ import { offsetFileName, TXN_INDEX_SUFFIX } from "../segment/file_names.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { ProducerSnapshots, snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { RELATIVE_OFFSET_MAX, Segment } from "../segment/segment.ts";
+import { Segment } from "../segment/segment.ts";
 import type { UnwrittenIndexes } from "../segment/segment_indexes.ts";
 import { readNextOffset } from "../segment/segment_scan.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName } from "../topic_partition.ts";
-import { checkBatches, type CheckedBatches, describeFault } from "./batch_check.ts";
+import { describeFault } from "./batch_check.ts";
 import type { LogCorruption } from "./corruption.ts";
 import { rewriteSegment } from "./rewrite_segment.ts";
-import { describeLost, examineFaults, type LostRange, segmentCheckStart } from "./lost_ranges.ts";
-import { readableEnd } from "./readable_end.ts";
-import { replayProducers } from "./recover_producers.ts";
-import { recoverTransactions } from "./recover_transactions.ts";
+import { describeLost, examineSegment, readableEnd, type Verdict } from "./examine_segment.ts";
+import type { InvalidRange } from "./scan_segment.ts";
+import { recoverTransactions, replayInSteps } from "./replay.ts";
 import { RecoveryDamage } from "./recovery_damage.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
-
-/**
- * An empty segment that spans more offsets than this represents a gap that no index can span
- * (`rollFor`). The margin allows for the offsets of the batch after the gap.
- */
-const INDEXED_GAP_OFFSETS_MAX = RELATIVE_OFFSET_MAX - 2 ** 24;
 
 /** Maximum number of open segment files. */
 const OPEN_FILES_MAX = 4;
@@ -63,13 +56,6 @@ export function recoverLog(
   } finally {
     recovery.close();
   }
-}
-
-/** A segment with ranges that a crash explains. */
-interface FaultySegment {
-  readonly at: number;
-  readonly checked: CheckedBatches;
-  readonly lost: readonly LostRange[];
 }
 
 class LogRecovery {
@@ -139,31 +125,17 @@ class LogRecovery {
       if (leaderEpoch <= latestEpoch || this.damage.hasEpochAt(baseOffset)) return;
       this.epochs.push({ epoch: leaderEpoch, startOffset: baseOffset });
     };
-    const onProgress = () => this.throwIfAborted();
-    const onBatch = (batch: BatchView) => {
-      trackEpoch(batch);
-      onProgress();
-    };
-    const faulty: FaultySegment[] = [];
+    const faulty = new Map<number, Verdict>();
     for (const at of this.segments.keys()) {
       if (!this.scanned.has(this.segments[at].baseOffset)) continue;
-      const checked = this.scan(at, trackEpoch);
-      if (checked.fault === null && !this.endsInHole(at, checked)) {
-        this.finish(at, checked);
-        continue;
-      }
-      if (this.job.hasOtherReplicas) {
-        this.truncateLog(at, checked);
-        break;
-      }
-      const { segments } = this;
-      const job = { ...this.job, recoveryPoint: this.damage.fsyncedOffset };
-      const found = examineFaults({ job, segments, onBatch, onProgress }, at, checked);
-      if (!Array.isArray(found)) return this.result(found);
-      faulty.push({ at, checked, lost: found });
+      const verdict = this.scan(at, trackEpoch);
+      if (verdict.action === "offline") return this.result(verdict.corruption);
+      if (verdict.action === "keep") this.finish(at, verdict);
+      else faulty.set(at, verdict);
+      if (verdict.action === "refetch") break;
     }
     // The scan found no corruption, so it is now safe to modify the log.
-    if (faulty.length > 0) this.dropLost(faulty, trackEpoch);
+    if (faulty.size > 0) this.dropLost(faulty, trackEpoch);
     const defersEpochs = this.canDeferEpochs(leaderEpochs);
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
     if (!defersEpochs) leaderEpochs.persist();
@@ -214,33 +186,20 @@ class LogRecovery {
       this.job.bytes <= DEFERRED_SNAPSHOT_BYTES_MAX && entries.size <= DEFERRED_PRODUCERS_MAX;
   }
 
-  /** A power failure can shorten a segment to a batch boundary and keep the next segment. */
-  private endsInHole(at: number, { nextOffset }: CheckedBatches): boolean {
-    const { treatsGapAsLoss = false, recoveryPoint, logStartOffset } = this.job;
-    const nextBase = this.segments[at + 1]?.baseOffset ?? nextOffset;
-    if (this.segments[at].size === 0 && nextBase - nextOffset > INDEXED_GAP_OFFSETS_MAX) {
-      return false;
-    }
-    return treatsGapAsLoss && nextOffset >= recoveryPoint &&
-      Math.max(nextOffset, logStartOffset) < nextBase;
-  }
-
-  /**
-   * Removes the batches that a crash left incomplete. A replicated log is truncated at the first
-   * one, and an unreplicated log keeps the later batches.
-   */
-  private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
-    if (this.job.isReplicated) return this.truncateLog(faulty[0].at, faulty[0].checked);
+  /** Removes the batches that a crash left incomplete, from the segments with these indexes. */
+  private dropLost(faulty: Map<number, Verdict>, trackEpoch: (batch: BatchView) => void): void {
+    const [[firstAt, first]] = faulty;
+    if (first.action !== "drop") return this.truncateLog(firstAt, first);
     this.hasLostBatches = true;
-    this.damage.beforeDropping(faulty[0].at, true);
-    this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
-    for (const { at, checked, lost } of faulty) {
-      if (lost[0].end < this.segments[at].size) {
-        this.dropHoles(at, lost);
+    this.damage.beforeDropping(firstAt, true);
+    this.removeSnapshotsAfter(first.nextOffset);
+    for (const [at, verdict] of faulty) {
+      if (verdict.lost[0].end < this.segments[at].size) {
+        this.dropHoles(at, verdict.lost);
         this.finish(at, this.scan(at, trackEpoch));
       } else {
-        this.truncateTail(at, lost, checked);
-        this.finish(at, checked);
+        this.truncateTail(at, verdict);
+        this.finish(at, verdict);
       }
     }
   }
@@ -256,7 +215,7 @@ class LogRecovery {
   }
 
   /** Writes a segment's rebuilt indexes, unless the open log takes them over. */
-  private finish(at: number, { nextOffset }: CheckedBatches): void {
+  private finish(at: number, { nextOffset }: Verdict): void {
     const segment = this.segments[at];
     this.damage.onScanned(at, nextOffset);
     this.rewritten.push(segment.baseOffset);
@@ -333,18 +292,24 @@ class LogRecovery {
   }
 
   /** Validates a segment's batches and rebuilds its indexes in memory. */
-  private scan(at: number, trackEpoch: (batch: BatchView) => void): CheckedBatches {
+  private scan(at: number, trackEpoch: (batch: BatchView) => void): Verdict {
     const segment = this.segments[at];
     segment.resetIndexes();
     // The transaction index may be torn. It is rebuilt at the end.
     segment.transactionIndex.reset();
-    return this.damage.checkSegment(at, () => this.throwIfAborted(), (batch, position) => {
+    const onProgress = () => this.throwIfAborted();
+    const visitLater = (batch: BatchView) => {
+      trackEpoch(batch);
+      onProgress();
+    };
+    const visit = (batch: BatchView, position: number) => {
       segment.indexBatch(batch, position);
       trackEpoch(batch);
       this.hasProducers ||= batch.hasProducerId;
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
       this.progress(batch.size);
-    });
+    };
+    return examineSegment({ ...this.damage.startScan(at), visit, visitLater, onProgress }, at);
   }
 
   /** Files below the recovery point are never fsynced again, so that must happen here. */
@@ -372,11 +337,7 @@ class LogRecovery {
   }
 
   /** Truncates a torn write at the end of a segment. */
-  private truncateTail(
-    at: number,
-    lost: readonly LostRange[],
-    { end, nextOffset }: CheckedBatches,
-  ): void {
+  private truncateTail(at: number, { end, nextOffset, lost }: Verdict): void {
     const segment = this.segments[at];
     const { size, baseOffset } = segment;
     segment.truncate(end, nextOffset);
@@ -391,7 +352,8 @@ class LogRecovery {
   }
 
   /** Truncates the log at a segment's first fault. Later segments are deleted, newest first. */
-  private truncateLog(at: number, { end, nextOffset, fault }: CheckedBatches): void {
+  private truncateLog(at: number, verdict: Verdict): void {
+    const { action, end, nextOffset, lost } = verdict;
     const { files, segments, job } = this;
     this.isTruncated = true;
     this.damage.beforeDropping(at, false);
@@ -406,27 +368,25 @@ class LogRecovery {
     if (hasLater) files.syncDirectory(job.directory);
     segments[at].truncate(end, nextOffset);
     segments[at].syncNow();
-    this.finish(at, { end, nextOffset, fault });
-    const cause = fault === null
+    this.finish(at, verdict);
+    const cause = lost.length === 0
       ? "the following records are missing"
-      : `a batch there ${describeFault(fault.kind)}`;
-    const reason = job.hasOtherReplicas
-      ? "other replicas have the committed records"
+      : `a batch there ${describeFault(lost[0].kind)}`;
+    const reason = action === "refetch"
+      ? "another replica is in the ISR or eligible to lead"
       : "a replicated log cannot have a hole";
     this.reports.push(`truncated to offset ${nextOffset}: ${cause}, and ${reason}`);
   }
 
   /** Rewrites a segment without its lost ranges, and reopens it. */
-  private dropHoles(at: number, lost: readonly LostRange[]): void {
+  private dropHoles(at: number, lost: readonly InvalidRange[]): void {
     const { files, job } = this;
-    const { baseOffset, size } = this.segments[at];
+    const { baseOffset } = this.segments[at];
     this.segments[at].close();
-    const starts = [0, ...lost.map(({ end }) => end)];
-    const ends = [...lost.map(({ position }) => position), size];
     rewriteSegment(files, {
       directory: job.directory,
       baseOffset,
-      valid: starts.map((from, i) => ({ from, to: ends[i] })).filter(({ from, to }) => from < to),
+      omitted: lost,
       transactions: [], // The transaction index is rebuilt at the end.
       nowMs: job.nowMs,
       onBatch: () => this.throwIfAborted(),
@@ -444,23 +404,19 @@ class LogRecovery {
     const { snapshotCount } = producers;
     producers.removeStraySnapshots(new Set(segments.map(({ baseOffset }) => baseOffset)));
     producers.reload(logStartOffset, logEndOffset, job.nowMs, job.producerIdExpirationMs);
-    const onBatch = () => this.throwIfAborted();
     const from = producers.endOffset;
     try {
       this.damage.rebuildProducers(from, () => {
         if (this.hasNoProducersFrom(from)) return;
-        replayProducers(segments, producers, logEndOffset, onBatch);
+        for (const _ of replayInSteps(segments, producers, logEndOffset)) this.throwIfAborted();
       });
       producers.endOffset = logEndOffset;
     } catch (error) {
-      const corruption = this.findCorruption(from);
-      if (corruption === null) throw error;
-      if (job.hasOtherReplicas) {
-        const at = segments.findIndex(({ logPath }) => logPath === corruption.path);
-        this.truncateLog(at, checkBatches(segments[at], segmentCheckStart(segments, at), onBatch));
-        return this.recoverProducers();
-      }
-      return this.result(corruption);
+      const [at, verdict] = this.findCorruption(from) ?? [];
+      if (at === undefined || verdict === undefined) throw error;
+      if (verdict.action === "offline") return this.result(verdict.corruption);
+      this.truncateLog(at, verdict);
+      return this.recoverProducers();
     }
     if (this.canDeferSnapshot(from, producers)) {
       const unwrittenSnapshot = { offset: logEndOffset, entries: producers.snapshotEntries };
@@ -471,17 +427,16 @@ class LogRecovery {
     return this.result(null, producers);
   }
 
-  /** Returns the first corruption in the segments from `offset` onward, or null. */
-  private findCorruption(offset: number): LogCorruption | null {
+  /** Returns the first corrupt segment from `offset` onward. */
+  private findCorruption(offset: number): [at: number, verdict: Verdict] | null {
     const { job, segments } = this;
     const onProgress = () => this.throwIfAborted();
-    const onBatch = onProgress;
+    const log = { job, segments, fsyncedOffset: job.recoveryPoint, visit: onProgress, onProgress };
     for (const at of segments.keys()) {
       if ((segments[at + 1]?.baseOffset ?? Infinity) <= offset) continue;
-      const checked = checkBatches(segments[at], segmentCheckStart(segments, at), onBatch);
-      if (checked.fault === null) continue;
-      const found = examineFaults({ job, segments, onBatch, onProgress }, at, checked);
-      return Array.isArray(found) ? null : found;
+      const verdict = examineSegment(log, at);
+      if (verdict.lost.length === 0) continue;
+      return verdict.action === "offline" || verdict.action === "refetch" ? [at, verdict] : null;
     }
     return null;
   }

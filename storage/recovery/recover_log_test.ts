@@ -155,7 +155,7 @@ Deno.test("recoverLog: truncates at the first fault if other replicas have the r
   for (const [name, change] of cases) {
     const test = segmented(11);
     rewrite(test, 3, change);
-    test.crash({ hasOtherReplicas: true, recoveryPoint: 5 });
+    test.crash({ hasCompleteReplica: true, recoveryPoint: 5 });
     assertEquals([offsets(test), test.log.logEndOffset], [upTo(4), 4], name);
     assertEquals(test.names.filter((name) => name.endsWith(".log")), [logName(0), logName(3)]);
     assertMatch(
@@ -175,6 +175,6 @@ Deno.test("recoverLog: also truncates at corruption found while replaying produc
     test.files.remove(test.path(file));
   }
   rewrite(test, 3, (bytes) => setBatchLength(bytes, BATCH, 5));
-  test.crash({ hasOtherReplicas: true, clean: true });
+  test.crash({ hasCompleteReplica: true, clean: true });
   assertEquals([test.log.logEndOffset, offsets(test)], [4, upTo(4)]);
 });

@@ -15,7 +15,7 @@ const job = (topic: string, bytes: number): RecoveryJob => ({
   bytes,
   recoveryPoint: 0,
   logStartOffset: 0,
-  hasOtherReplicas: false,
+  hasCompleteReplica: false,
   indexIntervalBytes: 4096,
   segmentIndexBytes: 1024,
   producerIdExpirationMs: 1000,

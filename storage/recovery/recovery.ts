@@ -32,21 +32,11 @@ export interface RecoveryJob {
   readonly logStartOffset: number;
   /** Whether the log may start before its first segment. */
   readonly isTiered?: boolean;
-  /**
-   * Whether other replicas have the committed records. If so, the log is truncated at a fault that
-   * is not left for a repair, and the rest is fetched from the leader.
-   */
-  readonly hasOtherReplicas: boolean;
-  /**
-   * Whether the partition has other replicas, in sync or not. Replicas reconcile by leader epoch and
-   * end offset (KIP-101), which only works if no log has a hole, so nothing after a hole is kept.
-   */
+  /** See `Evidence` for these facts. */
   readonly isReplicated?: boolean;
-  /**
-   * Whether a gap between two segments after the recovery point means that a power failure shortened
-   * the first one. Otherwise compaction may have left it.
-   */
-  readonly treatsGapAsLoss?: boolean;
+  readonly hasCompleteReplica: boolean;
+  readonly isMirror?: boolean;
+  readonly isCompacted?: boolean;
   /** Set if the open log repairs corruption. */
   readonly repair?: RepairInput;
   readonly indexIntervalBytes: number;
@@ -61,7 +51,6 @@ export interface RepairInput {
   readonly leaderEpochMax?: number;
   /** The checkpointed high watermark. */
   readonly highWatermark: number;
-  readonly isCompacted: boolean;
   /** The base offsets of the segments whose transaction indexes match the inventory. */
   readonly intactTransactions: readonly number[];
 }

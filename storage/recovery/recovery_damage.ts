@@ -1,25 +1,11 @@
-/** Decides which corruption recovery leaves for the open log to repair, and records it (ADR 37). */
+/** Records the corruption that recovery leaves for the open log to repair (ADR 37). */
 import type { FileSystem } from "../../lib/fs/files.ts";
-import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
+import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { ANY_GAPS, type Inventory, replaceInventory } from "../integrity/inventory.ts";
 import type { Segment } from "../segment/segment.ts";
-import { checkBatches, type CheckedBatches, type CheckStart } from "./batch_check.ts";
-import { segmentCheckStart } from "./lost_ranges.ts";
+import type { Examination } from "./examine_segment.ts";
 import type { RecoveryJob, RepairOutput } from "./recovery.ts";
-import { findBatchAfter, hasUnwrittenPage, isTornEnd } from "./find_batch.ts";
-
-interface DamagedScan {
-  readonly segment: Segment;
-  readonly start: CheckStart;
-  readonly isActive: boolean;
-  /** No crash explains a fault below this offset. */
-  readonly fsyncedOffset: number;
-  /** Batches below this offset are committed, so they are kept even after a hole. */
-  readonly highWatermark: number;
-  readonly visit: (batch: BatchView, position: number) => void;
-  /** May throw to abort. */
-  readonly onProgress: () => void;
-}
+import { offsetLimitOf } from "./scan_segment.ts";
 
 export class RecoveryDamage {
   /** No crash explains a fault below this offset. */
@@ -47,7 +33,8 @@ export class RecoveryDamage {
 
   /** Whether other replicas can repair the log. */
   private get isRepairable(): boolean {
-    return this.job.repair !== undefined && this.job.isReplicated === true;
+    const { repair, isReplicated = false, isMirror = false } = this.job;
+    return repair !== undefined && (isReplicated || isMirror);
   }
 
   /** Whether no damage is known or has been found so far. */
@@ -76,36 +63,22 @@ export class RecoveryDamage {
     return this.intactTransactions.has(baseOffset);
   }
 
-  /** Validates a segment's batches, up to the first fault that is not left for a repair. */
-  checkSegment(
-    at: number,
-    onProgress: () => void,
-    visit: (batch: BatchView, position: number) => void,
-  ): CheckedBatches {
-    const { segments, inventory, job } = this;
-    const segment = this.current = segments[at];
-    const limits = segmentCheckStart(segments, at);
+  /** Starts the scan of a segment, and returns what the inventory knows about it. */
+  startScan(at: number): Omit<Examination, "visit"> {
+    const { segments, inventory, job, fsyncedOffset } = this;
+    const { baseOffset } = this.current = segments[at];
+    const nextBase = segments.at(at + 1)?.baseOffset;
     const checksEpochs = inventory !== null && job.recoveryPoint < Infinity &&
-      !this.hasEpochAt(limits.offsetLimit - 1);
-    const start = {
-      ...limits,
+      !this.hasEpochAt(offsetLimitOf(baseOffset, nextBase) - 1);
+    return {
+      job,
+      segments,
+      fsyncedOffset,
+      canRepair: this.isRepairable,
+      isKnown: this.known.has(baseOffset) && nextBase !== undefined,
       contiguousFrom: inventory?.contiguousFrom,
       leaderEpochMax: checksEpochs ? job.repair?.leaderEpochMax : undefined,
     };
-    const isActive = at === segments.length - 1;
-    const isKnown = this.known.has(segment.baseOffset) && !isActive;
-    if (!this.isRepairable && !isKnown) return checkBatches(segment, start, visit);
-    const fsyncedOffset = isKnown ? Infinity : this.fsyncedOffset;
-    const { highWatermark } = job.repair!;
-    return checkAroundDamage({
-      segment,
-      start,
-      isActive,
-      fsyncedOffset,
-      highWatermark,
-      visit,
-      onProgress,
-    });
   }
 
   /** A power failure can leave a gap between two segments of a log that is not replicated. */
@@ -142,7 +115,7 @@ export class RecoveryDamage {
 
   /** A producer snapshot may list a transaction as open whose marker compaction has removed. */
   replayStartFor(baseOffset: number): number {
-    const isCompacted = this.job.repair?.isCompacted && !this.job.isTiered &&
+    const isCompacted = this.job.repair && this.job.isCompacted && !this.job.isTiered &&
       baseOffset < Math.min(this.fsyncedOffset, this.inventory?.contiguousFrom ?? Infinity);
     return isCompacted ? 0 : baseOffset;
   }
@@ -176,29 +149,5 @@ export class RecoveryDamage {
     const damaged = this.segments.filter(({ integrity }) => integrity.isDamaged);
     const damage = new Map(damaged.map((each) => [each.baseOffset, each.integrity.damage]));
     return { inventory, damage, staleTransactions, staleProducersFrom };
-  }
-}
-
-/**
- * Lets recovery continue after corrupt batches that the open log repairs (ADR 37). Truncating there
- * would delete later records, of which this replica may have the only intact copy. Like `checkBatches`,
- * but adds corrupt ranges to the segment's damage. Stops at a torn write.
- */
-function checkAroundDamage(scan: DamagedScan): CheckedBatches {
-  const { segment, start, start: { offsetLimit }, onProgress, visit } = scan;
-  for (let checked = checkBatches(segment, start, visit);;) {
-    const { fault, nextOffset: firstOffset } = checked;
-    if (fault === null) return checked;
-    const limits = { nextOffset: firstOffset, offsetLimit, onProgress };
-    const next = findBatchAfter(segment, fault, limits);
-    const end = next?.position ?? segment.size;
-    const isCorrupt = firstOffset < scan.fsyncedOffset ||
-      (next !== null && next.baseOffset < scan.highWatermark) ||
-      (!hasUnwrittenPage(segment, fault, end) && (next !== null || !isTornEnd(segment, fault)));
-    if (!isCorrupt || (next === null && scan.isActive)) return checked;
-    const nextOffset = next?.baseOffset ?? offsetLimit;
-    const range = { position: fault.position, end, firstOffset, nextOffset };
-    segment.integrity.damage = [...segment.integrity.damage, range];
-    checked = checkBatches(segment, { ...start, position: end, nextOffset }, visit);
   }
 }

@@ -9,21 +9,13 @@ import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../text_formats.ts";
 import { type Inventory, removeInventory } from "../integrity/inventory.ts";
 import { padFile } from "../integrity/startup_check.ts";
 import { readAround } from "../segment/bad_sectors.ts";
-import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
-import { OpenFiles } from "../segment/open_files.ts";
-import { Segment } from "../segment/segment.ts";
+import { batchesInFile } from "../segment/batches_in_file.ts";
 import { offsetFileName, segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
-import { readNextOffset } from "../segment/segment_scan.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
 import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
-import { TailCache } from "../segment/tail_cache.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { REPAIR_MARKER, SAVED_FILE_PREFIX } from "./corruption.ts";
-import {
-  type CorruptRange,
-  corruptSegments,
-  type InspectedSegment,
-  type LogInspection,
-} from "./inspect_log.ts";
+import { corruptSegments, type InspectedSegment, type LogInspection } from "./inspect_log.ts";
 import { COPY_BYTES, rewriteSegment } from "./rewrite_segment.ts";
 
 /** Maximum number of zeros saved after the last nonzero byte. */
@@ -32,29 +24,13 @@ const TRAILING_ZEROS_MAX = 4096;
 /** Completes any swap of compacted segments that a crash interrupted. */
 export function finishSwaps(
   files: FileSystem,
-  clock: Clock,
   directory: string,
   report: (message: string) => void,
 ): void {
   if (!files.list(directory).some(({ name }) => isLeftover(name))) return;
   const nextOffsetOf = (baseOffset: number) => {
-    const segment = new Segment({
-      files,
-      openFiles: new OpenFiles(files, 1),
-      tail: new TailCache(0),
-      directory,
-      baseOffset,
-      suffix: SWAP_SUFFIX,
-      indexIntervalBytes: DEFAULT_LOG_CONFIG.indexIntervalBytes,
-      indexBytesMax: DEFAULT_LOG_CONFIG.segmentIndexBytes,
-      rollJitterMs: 0,
-      createdMs: clock.now(),
-    }).open();
-    try {
-      return readNextOffset(segment);
-    } finally {
-      segment.close();
-    }
+    const [path] = segmentPaths(directory, baseOffset, SWAP_SUFFIX);
+    return batchesInFile(files, path).reduce((_, { batch }) => batch.nextOffset, baseOffset);
   };
   completeSwaps(files, directory, nextOffsetOf, report);
 }
@@ -85,7 +61,7 @@ export function repairLog(
     rewriteSegment(files, {
       directory,
       baseOffset,
-      valid: segment.valid,
+      omitted: segment.corrupt,
       transactions: readTransactionIndex(files, segmentPaths(directory, baseOffset)[3]),
       nowMs: clock.now(),
       onBatch() {},
@@ -151,7 +127,7 @@ function saveCorruptRanges(
  * Returns the end of the part to save. A batch may end in some zeros, but a long run of them is
  * dropped.
  */
-function endWithoutZeros(source: FileHandle, { position, end }: CorruptRange): number {
+function endWithoutZeros(source: FileHandle, { position, end }: DamagedRange): number {
   const block = new Uint8Array(COPY_BYTES);
   for (let to = end; to > position;) {
     const from = Math.max(position, to - block.length);

@@ -61,7 +61,7 @@ Deno.test("repairLog: removes a corrupt batch, keeps the other offsets, and make
   assertThrows(() => test.crash(), CorruptLogError);
   const [{ corrupt }] = corruptSegments(inspect(test));
   assertEquals(corrupt, [
-    { kind: "checksum", position: 100, end: 200, firstOffset: 4, lastOffset: 4 },
+    { kind: "checksum", position: 100, end: 200, firstOffset: 4, nextOffset: 5 },
   ]);
   const removed = test.files.readFile(test.path(logName(3))).slice(100, 200);
   assertEquals(repair(test), [test.path("damaged-00000000000000000003-100")]);
@@ -168,7 +168,7 @@ Deno.test("repairLog: a crash at any point leaves a directory that can be repair
       done = false;
     }
     test.files = test.files.copy();
-    finishSwaps(test.files, test.clock, TEST_DIRECTORY, () => {});
+    finishSwaps(test.files, TEST_DIRECTORY, () => {});
     repair(test);
     assertEquals(test.names.filter(isLeftover), []);
     test.crash();

@@ -6,23 +6,19 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { CleanedSegment } from "../cleaner/cleaned_segment.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /** The size of the copy buffer. */
 export const COPY_BYTES = 1024 * 1024;
 
-/** A byte range of a segment that contains only valid batches. */
-export interface ValidRange {
-  readonly from: number;
-  readonly to: number;
-}
-
 export interface SegmentRewrite {
   /** The partition directory. */
   readonly directory: string;
   readonly baseOffset: number;
-  readonly valid: readonly ValidRange[];
+  /** In ascending order. */
+  readonly omitted: readonly DamagedRange[];
   /** The entries of the new transaction index. */
   readonly transactions: readonly AbortedTransaction[];
   readonly nowMs: number;
@@ -30,9 +26,9 @@ export interface SegmentRewrite {
   readonly onBatch: () => void;
 }
 
-/** Rewrites a segment with only the given ranges, and fsyncs it. */
+/** Rewrites a segment without the given ranges, and fsyncs it. */
 export function rewriteSegment(files: FileSystem, segment: SegmentRewrite): void {
-  const { directory, baseOffset, valid, transactions, nowMs, onBatch } = segment;
+  const { directory, baseOffset, omitted, transactions, nowMs, onBatch } = segment;
   const current = segmentPaths(directory, baseOffset);
   const cleaned = new CleanedSegment({
     files,
@@ -46,7 +42,8 @@ export function rewriteSegment(files: FileSystem, segment: SegmentRewrite): void
   const source = files.openRead(current[0]);
   try {
     cleaned.create();
-    for (const { from, to } of valid) {
+    for (const [i, from] of [0, ...omitted.map(({ end }) => end)].entries()) {
+      const to = omitted.at(i)?.position ?? source.size();
       const readInto = (target: Uint8Array, at: number) =>
         source.readAt(target.subarray(0, Math.max(0, to - at)), at);
       for (const { batch } of scanBatches({ size: to, readInto }, from)) {

@@ -307,7 +307,7 @@ export class LogSegments {
   /** Converts an error of a transaction index, and has the index rebuilt if it is corrupt. */
   transactionIndexError({ integrity }: Segment, error: unknown): unknown {
     if (!(error instanceof CorruptIndexError) || this.owner === null) return error;
-    integrity.needsTransactions = true;
+    integrity.setNeedsTransactions(true);
     this.owner.onSuspect();
     return new DamagedReadError(error.message);
   }

@@ -20,8 +20,10 @@ export function requireIntact({ integrity, logPath }: Segment, offset?: number):
   if (integrity.suspicion !== null) throw new DamagedReadError(integrity.suspicion);
   const range = offset === undefined ? integrity.damage[0] : integrity.damageAt(offset);
   if (range === undefined) return;
-  const offsets = describeOffsets(range.firstOffset, range.nextOffset - 1);
-  throw new DamagedReadError(`${logPath} is corrupt at ${offsets}`, integrity.isLost);
+  throw new DamagedReadError(
+    `${logPath} is corrupt at ${describeOffsets(range)}`,
+    integrity.isLost,
+  );
 }
 
 /** Like `translateOffset`, but throws `CorruptBatchError` instead of skipping lost records. */
@@ -99,10 +101,9 @@ export function verifyRange(
 
 /** Whether a read is small, or its bytes have come from the disk. Others stay zero-copy. */
 export function isUnchecked(segment: Segment, position: number, length: number): boolean {
-  const { readFrom, readEnd, uncheckedEnd } = segment.integrity;
   if (segment.isInTail(position)) return false;
   return length <= SMALL_READ_BYTES_MAX ||
-    (position < uncheckedEnd && (position < readFrom || position + length > readEnd));
+    segment.integrity.unchecked.includesAny(position, position + length);
 }
 
 /** Like `verifyRange`, and records it, because a waiting fetch repeats its read. */
@@ -112,11 +113,6 @@ export function verifyUnchecked(
   length: number,
   expected: ExpectedBatches,
 ): void {
-  const { integrity } = segment;
-  const { readFrom, readEnd } = integrity;
-  const isAdjacent = readFrom <= position && position <= readEnd;
   const end = verifyRange(segment, position, length, expected);
-  if (end === position) return;
-  if (!isAdjacent) integrity.readFrom = position;
-  integrity.readEnd = isAdjacent ? Math.max(end, readEnd) : end;
+  if (end > position) segment.integrity.unchecked.onVerified(position, end, segment.size);
 }

@@ -15,7 +15,7 @@ import type { SendFile } from "../../protocol/schema/schema.ts";
 import { unshareFile } from "../backup/copy_file.ts";
 import { isBadSector, readAround } from "./bad_sectors.ts";
 import type { IndexEntries } from "./index_entries.ts";
-import { addToDigest, DamagedReadError, SegmentIntegrity } from "./segment_integrity.ts";
+import { DamagedReadError, newIntegrity, type SegmentIntegrity } from "./segment_integrity.ts";
 import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 import { segmentPaths } from "./file_names.ts";
 import { currentRead } from "./nonblocking_read.ts";
@@ -86,7 +86,7 @@ export class Segment {
   readonly baseOffset: number;
   readonly indexes: SegmentIndexes;
   readonly transactionIndex: TransactionIndex;
-  readonly integrity = new SegmentIntegrity();
+  readonly integrity: SegmentIntegrity = newIntegrity();
   readonly rollJitterMs: number;
   createdMs: number;
   size = 0;
@@ -132,7 +132,7 @@ export class Segment {
   /** Suspends reads until the segment is verified. Returns the error for the current operation. */
   suspect(reason: string): CorruptBatchError {
     if (!this.isMonitored) return new CorruptBatchError(reason);
-    this.integrity.suspicion ??= reason;
+    this.integrity.suspect(reason);
     this.first = null;
     this.options.log!.owner!.onSuspect();
     return new DamagedReadError(reason);
@@ -175,7 +175,8 @@ export class Segment {
   /** Opens an existing segment. */
   open(): this {
     this.size = this.options.files.status(this.logPath)?.size ?? 0;
-    this.writtenSize = this.integrity.digestFrom = this.integrity.uncheckedEnd = this.size;
+    this.writtenSize = this.size;
+    this.integrity.onOpened(this.size);
     return this;
   }
 
@@ -255,7 +256,7 @@ export class Segment {
   /** Indexes a batch that was appended at `position`. */
   indexBatch(batch: BatchView, position: number): void {
     if (position === 0) this.first = firstBatchOf(batch);
-    this.integrity.digest = addToDigest(this.integrity.digest, batch);
+    this.integrity.onBatch(batch);
     this.indexes.indexBatch(batch, position);
     this.lastBatchOffset = batch.baseOffset;
     this.lastBatchPosition = position;

@@ -233,7 +233,7 @@ Deno.test("a torn or zeroed transaction index is rebuilt", async () => {
 });
 
 Deno.test("recovery handles a zeroed transaction index together with a torn batch", async () => {
-  for (const hasOtherReplicas of [false, true]) {
+  for (const hasCompleteReplica of [false, true]) {
     const test = new TestLog();
     for (const producerId of [1, 2]) {
       test.appendBatch(producerBatch(producerId, 0, 0, { transactional: true }).bytes);
@@ -244,7 +244,7 @@ Deno.test("recovery handles a zeroed transaction index together with a torn batc
     const before = test.files.readFile(path);
     test.files.put(path, new Uint8Array(before.length));
     test.files.put(log, test.files.readFile(log).slice(0, -1));
-    test.crash({ hasOtherReplicas });
+    test.crash({ hasCompleteReplica });
     assertEquals(test.log.logEndOffset, 3);
     assertEquals(test.files.readFile(path), before.slice(0, before.length / 2));
   }

@@ -1,4 +1,6 @@
 /** What is known about the integrity of a segment (ADR 37). */
+import { UncheckedChunks } from "./unchecked_chunks.ts";
+import { invariant } from "../../lib/invariant.ts";
 import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 
 /** Bytes of a segment without valid batches, and the offsets that they may have held. */
@@ -6,7 +8,7 @@ export interface DamagedRange {
   readonly position: number;
   readonly end: number;
   readonly firstOffset: number;
-  /** Exclusive. Equals `firstOffset` if no record is affected. */
+  /** Exclusive. Equals `firstOffset` if no record is affected, and is infinite if it is unknown. */
   readonly nextOffset: number;
   /** Set if only a leader epoch is corrupt, which the segment alone does not show. */
   readonly isHidden?: true;
@@ -14,7 +16,21 @@ export interface DamagedRange {
   readonly isUnlocated?: true;
 }
 
-export const NO_DAMAGE: readonly DamagedRange[] = [];
+const NO_DAMAGE: readonly DamagedRange[] = [];
+
+/** Further ranges of a segment are merged into the last one. */
+const RANGES_MAX = 1024;
+
+/** Appends a range, or extends the last one if they are adjacent. Returns `ranges`. */
+export function addRange(ranges: DamagedRange[], range: DamagedRange): DamagedRange[] {
+  const last = ranges.at(-1);
+  if (last === undefined || (last.end < range.position && ranges.length < RANGES_MAX)) {
+    ranges.push(range);
+  } else if (range.end >= last.end) {
+    ranges[ranges.length - 1] = { ...last, end: range.end, nextOffset: range.nextOffset };
+  }
+  return ranges;
+}
 
 /** A read needs data that is corrupt, or that must be verified first. */
 export class DamagedReadError extends CorruptBatchError {
@@ -40,15 +56,30 @@ export function addToDigest(digest: number, { crc, baseOffset, leaderEpoch }: Ba
   return (digest + hash) | 0;
 }
 
-export class SegmentIntegrity {
+/** The result of reading a whole segment and its indexes. */
+export interface Verification {
+  readonly damage: readonly DamagedRange[];
+  /** The digest of the batches that the segment's digest does not cover yet. */
+  readonly earlierDigest: number;
+  /** The offsets between the last batch and the next segment, if they may be a loss. */
+  readonly gap: DamagedRange | null;
+  readonly matchesEpochs: boolean;
+  readonly isBlank: boolean;
+  readonly needsRewrite: boolean;
+  readonly needsTransactions: boolean;
+}
+
+/** Only the methods of `IntegrityState` change a segment's state. */
+export type SegmentIntegrity = Readonly<IntegrityState>;
+
+export const newIntegrity = (): SegmentIntegrity => new IntegrityState();
+
+/** Intact → suspect → damaged → lost. A verification or a rewrite can make any of them intact. */
+class IntegrityState {
   /** The digest of the batches from position `digestFrom` on. Verification adds the earlier ones. */
   digest = 0;
   digestFrom = 0;
-  /** The bytes before this position may have come from the disk without being verified. */
-  uncheckedEnd = 0;
-  /** The unchecked bytes that reads have verified most recently. */
-  readFrom = 0;
-  readEnd = 0;
+  readonly unchecked = new UncheckedChunks();
   /** Incremented by each truncation, which invalidates a verification or repair in progress. */
   version = 0;
   /** Why the segment must be verified before it is read again, or null. */
@@ -57,8 +88,8 @@ export class SegmentIntegrity {
   isNew = false;
   /** In ascending order. */
   damage = NO_DAMAGE;
-  /** A gap after the last batch that predates the inventory, until it is compared with replicas. */
-  olderGap: DamagedRange | null = null;
+  /** Whether the last verification read only zeros, as from a file that was deleted or emptied. */
+  isBlank = false;
   /** Whether no replica has an intact copy of the damaged ranges. */
   isLost = false;
   /** Whether an index is corrupt, or the log file was deleted or replaced while it was open. */
@@ -71,15 +102,12 @@ export class SegmentIntegrity {
   needsCopy = false;
   /** False if the leader epoch cache differs from batches that are known to be intact. */
   matchesEpochs = true;
+  /** A gap after the last batch that predates the inventory, until it is compared with replicas. */
+  private olderGap: DamagedRange | null = null;
 
   /** Whether records may be unreadable. */
   get isDamaged(): boolean {
     return this.suspicion !== null || this.damage.length > 0;
-  }
-
-  /** Whether a repair has written this segment, so that its indexes are known to be valid. */
-  get isRewritten(): boolean {
-    return this.rewrites > 0;
   }
 
   get needsRepair(): boolean {
@@ -91,31 +119,114 @@ export class SegmentIntegrity {
     return this.digestFrom === 0 ? this.digest : null;
   }
 
-  setDigest(digest: number): void {
-    this.digest = digest;
-    this.digestFrom = 0;
-  }
-
-  /** Records that a range is read from the disk, where it may have changed. */
-  onLoad(position: number, end: number): void {
-    this.uncheckedEnd = Math.max(this.uncheckedEnd, end);
-    if (position < this.readEnd && end > this.readFrom) this.readFrom = this.readEnd = 0;
-  }
-
   /** Returns the damaged range that may have held `offset`. */
   damageAt(offset: number): DamagedRange | undefined {
     if (this.damage.length === 0) return undefined;
     return this.damage.find((each) => each.firstOffset <= offset && offset < each.nextOffset);
   }
 
+  onOpened(size: number): void {
+    this.digestFrom = size;
+    this.unchecked.onLoad(0, size);
+  }
+
+  onBatch(batch: BatchView): void {
+    this.digest = addToDigest(this.digest, batch);
+  }
+
+  setDigest(digest: number): void {
+    this.digest = digest;
+    this.digestFrom = 0;
+  }
+
+  suspect(reason: string): void {
+    this.suspicion ??= reason;
+  }
+
+  addDamage(range: DamagedRange): void {
+    const last = this.damage.at(-1)?.position ?? 0;
+    invariant(range.position >= last, "damaged ranges ascend", range.position, last);
+    this.damage = addRange([...this.damage], range);
+  }
+
+  /**
+   * @param before The state when the verification started.
+   * @param found Null if the segment has a format that cannot be verified.
+   */
+  onVerified(before: VerifiedState, found: Verification | null): void {
+    // A read that failed during the scan may have found newer damage.
+    if (before.suspicion !== null) this.suspicion = null;
+    this.isNew = false;
+    this.unchecked.clear();
+    if (found === null) return;
+    const isIntact = found.damage.length === 0;
+    this.damage = isIntact ? NO_DAMAGE : found.damage;
+    this.isBlank = found.isBlank;
+    this.isLost &&= !isIntact;
+    this.matchesEpochs = found.matchesEpochs;
+    if (isIntact && before.digestFrom === this.digestFrom) {
+      this.setDigest((this.digest + found.earlierDigest) | 0);
+    }
+    // If a read failed although the batches are intact, an index misled it or a sector is failing.
+    const isUnexplained = before.suspicion !== null && isIntact && this.rewrites === 0;
+    this.needsRewrite ||= found.needsRewrite || isUnexplained;
+    this.needsTransactions ||= found.needsTransactions;
+    this.olderGap = isIntact ? found.gap : null;
+  }
+
+  /** Returns the gap of the last verification once. */
+  takeOlderGap(): DamagedRange | null {
+    const { olderGap } = this;
+    this.olderGap = null;
+    return olderGap;
+  }
+
+  /** @param isLost Whether all replicas have responded. */
+  onUnavailable(isLost: boolean): void {
+    this.isLost = isLost && this.damage.length > 0;
+  }
+
+  setNeedsTransactions(needsTransactions: boolean): void {
+    this.needsTransactions = needsTransactions;
+  }
+
+  setNeedsCopy(needsCopy: boolean): void {
+    this.needsCopy = needsCopy;
+  }
+
+  /** The gaps of a compacted segment can hide a corrupt offset, so it must be verified for its digest. */
+  onCompacted(): void {
+    this.unchecked.clear();
+    this.isNew = true;
+  }
+
+  /** Records that the files of an empty segment were created again. */
+  onRecreated(): void {
+    this.needsRewrite = this.needsCopy = false;
+  }
+
+  /** Records that a repair has written this segment as `output`, in place of `old`. */
+  onRewritten(old: SegmentIntegrity, output: SegmentIntegrity): void {
+    invariant(this.rewrites === 0 && !this.needsRepair, "a repair opens a new segment");
+    // The operator may still restore the original of an incomplete segment.
+    if (!output.isDamaged) this.setDigest(output.digest);
+    this.unchecked.clear();
+    this.rewrites = old.rewrites + 1;
+    this.damage = output.damage;
+    this.needsTransactions = old.needsTransactions;
+    this.needsCopy = old.needsCopy;
+  }
+
   /** Records that the segment now ends at `position` and `offset`. */
   onTruncated(position: number, offset: number): void {
     this.version++;
     this.olderGap = null;
-    this.digest = this.readFrom = this.readEnd = 0;
+    this.digest = 0;
     this.digestFrom = position;
-    this.uncheckedEnd = Math.min(this.uncheckedEnd, position);
+    this.unchecked.onTruncated(position);
     this.damage = this.damage.filter((each) => each.position < position)
       .map((each) => ({ ...each, nextOffset: Math.min(each.nextOffset, offset) }));
   }
 }
+
+type VerifiedState = Pick<SegmentIntegrity, "suspicion" | "digestFrom">;

@@ -3,9 +3,7 @@ import type { FileHandle } from "../../lib/fs/files.ts";
 import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 import type { LoadableFile } from "./nonblocking_read.ts";
 import type { SegmentIntegrity } from "./segment_integrity.ts";
-
-/** The unit of loading. Other reads of the disk get their turn between chunks. */
-const CHUNK_BYTES = 256 * 1024;
+import { CHUNK_BYTES } from "./unchecked_chunks.ts";
 
 /** The number of chunks that one range has in the queue of its disk. */
 const QUEUED_CHUNKS_MAX = 16;
@@ -26,7 +24,7 @@ let discarded: Uint8Array | undefined;
 export interface LoadedSegment {
   readonly logPath: string;
   readonly writtenSize: number;
-  readonly integrity?: Pick<SegmentIntegrity, "onLoad">;
+  readonly integrity?: Pick<SegmentIntegrity, "unchecked">;
 }
 
 export class SegmentLoader implements LoadableFile {
@@ -55,7 +53,7 @@ export class SegmentLoader implements LoadableFile {
   }
 
   async readInBackground(target: Uint8Array, position: number): Promise<number> {
-    this.segment.integrity?.onLoad(position, position + target.length);
+    this.segment.integrity?.unchecked.onLoad(position, position + target.length);
     return await this.file()?.readInBackground(target, position) ?? 0;
   }
 

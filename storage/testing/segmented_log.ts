@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { PartitionLog } from "../log/log.ts";
 import { type LoadOptions, tryLoadLog } from "../log/log_loader.ts";
-import { CorruptLogError, type LogCorruption } from "../recovery/corruption.ts";
+import { CorruptLogError, lastOffsetOf, type LogCorruption } from "../recovery/corruption.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
 import { batchOfSize, TEST_TIME_MS } from "./batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "./test_log.ts";
@@ -78,5 +78,5 @@ export function assertCorruption(
 ): void {
   assertEquals(corruption.path, `${TEST_DIRECTORY}/${logName(segment)}`);
   assertEquals([corruption.position, corruption.end], range);
-  assertEquals([corruption.firstOffset, corruption.lastOffset], offsets);
+  assertEquals([corruption.firstOffset, lastOffsetOf(corruption)], offsets);
 }
