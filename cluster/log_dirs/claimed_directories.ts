@@ -11,8 +11,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
-import { readInventory } from "../../storage/integrity/inventory.ts";
-import { hasTopicId } from "../../storage/integrity/startup_check.ts";
+import { chooseInventory, hasTopicId } from "../../storage/integrity/startup_check.ts";
 import {
   type PartitionDirectories,
   type PartitionDirectory,
@@ -134,7 +133,7 @@ class Claim {
         this.verified.add(partitionDir);
         return true;
       }
-      if (readInventory(files, path)?.topicId === topicId) return true;
+      if (chooseInventory(files, path)?.topicId === topicId) return true;
     } catch (error) {
       if (errorCodeOf(error) === "") throw error; // The next read handles a failed disk.
     }

@@ -32,7 +32,7 @@ function replaceLog(files: MemoryFiles, source: MemoryFiles, target: string): vo
 /** Returns the next offset, and whether the log reports that records are lost. */
 function stateOf(files: MemoryFiles): [number, boolean] {
   const { log } = start(files, CURRENT).replicas.require("t", 0);
-  return [log.logEndOffset, log.integrity!.needsRepair];
+  return [log.logEndOffset, log.integrity!.takeLostStart() === 0];
 }
 
 for (const isClean of [true, false]) {

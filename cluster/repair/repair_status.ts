@@ -5,6 +5,9 @@ import { describeOffsets } from "../../storage/recovery/corruption.ts";
 /** The number of offset ranges that a description lists. */
 const RANGES_LISTED_MAX = 10;
 
+export const LOST_START_REMEDY = "Consumers continue after the lost records. If you still have " +
+  "the segment files, stop the node and move them back. To free disk space, lower retention instead.";
+
 /** `waiting`: a replica that may have the records is unreachable. `lost`: none has them. */
 export type RepairState = "repairing" | "waiting" | "lost";
 
@@ -22,6 +25,8 @@ export interface DamagedReplica {
 /** The counts are since the node started. */
 export interface RepairStatus {
   readonly damaged: readonly DamagedReplica[];
+  /** The logs that have recently given up their first records, with the offsets. Earlier versions omit it. */
+  readonly lostStarts?: readonly string[];
   readonly detected: number;
   readonly repaired: number;
   /** The bytes that repairs have fetched from other replicas. */

@@ -1,4 +1,6 @@
 /** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 37). */
+import { describeOffsets } from "../../storage/recovery/corruption.ts";
+import { decide, policyOf } from "../../storage/recovery/recovery_table.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
@@ -14,9 +16,15 @@ import { Scrubber } from "../../storage/integrity/scrubber.ts";
 import { verifySegment } from "../../storage/integrity/verify_log.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+import type { Segment } from "../../storage/segment/segment.ts";
 import { DamagedReadError } from "../../storage/segment/segment_integrity.ts";
 import type { Partition } from "../replicas/partition.ts";
-import { type DamagedReplica, describeDamage, type RepairStatus } from "./repair_status.ts";
+import {
+  type DamagedReplica,
+  describeDamage,
+  LOST_START_REMEDY,
+  type RepairStatus,
+} from "./repair_status.ts";
 import { ReplicaCopies } from "./replica_copies.ts";
 
 /** Each holds a few MiB of buffers, and a copy of one segment on disk. */
@@ -24,6 +32,9 @@ const CONCURRENT_REPAIRS_MAX = 4;
 
 /** After a failed attempt, so that leadership does not circle among damaged replicas. */
 const RESIGNATION_INTERVAL_MS = 30_000;
+
+/** Nothing is left to fix after such a loss, so its report has to end by itself. */
+const LOST_START_REPORT_MS = 24 * 60 * 60 * 1000;
 
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 5000;
@@ -53,11 +64,28 @@ interface Repair {
   resignedMs: number | null;
 }
 
+/** Returns whether the leader has given up its first segments. The followers adopt its new start. */
+function skipLostStart(partition: Partition): boolean {
+  const { log, log: { segments, logStartOffset } } = partition;
+  const remains = ({ integrity }: Segment) => !integrity.isLost || !integrity.isBlank;
+  const { baseOffset } = segments.closed.find(remains) ?? segments.active;
+  const isLogStart = baseOffset > logStartOffset && baseOffset <= log.highWatermark;
+  const { action } = decide("lost", { ...policyOf(log.config), isLogStart });
+  if (action !== "advanceStart" || !partition.isLeader || partition.truncation !== null) {
+    return false;
+  }
+  log.integrity!.onStartLost(logStartOffset);
+  log.raiseLogStart(baseOffset);
+  partition.notify();
+  return true;
+}
+
 export class ReplicaRepairs {
   private readonly repairs = new Map<PartitionLog, Repair>();
   /** Separate, so that long repairs do not delay the report of further damage. */
   private readonly verifications: Semaphore;
   private readonly replacements: Semaphore;
+  private readonly lostStarts = new Map<PartitionLog, { offsets: string; reportedMs: number }>();
   private scrubbers: readonly Scrubber[] = [];
   private readonly counts = { detected: 0, repaired: 0, fetchedBytes: 0 };
   private isRunning = false;
@@ -97,13 +125,18 @@ export class ReplicaRepairs {
   }
 
   get status(): RepairStatus {
-    const { scrubbers, options: { logs, config } } = this;
+    const { scrubbers, options: { logs, config, clock } } = this;
     const times = scrubbers.filter((_, at) => !logs.directories[at].isOffline)
       .map(({ completedMs }) => completedMs ?? -Infinity);
     const oldestMs = Math.min(...times);
     const open = [...this.repairs.values()].filter(({ log }) => log.isInUse);
+    for (const [log, { reportedMs }] of this.lostStarts) {
+      const isOld = clock.monotonic() - reportedMs > LOST_START_REPORT_MS;
+      if (isOld || !log.isInUse) this.lostStarts.delete(log);
+    }
     return {
       ...this.counts,
+      lostStarts: Array.from(this.lostStarts, ([{ name }, { offsets }]) => `${name} (${offsets})`),
       damaged: open.flatMap(({ reported }) => reported ?? []),
       isScrubbingEnabled: config.number("takhin.log.scrub.bytes.per.second") > 0,
       scrubbedBytes: scrubbers.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -144,6 +177,7 @@ export class ReplicaRepairs {
       this.onFailure(repair, error);
     }
     if (!this.isRunning || !log.isInUse) return void this.repairs.delete(log);
+    this.reportLostStart(repair);
     integrity.onRepairAttempted();
     if (integrity.isUnderRepair || log.segments.closed.some((each) => each.integrity.isNew)) {
       return this.schedule(repair);
@@ -185,8 +219,24 @@ export class ReplicaRepairs {
     }
     await integrity.saveDurably();
     const obstacle = await this.replacements.run(() => this.replaceSegments(partition));
+    if (skipLostStart(partition)) return;
     await this.replacements.run(() => repairTransactions(log, this.pause));
     if (integrity.needsRepair) this.report(repair, obstacle);
+  }
+
+  private reportLostStart(repair: Repair): void {
+    const { log } = repair;
+    const firstOffset = log.integrity!.takeLostStart();
+    if (firstOffset === null) return;
+    if (repair.reported === null) this.counts.detected++;
+    repair.reported = null;
+    const offsets = describeOffsets({ firstOffset, nextOffset: log.logStartOffset });
+    this.lostStarts.set(log, { offsets, reportedMs: this.options.clock.monotonic() });
+    this.options.logger.error("log has lost its first records; advanced the log start offset", {
+      log: log.name,
+      offsets,
+      remedy: LOST_START_REMEDY,
+    });
   }
 
   /** A gap that is older than the inventory is damage only if another replica has records there. */

@@ -15,6 +15,7 @@ import {
   removeExpectedEnd,
   writeExpectedEnd,
 } from "../../storage/recovery/expected_end.ts";
+import { decide, policyOf } from "../../storage/recovery/recovery_table.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
 import { CorruptReplica, isCorruption } from "./corrupt_replica.ts";
 import type { TopicImage } from "../image/metadata_image.ts";
@@ -116,9 +117,14 @@ export class ReplicaOpener {
     const { log } = partition;
     const markLost = (log: PartitionLog, endOffset: number) => {
       if (log.logEndOffset < endOffset) {
-        log.integrity?.markEndLost(endOffset);
+        const evidence = { ...policyOf(log.config), isWholeLog: log.size === 0 };
+        const skips = decide("lost", evidence).action === "advanceStart";
+        const firstLost = Math.max(startOffset, log.logEndOffset);
+        if (skips) log.skipTo(endOffset);
+        else log.integrity?.markEndLost(endOffset);
+        if (skips && firstLost < endOffset) log.integrity?.onStartLost(firstLost);
         log.raiseHighWatermark(log.logEndOffset);
-        log.raiseLogStart(Math.min(startOffset, log.logEndOffset));
+        log.raiseLogStart(skips ? endOffset : Math.min(startOffset, log.logEndOffset));
         onDirty(log);
       }
       removeExpectedEnd(files, log.directory);

@@ -123,6 +123,6 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const tieredStorage = facts.tieredStorage && tieringWithoutNames(facts.tieredStorage);
   const deadLetters = facts.deadLetters && { ...facts.deadLetters, cause: "see the node's log" };
   const connect = facts.connect && connectWithoutNames(facts.connect);
-  const repairs = { ...facts.repairs, damaged: [] };
+  const repairs = { ...facts.repairs, damaged: [], lostStarts: [] };
   return { ...facts, directories, repairs, tieredStorage, deadLetters, connect };
 }

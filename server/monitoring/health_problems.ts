@@ -9,7 +9,7 @@ import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
 import { metadataProblems } from "./metadata_health.ts";
 import type { NodeView } from "./node_view.ts";
-import { repairProblems } from "./repair_health.ts";
+import { lostStartProblems, repairProblems } from "./repair_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
 
 /** A disk with less than this fraction free is reported as almost full. */
@@ -23,6 +23,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...readinessProblems(facts),
     ...metadataProblems(facts.metadata),
     ...repairProblems(facts.repairs),
+    ...lostStartProblems(facts.repairs),
     ...diskProblems(facts.disks),
     ...storageProblems(facts),
     ...clockProblems(facts.clock),

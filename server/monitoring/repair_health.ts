@@ -1,5 +1,5 @@
 /** Reports damaged replicas, their repairs and the last scrub. */
-import type { RepairState } from "../../cluster/repair/repair_status.ts";
+import { LOST_START_REMEDY, type RepairState } from "../../cluster/repair/repair_status.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Problem } from "../../services/host.ts";
 import type { RepairReport } from "../../services/host/reports.ts";
@@ -25,21 +25,25 @@ export function repairHealthInput({ services }: Pick<NodeView, "services">): Rep
   );
   return {
     ...status,
+    lostStarts: status.lostStarts?.slice(0, LISTED_MAX),
+    lostStartCount: status.lostStarts?.length,
     counts: { lost: lost.length, waiting: waiting.length, repairing: repairing.length },
     damaged: [lost, waiting, repairing].flatMap((replicas) => replicas.slice(0, LISTED_MAX)),
   };
 }
 
-/** Yields one problem per state, with the details of its first replica if the report lists any. */
+/** Yields one problem per state, which names the listed replicas, and has the details of the first. */
 export function* repairProblems({ counts, damaged }: RepairReport): Iterable<Problem> {
   for (const state of REPAIR_STATES) {
     const partitions = counts[state];
     if (partitions === 0) continue;
     const { code, outcome } = PROBLEMS[state];
-    const first = damaged.find((replica) => replica.state === state);
+    const listed = damaged.filter((replica) => replica.state === state);
+    const first = listed.at(0);
     const location = first && [first.offsets, first.file].filter(Boolean).join(" in ");
-    const others = partitions > 1 ? ` and ${partitions - 1} more` : "";
-    const details = first ? `: ${first.topic}-${first.partition} (${location})${others}` : "";
+    const names = listed.slice(1).map(({ topic, partition }) => `, ${topic}-${partition}`).join("");
+    const more = partitions > listed.length ? ` and ${partitions - listed.length} more` : "";
+    const details = first ? `: ${first.topic}-${first.partition} (${location})${names}${more}` : "";
     yield {
       code,
       values: { partitions },
@@ -49,4 +53,18 @@ export function* repairProblems({ counts, damaged }: RepairReport): Iterable<Pro
       remedy: first?.remedy ?? 'Run "takhin cluster status", or check the node\'s log.',
     };
   }
+}
+
+export function* lostStartProblems(report: RepairReport): Iterable<Problem> {
+  const { lostStartCount: partitions = 0, lostStarts = [] } = report;
+  if (partitions === 0) return;
+  const more = partitions > lostStarts.length ? ` and ${partitions - lostStarts.length} more` : "";
+  const details = lostStarts.length > 0 ? `: ${lostStarts.join(", ")}${more}` : "";
+  yield {
+    code: "recordsLost",
+    values: { partitions },
+    problem: `The first segments of ${pluralize(partitions, "partition")} are missing on every ` +
+      `replica, so the log start offset was advanced${details}.`,
+    remedy: `${LOST_START_REMEDY} This problem clears after a day or a restart.`,
+  };
 }

@@ -4,21 +4,23 @@ import type { StorageReport } from "../../services/host/reports.ts";
 import { clockHealthInput, clockProblems } from "./clock_health.ts";
 import { diskHealthInput, diskProblems } from "./disk_health.ts";
 import { metadataProblems } from "./metadata_health.ts";
-import { repairHealthInput } from "./repair_health.ts";
+import { lostStartProblems, repairHealthInput } from "./repair_health.ts";
 
 export type { StorageReport };
 
 export function storageReport(services: Services): StorageReport {
   const { integrity } = services.raft;
   const disks = diskHealthInput({ services });
+  const repairs = repairHealthInput({ services });
   return {
-    ...repairHealthInput({ services }),
+    ...repairs,
     isMetadataDamaged: integrity.damage !== null,
     metadataRepairs: integrity.repairs,
     fullDirectories: disks.filter(({ isFull }) => isFull).map(({ path }) => path),
     stalledDirectories: disks.filter(({ stalledMs }) => stalledMs !== null).map(({ path }) => path),
     problems: [
       ...metadataProblems(integrity),
+      ...lostStartProblems(repairs),
       ...diskProblems(disks),
       ...clockProblems(clockHealthInput({ services })),
     ],

@@ -83,6 +83,8 @@ export interface ClusterTieringReport extends ClusterWideResult {
 export interface RepairReport extends RepairStatus {
   /** The number of damaged replicas in each state. */
   readonly counts: Readonly<Record<RepairState, number>>;
+  /** `lostStarts` is a bounded sample too. */
+  readonly lostStartCount?: number;
 }
 
 export interface StorageReport extends RepairReport {
@@ -90,7 +92,7 @@ export interface StorageReport extends RepairReport {
   readonly metadataRepairs: number;
   readonly fullDirectories: readonly string[];
   readonly stalledDirectories: readonly string[];
-  /** The problems of the disks, the metadata log and the clock. */
+  /** The problems of the disks, the metadata log and the clock, and lost records. */
   readonly problems: readonly Problem[];
 }
 

@@ -51,6 +51,8 @@ export interface Inventory {
   /** The leader epochs that start below `fsyncedOffset`. */
   readonly epochs: readonly EpochEntry[];
   readonly segments: readonly InventoriedSegment[];
+  /** The first offset of the segments that startup has given up, until the loss is reported. */
+  readonly lostFrom?: number;
 }
 
 export function inventoryBytes(inventory: Inventory): Uint8Array {
@@ -70,14 +72,14 @@ export function inventoriesAmong(names: Iterable<string>): string[] {
   return [...names].filter((name) => NAME.test(name));
 }
 
-/** Returns the latest intact inventory of a directory, or null. */
-export function readInventory(
+/** Returns the intact inventories of a directory, the latest first. */
+export function readInventories(
   files: FileSystem,
   directory: string,
   names: Iterable<string> = namesIn(files, directory),
-): Inventory | null {
+): Inventory[] {
   return inventoriesAmong(names).flatMap((name) => readIntact(files, directory, name) ?? [])
-    .sort((a, b) => b.generation - a.generation).at(0) ?? null;
+    .sort((a, b) => b.generation - a.generation);
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Rebuilds a closed segment from its intact batches and those of other replicas (ADR 37). */
 import { joinPath } from "../../lib/fs/files.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
-import { SAVED_FILE_PREFIX } from "../recovery/corruption.ts";
-import { offsetFileName } from "../segment/file_names.ts";
+import { savedRangeName } from "../recovery/corruption.ts";
+import { isZero } from "../recovery/find_batch.ts";
 import { CorruptIndexError } from "../segment/index_entries.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
@@ -35,9 +35,11 @@ export async function repairSegment(reader: SegmentReader, fetchCopy: FetchCopy)
     let position = 0;
     for (const range of damage) {
       await copyLocal(position, range.position);
-      const { hasGaps } = await copyRange(reader, writer, range.nextOffset, fetchCopy);
+      const { hasGaps, missing } = await copyRange(reader, writer, range.nextOffset, fetchCopy);
       isUncompacted &&= !hasGaps;
-      await saveRange(reader, range);
+      // The gaps of a compacted log are deleted keys, which must not be kept either.
+      const isIncomplete = missing !== null || (hasGaps && !parts.segments.config.compact);
+      if (isIncomplete) await saveRange(reader, range);
       position = range.end;
     }
     await copyLocal(position, segment.size);
@@ -148,13 +150,14 @@ async function abortedIn({ parts, segment }: SegmentReader): Promise<AbortedTran
   }
 }
 
-/** Keeps the corrupt bytes next to the log, as `log repair` does. Chunks of zeros are omitted. */
-async function saveRange(reader: SegmentReader, { position, end }: DamagedRange): Promise<void> {
-  const { parts: { segments, environment: { files } }, segment } = reader;
-  const name = SAVED_FILE_PREFIX + offsetFileName(segment.baseOffset, `-${position}`);
+/** Keeps corrupt bytes that no replica has replaced, as `log repair` does. Chunks of zeros are omitted. */
+async function saveRange(reader: SegmentReader, range: DamagedRange): Promise<void> {
+  const { parts: { segments, integrity, environment: { files } }, segment } = reader;
+  const [name, { position, end }] = [savedRangeName(segment.baseOffset, range), range];
   for (let at = position; at < end; at += CHUNK_BYTES) {
     const bytes = await reader.read(at, Math.min(CHUNK_BYTES, end - at));
-    if (bytes.every((byte) => byte === 0)) continue;
+    if (isZero(bytes)) continue;
+    integrity!.onSaved(name);
     const file = files.openWrite(joinPath(segments.directory, name));
     try {
       file.writeAt(bytes, at - position);

@@ -2,11 +2,18 @@
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
+import type { LogConfig } from "../log/log_config.ts";
 import { CorruptLogError } from "../recovery/corruption.ts";
 import type { RepairOutput } from "../recovery/recovery.ts";
-import { decide } from "../recovery/recovery_table.ts";
+import { decide, policyOf } from "../recovery/recovery_table.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
-import { LOG_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
+import {
+  LOG_SUFFIX,
+  offsetFileName,
+  PRODUCER_SNAPSHOT_SUFFIX,
+  segmentBaseOffsets,
+  segmentPaths,
+} from "../segment/file_names.ts";
 import type { Segment } from "../segment/segment.ts";
 import {
   type EpochEntry,
@@ -18,11 +25,13 @@ import {
   writeLeaderEpochs,
   writePartitionMetadata,
 } from "../text_formats.ts";
-import type { InventoriedSegment, Inventory } from "./inventory.ts";
+import { type InventoriedSegment, type Inventory, readInventories } from "./inventory.ts";
 
 export interface CheckedDirectory {
   readonly directory: string;
+  readonly config: LogConfig;
   readonly logStartOffset: number;
+  readonly highWatermark: number;
   /** Whether the caller has just read the log's topic ID from `partition.metadata`. */
   readonly isTopicIdVerified?: boolean;
   readonly isReplicated?: boolean;
@@ -61,6 +70,24 @@ export function findShortfalls(
   });
 }
 
+/**
+ * Returns the latest inventory, or an earlier one that describes exactly these segments. A backup
+ * that is copied over the directory leaves both, because their names differ.
+ */
+export function chooseInventory(
+  files: FileSystem,
+  directory: string,
+  inventories: readonly Inventory[] = readInventories(files, directory),
+): Inventory | null {
+  const [latest = null] = inventories;
+  if (latest === null || latest.isPartial || inventories.length === 1) return latest;
+  const present = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
+  const matches = (each: Inventory) =>
+    !each.isPartial && each.segments.at(-1)?.baseOffset === present.at(-1) &&
+    findShortfalls(files, directory, each).length === 0;
+  return inventories.find(matches) ?? latest;
+}
+
 /** Extends a file with a hole. The loss then shows in the file itself, with or without an inventory. */
 export function padFile(files: FileSystem, path: string, size: number): void {
   const file = files.openWrite(path);
@@ -87,7 +114,9 @@ export function restoreFiles(
     .filter(({ endOffset }) => (endOffset ?? Infinity) > log.logStartOffset);
   if (shortfalls.length === 0 && !restored.includes(true)) return inventory;
   const damaged = new Set<number>();
+  const rest = log.isReplicated ? inventory : withoutLostStart(files, inventory, shortfalls, log);
   for (const shortfall of shortfalls) {
+    if (!rest.segments.some((each) => each.baseOffset === shortfall.baseOffset)) continue;
     const { baseOffset, path, size, expectedSize, isActive: isLogEnd } = shortfall;
     const { isReplicated } = log;
     const { action } = decide("short", { isLogEnd, isFsynced: expectedSize > 0, isReplicated });
@@ -96,10 +125,35 @@ export function restoreFiles(
     padFile(files, path, action === "repair" ? expectedSize : 0);
     if (action === "repair") damaged.add(baseOffset);
   }
-  const segments = inventory.segments.map((each): InventoriedSegment =>
+  const segments = rest.segments.map((each): InventoriedSegment =>
     damaged.has(each.baseOffset) ? { ...each, isDamaged: true } : each
   );
-  return { ...inventory, segments };
+  return { ...rest, segments };
+}
+
+/** Gives up the first segments of the only replica, if nothing of them remains and the table allows it. */
+function withoutLostStart(
+  files: FileSystem,
+  inventory: Inventory,
+  shortfalls: readonly Shortfall[],
+  { directory, config, logStartOffset, highWatermark }: CheckedDirectory,
+): Inventory {
+  const present = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
+  const firstIntact =
+    present.find((base) =>
+      !shortfalls.some(({ baseOffset, size }) => baseOffset === base && size === 0)
+    ) ?? Infinity;
+  const gone = shortfalls.filter(({ baseOffset }) => baseOffset < firstIntact);
+  const isWholeLog = firstIntact === Infinity && gone.at(-1)?.isActive === true;
+  // Offsets that consumers have seen must not be assigned again.
+  const start = isWholeLog ? Math.max(inventory.fsyncedOffset, highWatermark) : firstIntact;
+  const evidence = { ...policyOf(config), isLogStart: true, isWholeLog };
+  const hasLoss = gone.length > 0 && gone[0].baseOffset < start && start < Infinity;
+  if (!hasLoss || decide("lost", evidence).action !== "advanceStart") return inventory;
+  padFile(files, segmentPaths(directory, start)[0], 0);
+  for (const { path, baseOffset } of gone) if (baseOffset !== start) files.remove(path);
+  const segments = isWholeLog ? [] : inventory.segments.filter((each) => each.baseOffset >= start);
+  return { ...inventory, segments, lostFrom: Math.max(gone[0].baseOffset, logStartOffset) };
 }
 
 function lostEndError(shortfall: Shortfall, { directory }: CheckedDirectory): CorruptLogError {

@@ -50,6 +50,7 @@ export interface LogState {
   /** See `LogIntegrity`. */
   readonly inventory?: Inventory | null;
   readonly inventoryName?: string;
+  readonly savedFiles?: readonly string[];
   readonly staleProducersFrom?: number | null;
 }
 

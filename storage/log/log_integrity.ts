@@ -12,6 +12,8 @@ import {
 } from "../integrity/inventory.ts";
 import { type Pause, SegmentReader } from "../integrity/segment_reader.ts";
 import { checksumOfSnapshot } from "../integrity/startup_check.ts";
+import { SAVED_FILE_PREFIX } from "../recovery/corruption.ts";
+import { offsetFileName } from "../segment/file_names.ts";
 import type { SegmentOwner } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
@@ -29,6 +31,10 @@ export class LogIntegrity implements SegmentOwner {
   fileName: string | null;
   private staleFrom: number | null;
   private isRepairPending: boolean;
+  /** The first offset that was given up, until the loss is reported. */
+  private lostFrom: number | null;
+  /** The files with corrupt ranges that repairs have removed. */
+  private saved: readonly string[];
   private generation: number;
   /** The inventory on disk, if this process has written it and it is partial. */
   private partial: Inventory | null = null;
@@ -52,6 +58,8 @@ export class LogIntegrity implements SegmentOwner {
     this.wasIncomplete = inventory?.isPartial ?? inventory?.contiguousFrom === ANY_GAPS;
     this.staleFrom = state.staleProducersFrom ?? null;
     this.isRepairPending = this.needsRepair;
+    this.lostFrom = inventory?.lostFrom ?? null;
+    this.saved = state.savedFiles ?? [];
   }
 
   /** See `Inventory`. */
@@ -94,6 +102,7 @@ export class LogIntegrity implements SegmentOwner {
   /** Completes the inventory after a crash, or after Kafka or an earlier version has removed it. */
   onOpened(): void {
     const { syncs, progress, segments } = this.parts;
+    if (this.lostFrom !== null) this.requestCheck();
     if (progress.recoveryPoint < segments.active.baseOffset) syncs.scheduleClosedSegmentsSync();
     else if (this.fileName === null || this.wasIncomplete) this.saveSoon();
   }
@@ -106,6 +115,33 @@ export class LogIntegrity implements SegmentOwner {
     parts.progress.markTouched();
     parts.roll(endOffset);
     active.suspect(`${parts.segments.directory} has lost its last records`);
+  }
+
+  /** Records that the log start offset is about to skip records that no replica has. */
+  onStartLost(firstOffset: number): void {
+    this.lostFrom ??= firstOffset;
+  }
+
+  /** Returns the first of those records once. */
+  takeLostStart(): number | null {
+    const { lostFrom } = this;
+    this.lostFrom = null;
+    return lostFrom;
+  }
+
+  onSaved(name: string): void {
+    this.saved = [...this.saved, name];
+  }
+
+  /** A saved range expires with its segment. */
+  removeExpiredSaves(): void {
+    const { segments, offsets, environment: { files } } = this.parts;
+    const start = Math.min(segments.first.baseOffset, offsets.logStartOffset);
+    const isExpired = (name: string) => name < SAVED_FILE_PREFIX + offsetFileName(start, "");
+    for (const name of this.saved.filter(isExpired)) {
+      files.remove(joinPath(segments.directory, name));
+    }
+    this.saved = this.saved.filter((name) => !isExpired(name));
   }
 
   /** Saves the checksums that a verification has computed, and retries a failed save. */

@@ -14,10 +14,15 @@ import {
   type Inventory,
   inventoryBytes,
   inventoryName,
-  readInventory,
+  readInventories,
   removeInventory,
 } from "../integrity/inventory.ts";
-import { applyInventory, applyRecovery, restoreFiles } from "../integrity/startup_check.ts";
+import {
+  applyInventory,
+  applyRecovery,
+  chooseInventory,
+  restoreFiles,
+} from "../integrity/startup_check.ts";
 import { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
@@ -36,7 +41,12 @@ import { isTiered, markersAmong } from "./remote_markers.ts";
 import { createLog } from "./new_log.ts";
 import { snapshotOffsetsAmong } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { CorruptLogError, remedyFor, REPAIR_MARKER } from "../recovery/corruption.ts";
+import {
+  CorruptLogError,
+  isSavedRange,
+  remedyFor,
+  REPAIR_MARKERS,
+} from "../recovery/corruption.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "../recovery/recovery.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -102,7 +112,7 @@ export function tryLoadLog(
   if (!options.exists) files.createDirectory(options.directory);
   // One listing is much cheaper than probing for each file that may be missing.
   let names = fileNames(files, options.directory);
-  if (onRepaired !== undefined && names.has(REPAIR_MARKER)) {
+  if (onRepaired !== undefined && REPAIR_MARKERS.some((marker) => names.has(marker))) {
     onRepaired();
     names = fileNames(files, options.directory);
   }
@@ -129,11 +139,15 @@ export function tryLoadLog(
 /** Returns the log's inventory. Removes those that are invalid or would not be kept up to date. */
 function usableInventory(
   { files, repairs }: LogEnvironment,
-  { directory, topicId }: LoadOptions,
+  { directory, topicId, report }: LoadOptions,
   names: Set<string>,
 ): Inventory | null {
-  const latest = repairs === undefined ? null : readInventory(files, directory, names);
-  const inventory = latest?.topicId === topicId ? latest : null;
+  const all = repairs === undefined ? [] : readInventories(files, directory, names);
+  const chosen = chooseInventory(files, directory, all);
+  const inventory = chosen?.topicId === topicId ? chosen : null;
+  if (inventory !== null && inventory !== all[0]) {
+    report("the files match an earlier inventory; assuming that they were restored from a backup");
+  }
   const found = inventoriesAmong(names);
   if (inventory !== null && found.length === 1) return inventory;
   const kept = inventory && inventoryName(inventoryBytes(inventory));
@@ -492,6 +506,7 @@ function completeState(
     hasLostEpochs,
     inventoryName,
     inventory,
+    savedFiles: [...names].filter(isSavedRange),
     staleProducersFrom: inventory?.staleProducersFrom ?? null,
     isTopicIdDurable: hadTopicId &&
       (options.clean || options.recoveryPoint > segments.first.baseOffset),

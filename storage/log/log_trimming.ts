@@ -52,6 +52,7 @@ export function deleteBefore(
   const { segments, producerState } = parts;
   const hasMore = segments.deleteBefore(offset, segmentsMax);
   producerState.removeSnapshotsBefore(segments.first.baseOffset, parts.onFailure);
+  parts.integrity?.removeExpiredSaves();
   return hasMore;
 }
 

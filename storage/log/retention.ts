@@ -10,6 +10,11 @@ export interface RetainedSegment {
   readonly size: number;
   /** The largest record timestamp, or the file's modification time if there is none. */
   readonly retentionTimeMs: number;
+  /**
+   * Set for a damaged or empty segment, whose file may have been created by a repair: the largest
+   * timestamp of its readable records, or -1.
+   */
+  readonly readableTimeMs?: number;
 }
 
 /** The log state and config that retention depends on. */
@@ -65,7 +70,13 @@ export function expiredSegments(
     expire("retention.bytes", ({ size }) => (excess -= size) >= 0);
   }
   if (bounds.delete && retentionMs >= 0) {
-    expire("retention.ms", ({ retentionTimeMs }) => nowMs - retentionTimeMs > retentionMs);
+    const isOld = (timeMs = Infinity) => nowMs - timeMs > retentionMs;
+    // Missing records expire no later than the next segment that has a time of its own.
+    const isExpired = (at: number) => {
+      while (isOld(segments[at]?.readableTimeMs) && !isOld(segments[at].retentionTimeMs)) at++;
+      return isOld(segments[at]?.retentionTimeMs);
+    };
+    expire("retention.ms", () => isExpired(expiredCount));
   }
   return expired;
 }

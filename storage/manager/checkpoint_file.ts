@@ -31,6 +31,8 @@ export interface CheckpointFileOptions {
   /** The file's offsets at startup. */
   readonly loaded: Offsets;
   readonly stored?: StoredCheckpoint;
+  /** See `firstSequence`. */
+  readonly sequence?: number;
   /** Whether every change is copied, because the offsets cannot be recomputed. */
   readonly copiesAll: boolean;
   /** See `Trailer`. */
@@ -67,7 +69,7 @@ export class CheckpointFile {
   private readonly checksums = new Map<string, number>();
 
   constructor(private readonly options: CheckpointFileOptions) {
-    this.sequence = options.stored?.sequence ?? 0;
+    this.sequence = options.sequence ?? 0;
     this.needsCopy = options.stored?.hasCopy ?? false;
     this.onDisk = options.loaded;
   }

@@ -38,6 +38,8 @@ export interface StoredCheckpoint extends Checkpoint {
   /** Whether the file itself is intact and has a trailer. */
   readonly hasTrailer: boolean;
   readonly hasCopy: boolean;
+  /** The file itself, if it is intact but older than its copy. */
+  readonly outdated?: Checkpoint;
   /** Why the file was ignored, or null. */
   readonly problem: string | null;
 }
@@ -112,7 +114,8 @@ export function readCheckpoint(
   const corruption = typeof file === "string" ? file : null;
   if (copy !== null) {
     const problem = `${corruption ?? `${path} is missing, empty or outdated`}; using its copy`;
-    return { ...copy, hasOpenLogs: false, hasTrailer: false, hasCopy, problem };
+    const outdated = typeof file === "string" ? undefined : file ?? undefined;
+    return { ...copy, hasOpenLogs: false, hasTrailer: false, hasCopy, outdated, problem };
   }
   const problem = corruption && `${corruption}; treating it as empty`;
   return {
@@ -123,6 +126,36 @@ export function readCheckpoint(
     hasCopy,
     problem,
   };
+}
+
+/** Each run of a node starts its sequence numbers at a higher multiple of this. */
+const SEQUENCES_PER_RUN = 2 ** 20;
+
+const runOf = (sequence: number): number => Math.floor(sequence / SEQUENCES_PER_RUN);
+
+/** Returns the sequence number from which all checkpoints of a directory continue after a start. */
+export function firstSequence(stored: Iterable<Trailer>): number {
+  return (runOf(Math.max(0, ...Array.from(stored, (each) => each.sequence))) + 1) *
+    SEQUENCES_PER_RUN;
+}
+
+/**
+ * A clean shutdown writes all checkpoints, so a copy from a later run than all of them can only be
+ * left over from before a backup was copied over the directory. Returns them without such copies.
+ */
+export function withoutLaterCopies(
+  stored: ReadonlyMap<string, StoredCheckpoint>,
+): Map<string, StoredCheckpoint> {
+  const lastRun = Math.max(
+    ...stored.values().map((each) => runOf((each.outdated ?? each).sequence)),
+  );
+  return new Map(
+    stored.entries().map(([name, each]) => {
+      if (each.outdated === undefined || runOf(each.sequence) <= lastRun) return [name, each];
+      const problem = `ignoring ${name}${COPY_SUFFIX}, which is newer than the restored directory`;
+      return [name, { ...each, offsets: each.outdated.offsets, problem }];
+    }),
+  );
 }
 
 /** Whether a file can be read and has this CRC-32C. It is read off the event loop. */

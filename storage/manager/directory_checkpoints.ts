@@ -12,6 +12,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import { CheckpointFile, type Offsets } from "./checkpoint_file.ts";
+import { firstSequence } from "./checkpoint_format.ts";
 import {
   CLEANER_CHECKPOINT,
   HIGH_WATERMARK_CHECKPOINT,
@@ -66,6 +67,7 @@ export class DirectoryCheckpoints {
       path: joinPath(directory.path, FILE_NAMES[kind]),
       loaded,
       stored: directory.state.stored.get(FILE_NAMES[kind]),
+      sequence: firstSequence(directory.state.stored.values()),
       copiesAll: kind === "logStartOffsets",
       // One file suffices, and this one is written most often.
       hasOpenLogs: () =>

@@ -16,7 +16,7 @@ import {
   removeCleanShutdown,
 } from "../text_formats.ts";
 import type { PartitionLog } from "../log/log.ts";
-import { readCheckpoint, type StoredCheckpoint } from "./checkpoint_format.ts";
+import { readCheckpoint, type StoredCheckpoint, withoutLaterCopies } from "./checkpoint_format.ts";
 import type { MetaProperties } from "./meta_properties.ts";
 import {
   CLUSTER_METADATA_TOPIC,
@@ -129,21 +129,25 @@ export interface DirectoryState {
 }
 
 function readState(files: FileSystem, path: string): DirectoryState {
-  const stored = new Map<string, StoredCheckpoint>();
+  const found = new Map<string, StoredCheckpoint>();
   const read = (name: string, needsTrailer = false): StoredCheckpoint => {
-    stored.set(name, readCheckpoint(files, joinPath(path, name), needsTrailer));
-    return stored.get(name)!;
+    found.set(name, readCheckpoint(files, joinPath(path, name), needsTrailer));
+    return found.get(name)!;
   };
-  const { offsets: highWatermarks, hasOpenLogs, hasTrailer } = read(HIGH_WATERMARK_CHECKPOINT);
+  const { hasOpenLogs, hasTrailer } = read(HIGH_WATERMARK_CHECKPOINT);
   // A marker from an earlier run would skip the recovery of torn logs.
   const shutdown = hasOpenLogs ? { clean: false, brokerEpoch: -1 } : readCleanShutdown(files, path);
+  // A clean shutdown writes both files, so either both have a trailer or neither has.
+  read(LOG_START_CHECKPOINT, shutdown.clean && hasTrailer);
+  read(RECOVERY_POINT_CHECKPOINT);
+  read(CLEANER_CHECKPOINT);
+  const stored = shutdown.clean ? withoutLaterCopies(found) : found;
   return {
     ...shutdown,
-    highWatermarks,
-    // A clean shutdown writes both files, so either both have a trailer or neither has.
-    logStartOffsets: read(LOG_START_CHECKPOINT, shutdown.clean && hasTrailer).offsets,
-    recoveryPoints: read(RECOVERY_POINT_CHECKPOINT).offsets,
-    cleanedOffsets: read(CLEANER_CHECKPOINT).offsets,
+    highWatermarks: stored.get(HIGH_WATERMARK_CHECKPOINT)!.offsets,
+    logStartOffsets: stored.get(LOG_START_CHECKPOINT)!.offsets,
+    recoveryPoints: stored.get(RECOVERY_POINT_CHECKPOINT)!.offsets,
+    cleanedOffsets: stored.get(CLEANER_CHECKPOINT)!.offsets,
     stored,
     problems: [...stored.values()].flatMap(({ problem }) => problem ?? []),
   };

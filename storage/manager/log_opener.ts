@@ -13,7 +13,7 @@ import type { LogEnvironment, RepairService } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import { loadLog, type LoadOptions, loadRecovered, tryLoadLog } from "../log/log_loader.ts";
-import { REPAIR_MARKER, RepairedLogError } from "../recovery/corruption.ts";
+import { REPAIR_MARKERS, RepairedLogError } from "../recovery/corruption.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import {
   LogRecoveries,
@@ -131,10 +131,9 @@ export class LogOpener {
   /** Accepts the gaps that a repair has left only if no other replica has the committed records. */
   private checkRepair(log: LogToOpen): void {
     const { files } = this.environment;
-    const marker = joinPath(pathOf(log), REPAIR_MARKER);
     removeInventory(files, pathOf(log));
     if (decide("repaired", log).action === "offline") throw new RepairedLogError(pathOf(log));
-    files.remove(marker);
+    for (const marker of REPAIR_MARKERS) files.remove(joinPath(pathOf(log), marker));
     if (!log.isReplicated) return;
     this.logger.warn(
       "a repaired log differs from its other replicas; stop each of their brokers in turn and " +

@@ -2,6 +2,7 @@
  * Corruption that recovery must not repair automatically, because truncating would also delete
  * valid records.
  */
+import { offsetFileName } from "../segment/file_names.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import { describeFault } from "./batch_check.ts";
 import type { InvalidRange } from "./scan_segment.ts";
@@ -57,8 +58,19 @@ export class CorruptLogError extends Error {
 /** The name prefix of the files that hold the corrupt data that a repair has removed. */
 export const SAVED_FILE_PREFIX = "damaged-";
 
-/** `log repair` leaves this file in a partition's directory if it has removed records. */
-export const REPAIR_MARKER = "damaged-records-removed";
+export const savedRangeName = (baseOffset: number, { position }: DamagedRange): string =>
+  SAVED_FILE_PREFIX + offsetFileName(baseOffset, `-${position}`);
+
+export const isSavedRange = (name: string): boolean => /^damaged-\d{20}-\d/.test(name);
+
+/**
+ * `log repair` leaves these files in a partition's directory if it has removed records, and either
+ * one counts. Earlier versions know only the second, which an operator may delete with the saved files.
+ */
+export const REPAIR_MARKERS: readonly string[] = [
+  "repair-removed-records",
+  "damaged-records-removed",
+];
 
 /** A repaired log has gaps where other replicas have records, so it must be replicated again. */
 export class RepairedLogError extends Error {
@@ -68,7 +80,7 @@ export class RepairedLogError extends Error {
     super(
       `a repair removed records from ${directory} that other replicas may have; the log is ` +
         "replicated again once another replica becomes the leader. To use it as is, delete " +
-        `${REPAIR_MARKER} in that directory`,
+        `${REPAIR_MARKERS.join(" and ")} in that directory`,
     );
   }
 }

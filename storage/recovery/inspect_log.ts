@@ -10,13 +10,8 @@ import {
   readLeaderEpochs,
   readPartitionMetadata,
 } from "../text_formats.ts";
-import {
-  type Inventory,
-  inventoryBytes,
-  inventoryName,
-  readInventory,
-} from "../integrity/inventory.ts";
-import { findShortfalls, type Shortfall } from "../integrity/startup_check.ts";
+import { type Inventory, inventoryBytes, inventoryName } from "../integrity/inventory.ts";
+import { chooseInventory, findShortfalls, type Shortfall } from "../integrity/startup_check.ts";
 import { readAround } from "../segment/bad_sectors.ts";
 import { addToDigest } from "../segment/segment_integrity.ts";
 import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
@@ -55,7 +50,7 @@ export function corruptSegments({ segments }: LogInspection): InspectedSegment[]
 
 /** Inspects all segments and metadata files in a partition directory. */
 export function inspectLog(files: FileSystem, directory: string): LogInspection {
-  const inventory = readInventory(files, directory);
+  const inventory = chooseInventory(files, directory);
   const shortfalls = inventory === null ? [] : findShortfalls(files, directory, inventory);
   const present = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
   const bases = [...new Set([...present, ...shortfalls.map(({ baseOffset }) => baseOffset)])]

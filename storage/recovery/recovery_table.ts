@@ -4,6 +4,7 @@
  * is gone, and to discard valid batches only if no client can depend on them.
  */
 import { invariant } from "../../lib/invariant.ts";
+import type { LogConfig } from "../log/log_config.ts";
 import type { FaultKind } from "./batch_check.ts";
 
 export type Finding =
@@ -115,6 +116,11 @@ export const RECOVERY_TABLE: readonly Row[] = [
   ["repaired", { hasCompleteReplica: true },                                  "offline"],
   ["repaired", {},                                                            "keep"],
 ];
+
+/** Returns the facts that follow from a topic's configs. */
+export function policyOf(config: LogConfig): Evidence {
+  return { isTiered: config.remote !== null, isMirror: config.isMirroring, expires: config.delete };
+}
 
 export function decide(finding: Finding, evidence: Evidence): { action: Action; reason?: Reason } {
   const holds = ([fact, value]: [string, unknown]) =>

@@ -10,11 +10,11 @@ import { type Inventory, removeInventory } from "../integrity/inventory.ts";
 import { padFile } from "../integrity/startup_check.ts";
 import { readAround } from "../segment/bad_sectors.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
-import { offsetFileName, segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
+import { segmentPaths, SWAP_SUFFIX } from "../segment/file_names.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { REPAIR_MARKER, SAVED_FILE_PREFIX } from "./corruption.ts";
+import { REPAIR_MARKERS, SAVED_FILE_PREFIX, savedRangeName } from "./corruption.ts";
 import { corruptSegments, type InspectedSegment, type LogInspection } from "./inspect_log.ts";
 import { COPY_BYTES, rewriteSegment } from "./rewrite_segment.ts";
 
@@ -50,7 +50,9 @@ export function repairLog(
   const mayExistElsewhere = ({ baseOffset }: InspectedSegment) =>
     inventory?.segments.find((each) => each.baseOffset === baseOffset)?.lost === undefined;
   if (corruptSegments(inspection).some(mayExistElsewhere)) {
-    files.writeFileAtomic(joinPath(directory, REPAIR_MARKER), new Uint8Array(0), true);
+    for (const marker of REPAIR_MARKERS) {
+      files.writeFileAtomic(joinPath(directory, marker), new Uint8Array(0), true);
+    }
   }
   // If this run is interrupted, the next one must find the same damage without the inventory.
   for (const { path, size } of corruptSegments(inspection)) padFile(files, path, size);
@@ -107,8 +109,10 @@ function saveCorruptRanges(
     return segment.corrupt.flatMap((range) => {
       const end = endWithoutZeros(source, range);
       if (end === range.position) return [];
-      const name = SAVED_FILE_PREFIX + offsetFileName(segment.baseOffset, `-${range.position}`);
-      const path = unusedPath(files, joinPath(directory, name));
+      const path = unusedPath(
+        files,
+        joinPath(directory, savedRangeName(segment.baseOffset, range)),
+      );
       const target = files.openWrite(path);
       try {
         copy(source, target, range.position, end);

@@ -233,6 +233,12 @@ export class Segment {
     return timestamp >= 0 ? timestamp : this.modifiedMs;
   }
 
+  /** See `RetainedSegment`. */
+  get readableTimeMs(): number | undefined {
+    if (this.size === 0) return -1;
+    return this.integrity.isDamaged ? this.indexes.largestTime.timestamp : undefined;
+  }
+
   /** When the log file was last written, as Unix time in milliseconds. */
   get modifiedMs(): number {
     return this.options.files.status(this.logPath)?.modifiedMs ?? this.createdMs;

@@ -18,7 +18,7 @@ export interface Row {
 
 export interface CellResult {
   readonly name: string;
-  /** "reported" means that a single node returned errors and named the damage. */
+  /** "reported" means that a single node returned errors or raised its log start offset, and named the damage. */
   readonly outcome: "correct" | "reported" | "failed";
   /** The problem, if any, and the injected change. */
   readonly detail: string;

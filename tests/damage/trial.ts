@@ -46,6 +46,8 @@ const RETRY_MS = 300;
 /** A scrub pass starts and ends within this time. */
 const SCRUB_MS = 1.5 * SCRUB_INTERVAL_MS;
 
+const LOST_START = /^log has lost its first records.*"log":"(.+?)-0","offsets":"[^"]*?(\d+)"/;
+
 export function topicOf({ target }: Cell): Topic | undefined {
   return TOPICS.find((topic) => topic === target.scope);
 }
@@ -63,7 +65,11 @@ export class Trial {
   private readonly written: Written;
   /** The victim's error lines and exit errors. */
   private readonly errors: string[] = [];
+  /** The topics that have lost all their records, so that nothing is left to probe. */
+  private readonly emptied = new Set<Topic>();
   private victim!: Machine;
+  /** A copy of the victim's disk right after the damage. */
+  private damaged: MemoryFiles | null = null;
   private restarts = 0;
   private phase = "before the damage";
 
@@ -82,8 +88,28 @@ export class Trial {
   private observe(machine: Machine, level: string, line: string): void {
     const isDamaged = machine === this.victim && this.changes.size > 0;
     if (isDamaged && level === "error") this.errors.push(line);
+    const [, name, lastOffset] = LOST_START.exec(line) ?? [];
+    if (isDamaged && name !== undefined) this.onLostStart(name as Topic, Number(lastOffset) + 1);
     if (isDamaged || !CORRUPTION_REPORT.test(line)) return;
     this.cluster.sim.fail(`intact node ${machine.id} reported corruption: ${line}`);
+  }
+
+  /** Only a single node may give up records, and only those of segments that have no byte left. */
+  private onLostStart(topic: Topic, startOffset: number): void {
+    const prefix = `${DATA_DIRECTORY}/${topic}-0/`;
+    const firstLeft = this.damaged!.paths.find((path) =>
+      path.startsWith(prefix) && path.endsWith(".log") &&
+      this.damaged!.readFile(path).some((byte) => byte !== 0)
+    );
+    if (
+      !this.cluster.isSingleNode || startOffset > parseInt(firstLeft?.slice(prefix.length) ?? "")
+    ) {
+      this.fail(topic, `the node gave up the offsets below ${startOffset}`);
+    }
+    this.reported.add(topic);
+    const written = this.written.topics.get(topic);
+    if (written !== undefined) written.startOffset = startOffset;
+    if (firstLeft === undefined) this.emptied.add(topic);
   }
 
   /** Brings the victim into its role and state, and returns its disk. */
@@ -128,7 +154,7 @@ export class Trial {
       this.changes.set(cell, `${target.path}: ${change}`);
       sim.log(`DAMAGE on node ${victim.id}: ${target.path}: ${change}`);
     }
-    const damaged = disk.disk.copy();
+    const damaged = this.damaged = disk.disk.copy();
     disk.disk.evict();
     victim.mayExit = cells.length > 0;
     for (const machine of machines) machine.isExpectedError = () => cells.length > 0;
@@ -214,17 +240,22 @@ export class Trial {
   private async probe(retryMs?: number): Promise<Map<Topic, Error>> {
     const { client } = this.cluster;
     const errors = new Map<Topic, Error>();
-    await Promise.all(this.topics.map(async (topic) => {
-      for (const probe of probesOf(client, this.written, topic)) {
-        try {
-          await client.withRetries(probe, errors.has(topic) ? 0 : retryMs);
-        } catch (error) {
-          if (error instanceof WrongResultError) return this.fail(topic, error.message);
-          if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
-          errors.set(topic, error);
+    await Promise.all(
+      this.topics.filter((topic) => !this.emptied.has(topic)).map(async (topic) => {
+        const wasReported = this.reported.has(topic);
+        for (const probe of probesOf(client, this.written, topic)) {
+          try {
+            await client.withRetries(probe, errors.has(topic) ? 0 : retryMs);
+          } catch (error) {
+            // The log start offset has advanced during this probe.
+            if (this.reported.has(topic) !== wasReported) return;
+            if (error instanceof WrongResultError) return this.fail(topic, error.message);
+            if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
+            errors.set(topic, error);
+          }
         }
-      }
-    }));
+      }),
+    );
     return errors;
   }
 

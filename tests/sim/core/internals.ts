@@ -9,6 +9,7 @@ const READ_BYTES_MAX = 1 << 20;
 /** Returns private members of a node. Bracket access lets the compiler check their names. */
 export function internalsOf(broker: Broker) {
   return {
+    services: broker["services"],
     replicas: broker["replicas"],
     tiering: broker["tiering"],
     logs: broker["logs"],

@@ -61,6 +61,10 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy:
       "请停止该节点并从快照恢复分区，或运行“takhin log repair”接受数据丢失。详见 Broker 页面。",
   }),
+  recordsLost: (values) => ({
+    message: `${partitionCount(values)}最早的日志段在所有副本上都已缺失，日志起始偏移量已前移。`,
+    remedy: "消费者会从丢失的记录之后继续。如果还保留着这些日志段文件，请停止节点并将其放回。",
+  }),
   metadataDamaged: () => ({
     message: "此节点的元数据日志已损坏。",
     remedy: "请启动所有 Controller 并检查磁盘；节点会自动修复。",
