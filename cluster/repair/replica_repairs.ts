@@ -1,5 +1,5 @@
 /** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 37). */
-import { describeOffsets } from "../../storage/recovery/corruption.ts";
+import { describeOffsets, type Offsets } from "../../storage/recovery/corruption.ts";
 import { decide, policyOf } from "../../storage/recovery/recovery_table.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { backoffMs } from "../../lib/async/backoff.ts";
@@ -80,12 +80,17 @@ function skipLostStart(partition: Partition): boolean {
   return true;
 }
 
+/** Records that a log has given up. `reportedMs` is on the monotonic clock. */
+interface LostStart extends Offsets {
+  readonly reportedMs: number;
+}
+
 export class ReplicaRepairs {
   private readonly repairs = new Map<PartitionLog, Repair>();
   /** Separate, so that long repairs do not delay the report of further damage. */
   private readonly verifications: Semaphore;
   private readonly replacements: Semaphore;
-  private readonly lostStarts = new Map<PartitionLog, { offsets: string; reportedMs: number }>();
+  private readonly lostStarts = new Map<PartitionLog, LostStart>();
   private scrubbers: readonly Scrubber[] = [];
   private readonly counts = { detected: 0, repaired: 0, fetchedBytes: 0 };
   private isRunning = false;
@@ -136,7 +141,10 @@ export class ReplicaRepairs {
     }
     return {
       ...this.counts,
-      lostStarts: Array.from(this.lostStarts, ([{ name }, { offsets }]) => `${name} (${offsets})`),
+      lostStarts: Array.from(
+        this.lostStarts,
+        ([{ name }, lost]) => `${name} (${describeOffsets(lost)})`,
+      ),
       damaged: open.flatMap(({ reported }) => reported ?? []),
       isScrubbingEnabled: config.number("takhin.log.scrub.bytes.per.second") > 0,
       scrubbedBytes: scrubbers.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -230,11 +238,15 @@ export class ReplicaRepairs {
     if (firstOffset === null) return;
     if (repair.reported === null) this.counts.detected++;
     repair.reported = null;
-    const offsets = describeOffsets({ firstOffset, nextOffset: log.logStartOffset });
-    this.lostStarts.set(log, { offsets, reportedMs: this.options.clock.monotonic() });
+    const lost = {
+      firstOffset: this.lostStarts.get(log)?.firstOffset ?? firstOffset,
+      nextOffset: log.logStartOffset,
+      reportedMs: this.options.clock.monotonic(),
+    };
+    this.lostStarts.set(log, lost);
     this.options.logger.error("log has lost its first records; advanced the log start offset", {
       log: log.name,
-      offsets,
+      offsets: describeOffsets(lost),
       remedy: LOST_START_REMEDY,
     });
   }

@@ -22,7 +22,7 @@ export interface ReadableEnd {
   readonly endOffset: number;
 }
 
-type Offsets = Pick<DamagedRange, "firstOffset" | "nextOffset">;
+export type Offsets = Pick<DamagedRange, "firstOffset" | "nextOffset">;
 
 /** Returns null if the number of affected records is unknown. */
 export function lastOffsetOf({ firstOffset, nextOffset }: Offsets): number | null {

@@ -160,7 +160,7 @@ Deno.test("recoverLog: truncates at the first fault if other replicas have the r
     assertEquals(test.names.filter((name) => name.endsWith(".log")), [logName(0), logName(3)]);
     assertMatch(
       test.reports.join(),
-      /truncated to offset 4: .*other replicas have the committed records/,
+      /truncated to offset 4: .*another replica is in the ISR/,
     );
     test.append("next");
     await test.reopen();

@@ -102,10 +102,10 @@ export const RECOVERY_TABLE: readonly Row[] = [
   ["gap",      { isMirror: true },                                            "truncate"],
   ["gap",      {},                                                            "keep"],
   // A replica that lacks its end is not elected over one that has it (ADR 11).
-  ["short",    { isLogEnd: false },                                           "repair"],
-  ["short",    { isFsynced: false },                                          "keep"],
-  ["short",    { isReplicated: true },                                        "refetch"],
-  ["short",    {},                                                            "offline"],
+  ["short",    { isLogEnd: true, isFsynced: false },                          "keep"],
+  ["short",    { isLogEnd: true, isFsynced: true, isReplicated: true },       "refetch"],
+  ["short",    { isLogEnd: true, isFsynced: true },                           "offline"],
+  ["short",    {},                                                            "repair"],
   // The rest of a compacted log would look like a complete table.
   ["lost",     { isTiered: true },                                            "keep"],
   ["lost",     { isMirror: true },                                            "keep"],

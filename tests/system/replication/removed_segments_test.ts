@@ -178,8 +178,8 @@ test("a missing segment expires with its successor", async (cluster, ids) => {
 for (const [what, pattern] of [["directory", /./], ["segments", /\.log$/]] as const) {
   test(`without its ${what}, a log continues after its last offset`, async (cluster, ids) => {
     await fill(cluster, ids);
-    const { disk } = cluster.node(1);
     await whileStopped(cluster, () => {
+      const { disk } = cluster.node(1);
       const paths = disk.paths.filter((path) => path.startsWith(DIRECTORY) && pattern.test(path));
       for (const path of what === "directory" ? [DIRECTORY] : paths) disk.remove(path);
     });
@@ -194,6 +194,7 @@ test("a backup that is copied over the data directory is served", async (cluster
   await fill(cluster, ids);
   let backups: MemoryFiles[] = [];
   await whileStopped(cluster, () => backups = NODE_IDS.map((id) => cluster.node(id).disk.copy()));
+  await cluster.inSync("t", ids);
   await cluster.produce("t", ["later", "records"]);
   // This leaves a copy of the checkpoint, which the backup does not overwrite.
   cluster.replicaOn(cluster.leaderOf("t")!, "t")!.deleteRecords(41);
@@ -203,6 +204,7 @@ test("a backup that is copied over the data directory is served", async (cluster
       for (const path of backup.paths) cluster.node(i + 1).disk.put(path, backup.readFile(path));
     });
   });
+  await cluster.inSync("t", ids);
   await cluster.produce("t", ["new"]);
   await cluster.sim.sleep(2000);
   await untilStart(cluster, ids, 0);
@@ -223,8 +225,8 @@ const savedOn = (cluster: ScriptedCluster, id: number): string[] =>
 
 test("`rm damaged-*` after `log repair` loses no record", async (cluster) => {
   await fill(cluster, NODE_IDS);
-  const { disk } = cluster.node(1);
   await cluster.stop(1);
+  const { disk } = cluster.node(1);
   corrupt(cluster, 1);
   repairLog(disk, cluster.sim.clock, inspectLog(disk, DIRECTORY));
   for (const path of savedOn(cluster, 1)) disk.remove(path);
@@ -235,8 +237,8 @@ test("`rm damaged-*` after `log repair` loses no record", async (cluster) => {
 
 test("corrupt bytes are not kept beyond retention", async (cluster, ids) => {
   await fill(cluster, ids);
-  const { disk } = cluster.node(1);
   await whileStopped(cluster, () => {
+    const { disk } = cluster.node(1);
     corrupt(cluster, 1);
     if (ids.length === 1) repairLog(disk, cluster.sim.clock, inspectLog(disk, DIRECTORY));
   });
