@@ -14,6 +14,7 @@ import { GROUP_METADATA_TOPIC } from "../config/internal_topics.ts";
 import { membershipOf } from "../config/membership.ts";
 import { inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
+import { onLoadFailure } from "../lib/os/lazy_module.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
 import { type Scheduler, schedulerOf } from "../lib/async/scheduler.ts";
 import { KafkaError } from "../protocol/errors.ts";
@@ -42,6 +43,7 @@ import { NodeCoordinators } from "./node_coordinators.ts";
 import {
   failureReportTimeoutError,
   fatalDirectoryError,
+  installationError,
   metadataDirectoryError,
 } from "./node_failure.ts";
 import { NodeControl } from "./node_control.ts";
@@ -91,6 +93,7 @@ export class Broker {
   private tiering: Tiering | ReadOnlyTiering | null = null;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
+  private stopWatchingLoads: (() => void) | null = null;
   private readonly failed = Promise.withResolvers<Error>();
   /** The fatal error that stopped the node, or null. */
   failure: Error | null = null;
@@ -319,6 +322,8 @@ export class Broker {
    */
   async start(signal?: AbortSignal): Promise<void> {
     const { clock, areas, connect } = this.environment;
+    const loadFailure = Promise.withResolvers<unknown>();
+    this.stopWatchingLoads = onLoadFailure(loadFailure.resolve);
     const waiting = { clock, logger: areas.of("network"), connect, signal };
     this.bound = await listenWhenFree(() => this.server.bind(this.specs), waiting);
     this.monitoring.open(this.monitored);
@@ -348,6 +353,7 @@ export class Broker {
     this.mirror.start(loader);
     this.security.auditTopic?.start(this.serviceHost.internalClient("audit"));
     this.monitoring.state.transitionTo("running");
+    void loadFailure.promise.then((cause) => this.failGracefully(installationError(cause)));
   }
 
   /** As in Kafka, a running controller registers again if it is unregistered. */
@@ -504,6 +510,19 @@ export class Broker {
     });
   }
 
+  /** Handles a fatal error that leaves the logs and the metadata usable. */
+  private async failGracefully(error: Error): Promise<void> {
+    if (this.closing !== null || this.failure !== null) return;
+    const { logger } = this.environment;
+    logger.error("shutting down after a fatal error", { error: error.message });
+    await this.close().catch((cause) => {
+      logger.error("failed to shut down gracefully", { error: String(cause) });
+      // After a fatal error, `close` rejects only once it has released everything.
+      if (cause !== this.failure) this.abandon();
+    });
+    this.failed.resolve(this.failure ??= error);
+  }
+
   /** Resolves with the cause if the node stops because of a fatal error. */
   get ended(): Promise<Error> {
     return this.failed.promise;
@@ -621,6 +640,7 @@ export class Broker {
   private release(): void {
     this.disks.stop();
     this.clockMonitor?.stop();
+    this.stopWatchingLoads?.();
     this.directories.release();
     this.environment.onReleased?.();
   }

@@ -67,7 +67,7 @@ export interface StartOptions {
   readonly signal?: AbortSignal;
 }
 
-const SILENT: RootLog = { ...silentLog, level: "silent" };
+export const SILENT: RootLog = { ...silentLog, level: "silent" };
 
 /**
  * Starts a node, and resolves once it serves clients. Throws `ConfigError`,

@@ -90,7 +90,7 @@ export class NodeDisks {
       onCreated: () =>
         options.coordinators().onImage(loader.image, compareImages(loader.image, loader.image)),
     });
-    this.retention = new PromptRetention(shared);
+    this.retention = new PromptRetention({ ...shared, dataClock: logs.logEnvironment.clock });
     this.deletedTopics = new DeletedTopics(logs.partitionDirectories, logger);
     loader.onImage((image, changes, before) => {
       this.deletedTopics.onImage(image, changes, before);

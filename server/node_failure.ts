@@ -52,6 +52,14 @@ export function fatalDirectoryError(directories: OpenDirectories): Error | null 
   );
 }
 
+/** The runtime caches a failed import, so only a new process can recover. */
+export function installationError(cause: unknown): Error {
+  return new Error(
+    "failed to load a module, probably because the installation has changed since this node " +
+      `started; restart the node (${cause})`,
+  );
+}
+
 export function failureReportTimeoutError(timeoutMs: number): Error {
   return new DirectoryUnusableError(
     "log.dir.failure.timeout.ms: a log directory failure could not be reported to the " +

@@ -1,6 +1,7 @@
-/** Applies retention without waiting for `log.retention.check.interval.ms` if a disk needs the space. */
+/** Applies retention without waiting for `log.retention.check.interval.ms` if a disk needs the space or the clock has stepped. */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
+import { errorCodeOf } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -10,6 +11,7 @@ import type { ImageChanges } from "../image/apply.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { PartitionScans } from "../replication/partition_scans.ts";
+import { OutlivedRecords } from "../time/outlived_records.ts";
 import { limitSegment } from "./disk_pressure.ts";
 
 /** The intervals between scans with and without an urgent reason. */
@@ -21,6 +23,8 @@ const CONFIG_CHANGE_MS = 60_000;
 
 export interface PromptRetentionOptions {
   readonly clock: Clock;
+  /** The clock of the logs. */
+  readonly dataClock: Clock;
   readonly logger: LogOutput;
   readonly scheduler: Scheduler;
   readonly disks: Disks;
@@ -30,6 +34,7 @@ export interface PromptRetentionOptions {
 export class PromptRetention {
   private readonly scans: PartitionScans;
   private readonly retention: RetentionWork;
+  private readonly outlived: OutlivedRecords;
   private readonly warning: RateLimitedWarning;
   private lastScanMs: number;
   private configChangedMs = -Infinity;
@@ -38,7 +43,12 @@ export class PromptRetention {
     const { clock, logger, scheduler, partitions } = options;
     this.scans = new PartitionScans(scheduler, partitions);
     this.retention = new RetentionWork(clock, logger);
-    this.warning = new RateLimitedWarning("failed to roll segment; will retry", logger, clock);
+    this.outlived = new OutlivedRecords(options.dataClock);
+    this.warning = new RateLimitedWarning(
+      "failed to roll or expire segment; will retry",
+      logger,
+      clock,
+    );
     this.lastScanMs = clock.monotonic();
   }
 
@@ -70,17 +80,28 @@ export class PromptRetention {
     const space = this.options.disks.at(log.directory)?.space;
     if (space === undefined || !log.isInUse || partition.truncation !== null) return;
     try {
+      this.deleteOutlived(partition);
       // Coordinators append without this check.
       limitSegment(log, space);
       // The log start offset alone never deletes the active segment.
       if (space.wasRecentlyFull && log.logStartOffset === log.logEndOffset) log.roll();
     } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
-      this.warning.log({ log: log.name, error: error.message });
+      if (!(error instanceof KafkaError) && errorCodeOf(error) === "") throw error;
+      this.warning.log({ log: log.name, error: (error as Error).message });
     }
     // A follower may be full, and it deletes only what its leader has deleted.
     const isAwaited = isChanged && partition.isLeader && partition.replicaCount > 1;
     if ((space.wasRecentlyFull || isAwaited) && !log.config.compact) this.retention.enforceOn(log);
+  }
+
+  private deleteOutlived(partition: Partition): void {
+    const { log } = partition;
+    const logStartOffset = this.outlived.endOffsetOf(partition);
+    if (logStartOffset <= log.logStartOffset) return;
+    log.raiseLogStart(logStartOffset);
+    log.onRetention?.();
+    const fields = { log: log.name, because: "retention.ms", logStartOffset };
+    this.options.logger.info("old records deleted", fields);
   }
 
   stop(): void {

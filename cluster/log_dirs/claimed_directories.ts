@@ -115,12 +115,15 @@ class Claim {
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
   private isLocalReplica(partitionDir: PartitionDirectory): boolean {
-    const { image } = this.options;
+    const { image, partitionDirectories } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
     const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
     if (isReplica && this.belongsTo(partitionDir, topic!.id)) return true;
-    this.markStray(partitionDir, "directory does not belong to any replica on this broker");
+    const reason = isReplica && partitionDirectories.topicIdOf(partitionDir) === null
+      ? "directory has no topic ID, as after a power failure before its first fsync"
+      : "directory does not belong to any replica on this broker";
+    this.markStray(partitionDir, reason);
     return false;
   }
 

@@ -152,7 +152,7 @@ Deno.test("ReplicaManager: a directory without partition.metadata becomes a stra
   assertEquals(later.count("t"), 0);
   assertEquals(later.partitionDirs().length, 2);
   assertEquals(later.logged, [
-    "directory does not belong to any replica on this broker; renamed it as a stray log",
+    "directory has no topic ID, as after a power failure before its first fsync; renamed it as a stray log",
   ]);
 });
 

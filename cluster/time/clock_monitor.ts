@@ -99,7 +99,7 @@ export class ClockMonitor {
     if (problem === null) return logger.info("time-based deletion follows the system clock again");
     logger.warn(
       problem.kind === "stepped"
-        ? "the system clock has stepped; time-based deletion ignores the step for an hour, so correct the clock if it is wrong"
+        ? "the system clock has stepped; time-based deletion ignores the step for an hour, so correct the clock if it is wrong, or restart the brokers to accept it sooner"
         : "the system clock differs from the other brokers; time-based deletion uses the earlier time until you correct the clock",
       { aheadMs: problem.aheadMs },
     );

@@ -14,7 +14,7 @@ const TOLERANCE_MS = 2_000;
 /** A smaller step is accepted immediately, and a smaller difference is not reported. */
 export const STEP_MS_MIN = 30_000;
 
-/** How long a time that no other broker confirms is distrusted. A step may be real: laptops sleep. */
+/** How long a time that no other broker confirms is distrusted. A step may be real: VMs are paused. */
 export const DISTRUST_MS_MAX = 3_600_000;
 
 export interface ClockProblem {
@@ -26,9 +26,11 @@ export interface ClockProblem {
 export class CorroboratedClock implements Clock {
   /** The offset of the system clock, without a step that is not accepted yet. */
   private steadyOffsetMs: number;
-  private step: { readonly offsetMs: number; readonly untilMs: number } | null = null;
+  private step: { offsetMs: number; readonly untilMs: number } | null = null;
   /** The offsets of the other brokers' clocks, in ascending order. */
   private peerOffsetsMs: readonly number[] = [];
+  /** The offset of the system clock when `suspendedMs` was last read, and the result. */
+  private checked: { readonly offsetMs: number; readonly suspendedMs: number };
   private readonly startMs: number;
   /** Whether there are other brokers, and none of them has responded since startup. */
   isAwaitingPeers = false;
@@ -36,6 +38,7 @@ export class CorroboratedClock implements Clock {
   constructor(readonly system: Clock) {
     this.startMs = system.monotonic();
     this.steadyOffsetMs = system.now() - this.startMs;
+    this.checked = { offsetMs: this.steadyOffsetMs, suspendedMs: system.suspendedMs?.() ?? 0 };
   }
 
   monotonic(): number {
@@ -91,6 +94,7 @@ export class CorroboratedClock implements Clock {
   private trackSteps(nowMs: number): number {
     const monotonicMs = this.monotonic();
     const offsetMs = nowMs - monotonicMs;
+    if (Math.abs(offsetMs - this.checked.offsetMs) >= TOLERANCE_MS) this.acceptSuspension(offsetMs);
     if (this.step !== null && monotonicMs >= this.step.untilMs) {
       this.steadyOffsetMs = this.step.offsetMs;
       this.step = null;
@@ -100,6 +104,17 @@ export class CorroboratedClock implements Clock {
       this.step = null;
     } else this.step ??= { offsetMs, untilMs: monotonicMs + DISTRUST_MS_MAX };
     return offsetMs;
+  }
+
+  /** The monotonic clock stops while the machine is suspended, which looks like a step. */
+  private acceptSuspension(offsetMs: number): void {
+    const before = this.checked;
+    const suspendedMs = this.system.suspendedMs?.() ?? 0;
+    this.checked = { offsetMs, suspendedMs };
+    const explainedMs = Math.min(suspendedMs - before.suspendedMs, offsetMs - before.offsetMs);
+    if (explainedMs <= 0) return;
+    this.steadyOffsetMs += explainedMs;
+    if (this.step !== null) this.step.offsetMs += explainedMs;
   }
 
   private isConfirmed(offsetMs: number): boolean {

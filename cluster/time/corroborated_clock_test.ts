@@ -5,10 +5,14 @@ const START_MS = 1_700_000_000_000;
 const DAY_MS = 86_400_000;
 
 function clockWith(errorMs: number, peerErrorsMs: readonly number[] = []) {
-  const system = { errorMs, elapsedMs: 0 };
+  const system = { errorMs, elapsedMs: 0, suspendedMs: 0, queries: 0 };
   const clock = new CorroboratedClock({
     now: () => START_MS + system.elapsedMs + system.errorMs,
     monotonic: () => system.elapsedMs,
+    suspendedMs() {
+      system.queries++;
+      return system.suspendedMs;
+    },
     schedule: () => ({ cancel() {} }),
   });
   clock.setPeerOffsets(peerErrorsMs.map((ms) => START_MS + ms));
@@ -61,4 +65,20 @@ Deno.test("corroborated clock: nothing expires before a peer has responded, up t
   assertEquals(clock.earliest(), 0);
   system.elapsedMs = DISTRUST_MS_MAX;
   assert(clock.earliest() > START_MS);
+});
+
+Deno.test("corroborated clock: accepts only the part of a step that the machine was suspended for", () => {
+  const { system, clock, errorsInDays } = clockWith(0);
+  system.errorMs = system.suspendedMs = 3 * DAY_MS;
+  assertEquals([errorsInDays(), clock.problem], [[3, 3], null]);
+  system.errorMs += 5 * DAY_MS;
+  system.suspendedMs += DAY_MS;
+  assertEquals([errorsInDays(), clock.problem?.kind], [[4, 8], "stepped"]);
+  assertEquals(system.queries, 3, "one query at startup and one per step");
+});
+
+Deno.test("corroborated clock: one broker's suspension does not outvote its peers", () => {
+  const { system, errorsInDays } = clockWith(0, [0, 0]);
+  system.errorMs = system.suspendedMs = 3 * DAY_MS;
+  assertEquals(errorsInDays(), [0, 3]);
 });

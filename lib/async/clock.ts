@@ -15,6 +15,8 @@ export interface Clock {
   earliest?(): number;
   /** Monotonic time in milliseconds, from an arbitrary origin. */
   monotonic(): number;
+  /** How far the time since boot is ahead of `monotonic`. It grows while the machine is suspended. */
+  suspendedMs?(): number;
   /** Calls `run` once, `delayMs` milliseconds from now. */
   schedule(delayMs: number, run: () => void): Timer;
 }
@@ -31,6 +33,11 @@ const DELAY_MS_MAX = 0x7fffffff;
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
+  // Querying first avoids a permission prompt.
+  suspendedMs: () =>
+    Deno.permissions.querySync({ name: "sys", kind: "osUptime" }).state === "granted"
+      ? Deno.osUptime() * 1000 - performance.now()
+      : 0,
   schedule(delayMs, run) {
     const id = setTimeout(run, Math.min(Math.max(0, delayMs), DELAY_MS_MAX));
     if (delayMs > 0) Deno.unrefTimer(id);

@@ -33,3 +33,22 @@ Deno.test("Watchdog spares a process that responds, or whose intervals are not c
   assertEquals(await causeAfter(20, { probe: () => Promise.resolve() }), "exited");
   assertEquals(await causeAfter(20, { precheck: () => false }), "exited");
 });
+
+Deno.test("Watchdog does not count the time that a process waits for a CPU", async () => {
+  const waiting = (msPerInterval: number) => {
+    let waitedMs = 500_000;
+    return { cpuWaitMs: () => waitedMs += msPerInterval };
+  };
+  assertEquals(await causeAfter(4, waiting(0)), "it did not respond for 3 s");
+  assertEquals(await causeAfter(4, { cpuWaitMs: () => null }), "it did not respond for 3 s");
+  assertEquals(await causeAfter(4, waiting(500)), "exited");
+  assertEquals(await causeAfter(5, waiting(500)), "it did not respond for 3 s");
+});
+
+Deno.test("Watchdog spares a starved or loading process only up to the bound", async () => {
+  let waitedMs = 0;
+  for (const options of [{ cpuWaitMs: () => waitedMs += 1000 }, { isLoading: () => true }]) {
+    assertEquals(await causeAfter(30, options), "exited");
+    assertEquals(await causeAfter(31, options), "it did not respond for 30 s");
+  }
+});

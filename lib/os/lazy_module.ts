@@ -17,6 +17,18 @@ function hasSpareDescriptors(): boolean {
   }
 }
 
+const failureListeners = new Set<(cause: unknown) => void>();
+
+/** Calls `listener` if this process fails to load its own code. Returns a function that unsubscribes. */
+export function onLoadFailure(listener: (cause: unknown) => void): () => void {
+  failureListeners.add(listener);
+  return () => void failureListeners.delete(listener);
+}
+
+export function reportLoadFailure(cause: unknown): void {
+  for (const listener of failureListeners) listener(cause);
+}
+
 export class LazyModule<T> {
   private exports: T | null = null;
   private loading: Promise<T> | null = null;
@@ -56,6 +68,9 @@ export class LazyModule<T> {
     await new Promise<void>(afterForcedIoPoll);
     await sleep(systemClock, 1);
     while (!hasSpareDescriptors()) await sleep(systemClock, DESCRIPTOR_BACKOFF_MS);
-    return this.exports = await this.importModule();
+    return this.exports = await this.importModule().catch((error) => {
+      reportLoadFailure(error);
+      throw error;
+    });
   }
 }

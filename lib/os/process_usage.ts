@@ -48,6 +48,12 @@ export function residentBytesOf(pid: number): number | null {
   return kibibytes === null ? null : kibibytes * 1024;
 }
 
+/** Returns how long the main thread of a process has waited for a CPU, or null if the OS does not report it. */
+export function cpuWaitMsOf(pid: number): number | null {
+  const nanoseconds = readProcFile(`/proc/${pid}/schedstat`)?.split(" ")[1];
+  return nanoseconds === undefined ? null : Number(nanoseconds) / 1e6;
+}
+
 /**
  * Returns the CPU time of the calling thread in milliseconds. Outside Linux, it is that of the
  * whole process.

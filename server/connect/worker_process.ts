@@ -23,7 +23,7 @@ import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
-import { residentBytesOf } from "../../lib/os/process_usage.ts";
+import { cpuWaitMsOf, residentBytesOf } from "../../lib/os/process_usage.ts";
 import { VERSION } from "../../lib/version.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
 import { isWithheldFromPlugins, nodeRoleOf } from "./aws_role.ts";
@@ -96,6 +96,7 @@ export class WorkerProcess {
   private readonly watchdog: Watchdog;
   private role: NodeRole | null = null;
   private lastRun = 0;
+  private isLoading = true;
 
   /** Throws if the process cannot be created. `logFields` are added to its log lines. */
   constructor(private readonly node: NodeParts, identity: WorkerIdentity, logFields: LogFields) {
@@ -111,6 +112,8 @@ export class WorkerProcess {
       intervalMs: HEARTBEAT_INTERVAL_MS,
       missedMax: MISSED_HEARTBEATS_MAX,
       probe: () => this.heartbeat(),
+      isLoading: () => this.isLoading,
+      cpuWaitMs: () => cpuWaitMsOf(this.pid),
       precheck: () => {
         this.channel.notify("keepAlive");
         // The response cannot arrive while the node does not read.
@@ -154,6 +157,7 @@ export class WorkerProcess {
         Object.entries(Deno.env.toObject()).filter(([name]) => names.includes(name)),
       ),
     }));
+    this.isLoading = false;
   }
 
   runJob(job: unknown): Promise<unknown> {

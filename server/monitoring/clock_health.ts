@@ -16,7 +16,9 @@ export function* clockProblems(facts: ClockProblem | null): Iterable<Problem> {
     ? {
       code: "clockStepped",
       problem: `The system clock has stepped ${isAhead ? "forward" : "backward"} by ${seconds} s.`,
-      remedy: "If the time is wrong, correct it. Time-based deletion ignores the step for an hour.",
+      remedy:
+        "If the time is wrong, correct it. If it is right, wait: time-based deletion accepts the step " +
+        "after an hour. To accept it now, restart the brokers one at a time.",
     }
     : {
       code: "clockSkewed",

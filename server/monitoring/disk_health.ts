@@ -32,7 +32,8 @@ export function* diskProblems(disks: readonly DiskHealthInput[]): Iterable<Probl
         values: { rejectsProduce: 1 },
         problem:
           `The disk of ${path} is full, or out of inodes or quota. Produce requests for its partitions are rejected.`,
-        remedy: "Delete topics, lower their retention, or add disk space. No restart is needed.",
+        remedy:
+          "Delete topics, lower their retention, add disk space, or lower takhin.log.dir.reserve.bytes. No restart is needed.",
       };
     }
     if (stalledMs === null) continue;

@@ -7,6 +7,7 @@ import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import { Watchdog } from "../../lib/async/watchdog.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
+import { cpuWaitMsOf } from "../../lib/os/process_usage.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
   HttpService,
@@ -179,13 +180,17 @@ export class ServiceRunner implements SchemaSource {
 
   /** Probes the process until its channel closes. Resolves with the cause once it has stopped. */
   private async supervise(launched: Launched, { channel, ended }: Session): Promise<string> {
+    let isLoading = true;
     const watchdog = new Watchdog(this.options.services.clock, {
       intervalMs: PROBE_INTERVAL_MS,
       missedMax: MISSED_PROBES_MAX,
       probe: async () => {
         const status = await channel.call("status");
+        isLoading = false;
         if (launched.pid !== null) this.status = status;
       },
+      isLoading: () => isLoading,
+      cpuWaitMs: () => launched.pid === null ? null : cpuWaitMsOf(launched.pid),
       kill: () => launched.kill(),
     });
     watchdog.check();

@@ -1,10 +1,11 @@
 /** Starts a complete node: the Kafka protocol and the HTTP services. */
 import { guardedLog } from "../../lib/logging/guarded_log.ts";
 import type { Broker } from "../broker.ts";
-import { launchBroker, type StartOptions as BrokerOptions } from "../launch_broker.ts";
+import { launchBroker, SILENT, type StartOptions as BrokerOptions } from "../launch_broker.ts";
 import { openSchemaValidator } from "../../services/registry/mount.ts";
 import type { Launcher } from "../service_process/node/launchers.ts";
 import { HTTP_SERVICES } from "../service_process/services.ts";
+import { watchInstallation } from "./installation.ts";
 
 export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator" | "launchers">;
 
@@ -20,7 +21,7 @@ const LAUNCHERS: readonly Launcher[] = [
 export function launchNode(options: StartOptions = {}): Promise<Broker> {
   // Another thread could not use the caller's clock.
   const launchers = options.clock === undefined ? LAUNCHERS : undefined;
-  const logger = options.logger && guardedLog(options.logger);
+  const logger = watchInstallation(guardedLog(options.logger ?? SILENT));
   return launchBroker({
     ...options,
     logger,

@@ -47,7 +47,8 @@ const BATCH_SHARE_MAX = 1 / 4;
 /** The share of the ballast that followers may use if their ISR needs them. */
 const OVERDRAFT_SHARE = 1 / 4;
 
-export const FULL_DISK_REMEDY = "delete topics, lower their retention, or add disk space";
+export const FULL_DISK_REMEDY =
+  "delete topics, lower their retention, add disk space, or lower takhin.log.dir.reserve.bytes";
 
 export interface DirectorySpaceOptions {
   readonly files: FileSystem;

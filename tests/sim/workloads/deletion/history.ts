@@ -6,6 +6,8 @@ import type { MemoryFiles } from "../../../../lib/testing/memory_files.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
+import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
+import { ConfigResourceType } from "../../../../cluster/image/metadata_image.ts";
 import { CLEAN_SHUTDOWN, LOG_START_CHECKPOINT } from "../../../../storage/text_formats.ts";
 import { ScriptedCluster } from "../../clusters/scripted_cluster.ts";
 import { NODE_IDS } from "../../core/machine.ts";
@@ -17,6 +19,9 @@ const OFFSETS_TOPIC = "__consumer_offsets";
 
 /** Long enough for the brokers to exchange their times. */
 const TIME_EXCHANGE_MS = 1200;
+
+/** Long enough for several scans after a change of retention. */
+const RETENTION_SCANS_MS = 4000;
 
 const CONFIG = {
   "log.initial.task.delay.ms": "0",
@@ -77,6 +82,28 @@ async function wrongClock(cluster: ScriptedCluster): Promise<void> {
     throw new InvariantViolationError(`offset 2 was committed, but the group has ${offset}`);
   }
   await topic.verify(sim.pick(NODE_IDS));
+}
+
+/** All nodes were paused, or their time server is wrong. Only records that have outlived their retention expire. */
+async function commonStep(cluster: ScriptedCluster): Promise<void> {
+  const { sim } = cluster;
+  const topic = await RetainedTopic.create(cluster, { "message.timestamp.type": "LogAppendTime" });
+  for (const id of NODE_IDS) cluster.node(id).clockErrorMs = 8 * DAY_MS;
+  await topic.verify(sim.pick(NODE_IDS));
+  const setRetention = async (ms: number) => {
+    const configs = [{ name: "retention.ms", value: `${ms}`, configOperation: 0 }];
+    await cluster.request(IncrementalAlterConfigs, 1, {
+      resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: TOPIC, configs }],
+    });
+  };
+  await setRetention(DAY_MS);
+  await sim.sleep(RETENTION_SCANS_MS);
+  await topic.verify(sim.pick(NODE_IDS));
+  await setRetention(1000);
+  await cluster.until(
+    "the topic is empty",
+    () => NODE_IDS.every((id) => cluster.valuesOn(id, TOPIC).length === 0),
+  );
 }
 
 /** The checkpoint has no checksum, as after an upgrade. */
@@ -185,6 +212,7 @@ async function uncleanElection(cluster: ScriptedCluster): Promise<void> {
 
 export const DELETION_FAULTS = {
   wrongClock,
+  commonStep,
   lateStart,
   damagedCheckpoint,
   olderCopy,
