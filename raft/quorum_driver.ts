@@ -201,7 +201,7 @@ export class QuorumDriver {
       case "appendLeaderChange":
         return this.appendLeaderChange(effect.epoch, effect.grantingVoters);
       case "appendFetched":
-        if (!records?.length) log.raftLog.onLeaderEndReached();
+        if (!records?.length) log.raftLog.health.onLeaderEndReached(log.raftLog.end);
         return this.onFetched(log.appendFetched(records ?? new Uint8Array()));
       case "appendRepaired":
         return this.onFetched(log.appendRepaired(records ?? new Uint8Array()));
@@ -325,7 +325,7 @@ export class QuorumDriver {
       requireSameLeader();
       logger.info("installing metadata snapshot from the leader", { ...id });
       const restarted = log.restartFrom(copied).then(async () => {
-        if (log.raftLog.lostEnd === null) return;
+        if (log.raftLog.health.lostEnd === null) return;
         log.appendKept();
         await log.raftLog.sync();
       });

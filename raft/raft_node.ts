@@ -30,7 +30,8 @@ import { VoterHistory } from "./log/voter_history.ts";
 import { LogInspection, recoverCommand } from "./log/log_start.ts";
 import { MetadataScrubber, type RepairSource } from "./repair/scrubber.ts";
 import type { LeaderAndEpoch, LeaderContact, RaftListener } from "./raft_listener.ts";
-import { RaftLog } from "./log/raft_log.ts";
+import type { RaftLog } from "./log/raft_log.ts";
+import { openRaftLog } from "./repair/open_log.ts";
 import type { ReplicaLocation } from "./log/replica_checkpoint.ts";
 import { ReplicatedLog } from "./log/replicated_log.ts";
 import type { SnapshotId } from "./log/snapshot.ts";
@@ -106,7 +107,7 @@ export class RaftNode {
     const hasOthers = options.hasOtherControllers ?? peers?.voters.some(({ id }) => id !== nodeId);
     if (peers === undefined || (found.recorded?.isOnlyVoter ?? !hasOthers)) found.requireComplete();
     else found.distrustLostVote();
-    this.raftLog = new RaftLog({ ...options, onDamage: () => this.scrubber?.runSoon() }, found);
+    this.raftLog = openRaftLog({ ...options, onDamage: () => this.scrubber?.runSoon() }, found);
     this.log = new ReplicatedLog(this.raftLog, this.history, this.delivery);
     this.elections = new ElectionStore(options, this.history, this.raftLog);
     this.scrubber = source === undefined ? null : new MetadataScrubber({
@@ -119,7 +120,7 @@ export class RaftNode {
   }
 
   get integrity(): MetadataIntegrity {
-    const { loss, damage, repairs } = this.raftLog;
+    const { loss, damage, repairs } = this.raftLog.health;
     return {
       damage: loss ?? (damage && `${damage.path}: ${damage.reason}`),
       recoverCommand: loss === null ? null : recoverCommand(this.options.directory),
@@ -237,12 +238,14 @@ export class RaftNode {
     this.staticVoterIds = this.findStaticVoters(stored?.voterIds ?? []);
     // A killed process may have left unsynced records, which must be durable before they count
     // toward a majority.
-    if (peers !== undefined || this.raftLog.loss !== null) await this.raftLog.sync();
+    if (peers !== undefined || this.raftLog.health.loss !== null) await this.raftLog.sync();
     const configured = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
     const joinMarker = new JoinMarker(files, directory);
     // The only configured voter has no quorum to join.
     const mustJoin = configured !== undefined && peers!.voters.length > 1;
-    if (mustJoin && this.log.endOffset === 0 && this.raftLog.loss === null) await joinMarker.set();
+    if (mustJoin && this.log.endOffset === 0 && this.raftLog.health.loss === null) {
+      await joinMarker.set();
+    }
     const localEndpoints = endpoints.map((each) =>
       each.name === peers?.listenerName ? { ...each, ...configured } : each
     );
@@ -303,7 +306,7 @@ export class RaftNode {
 
   private onStep(): void {
     this.membership?.advance();
-    const { isOnlyVoter, raftLog: { checkpoint, loss } } = this;
+    const { isOnlyVoter, raftLog: { checkpoint, health: { loss } } } = this;
     if (loss === null && checkpoint.state.isOnlyVoter !== isOnlyVoter) {
       checkpoint.update({ isOnlyVoter });
     }

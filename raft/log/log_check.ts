@@ -6,22 +6,15 @@
  *
  * Unlike a topic's log, the metadata log has no gaps: every offset belongs to a batch.
  */
-import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import {
-  BATCH_HEADER_BYTES,
-  BatchView,
-  CorruptBatchError,
-  MAGIC_V2,
-} from "../../protocol/records/batch.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
+import { faultOf } from "../../storage/recovery/batch_check.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
-import {
-  LOG_SUFFIX,
-  offsetFileName,
-  segmentBaseOffsets,
-} from "../../storage/segment/file_names.ts";
-import { scanBatches } from "../../storage/segment/segment_scan.ts";
-import { isTornTail } from "./torn_tail.ts";
+import { segmentBaseOffsets, segmentPaths } from "../../storage/segment/file_names.ts";
+import { type BatchBytes, scanBatches } from "../../storage/segment/segment_scan.ts";
+import { namesIn } from "./quarantine.ts";
+import { type Gap, isTornTail, withBytes } from "./torn_tail.ts";
 
 export interface CheckedLog {
   /** The offset after the last valid batch, or null if there are no segments. */
@@ -34,7 +27,7 @@ export interface CheckedLog {
 
 /** Returns the base offsets of a log's segments in ascending order. */
 export function segmentOffsets(files: FileSystem, directory: string): number[] {
-  return segmentBaseOffsets(files.list(directory).map(({ name }) => name));
+  return segmentBaseOffsets(namesIn(files, directory));
 }
 
 export interface CheckOptions {
@@ -51,37 +44,32 @@ export function checkLog(
   options: CheckOptions = {},
 ): CheckedLog {
   const bases = segmentOffsets(files, directory);
-  if (bases.length === 0) return { endOffset: null, unusableSegments: [], tornTail: null };
-  const pathOf = (base: number) => joinPath(directory, offsetFileName(base, LOG_SUFFIX));
+  const paths = bases.map((base) => segmentPaths(directory, base)[0]);
   let nextOffset = bases[0];
-  for (const [i, base] of bases.entries()) {
-    const rest = bases.slice(i);
-    const end = base === nextOffset ? checkSegment(files, pathOf(base), nextOffset, options) : null;
-    if (end?.isIntact) {
-      nextOffset = end.nextOffset;
-      continue;
-    }
-    const corruption = { path: pathOf(base), position: end?.position ?? 0 };
+  for (const [i, path] of paths.entries()) {
+    const end = bases[i] === nextOffset
+      ? withBytes(files, path, (bytes) => checkSegment(bytes, path, nextOffset, options))
+      : null;
     nextOffset = end?.nextOffset ?? nextOffset;
-    for (const [k, later] of rest.entries()) {
-      const found = findBatch(files, pathOf(later), k === 0 ? corruption.position : 0, nextOffset);
+    if (end?.isIntact) continue;
+    const corruption = { path, position: end?.position ?? 0 };
+    // Opening the log truncates its last segment, but does not remove segments after a gap.
+    const unusableSegments = bases.slice(end === null ? i : i + 1);
+    const limits = { nextOffset, offsetLimit: Infinity, onProgress() {} };
+    for (const [k, later] of paths.slice(i).entries()) {
+      const from = k === 0 ? corruption.position : 0;
+      const found = withBytes(files, later, (bytes) => findBatchFrom(bytes, from, limits));
       if (found === null) continue;
-      const isTorn = isTornTail(files, rest.map(pathOf), { ...corruption, nextOffset }, {
+      const isTorn = isTornTail(files, paths.slice(i), { ...corruption, nextOffset }, {
         syncedOffset: options.syncedOffset,
         isAtSegmentEnd: end === null || k > 0,
       });
-      if (!isTorn) throw corruptionError(corruption, nextOffset, found, pathOf(later));
-      if (end === null) break;
-      return { endOffset: nextOffset, unusableSegments: rest.slice(1), tornTail: corruption };
+      if (!isTorn) throw corruptionError(corruption, nextOffset, found.baseOffset, later);
+      return { endOffset: nextOffset, unusableSegments, tornTail: end && corruption };
     }
-    // Opening the log truncates its last segment, but does not remove segments after a gap.
-    return {
-      endOffset: nextOffset,
-      unusableSegments: end === null ? rest : rest.slice(1),
-      tornTail: null,
-    };
+    return { endOffset: nextOffset, unusableSegments, tornTail: null };
   }
-  return { endOffset: nextOffset, unusableSegments: [], tornTail: null };
+  return { endOffset: nextOffset ?? null, unusableSegments: [], tornTail: null };
 }
 
 function corruptionError(
@@ -97,28 +85,18 @@ function corruptionError(
   return new MalformedFileError(problem);
 }
 
-interface SegmentEnd {
-  readonly position: number;
-  readonly nextOffset: number;
-  /** Whether the segment is valid to its end. */
-  readonly isIntact: boolean;
-}
-
-/** Reads a segment up to the first batch that is incomplete or invalid. */
+/** Reads a segment up to the first batch that is incomplete or invalid, or to its end. */
 function checkSegment(
-  files: FileSystem,
+  bytes: BatchBytes,
   path: string,
-  baseOffset: number,
+  nextOffset: number,
   { onBatch }: CheckOptions,
-): SegmentEnd {
-  const file = files.openRead(path);
-  const size = file.size();
+): Gap & { readonly isIntact: boolean } {
   let position = 0;
-  let nextOffset = baseOffset;
   try {
-    const bytes = { size, readInto: file.readAt.bind(file) };
     for (const { batch, position: at } of scanBatches(bytes, 0)) {
-      if (!isValidBatch(batch)) break;
+      const fault = faultOf(batch, nextOffset, { offsetLimit: Infinity });
+      if (fault !== null && fault !== "offset") break;
       // The CRC does not cover the base offset, and no crash changes only that.
       if (batch.baseOffset !== nextOffset) {
         throw new MalformedFileError(
@@ -131,32 +109,6 @@ function checkSegment(
     }
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error; // The valid part ends here.
-  } finally {
-    file.close();
   }
-  return { position, nextOffset, isIntact: position === size };
-}
-
-function isValidBatch(batch: BatchView): boolean {
-  return batch.size >= BATCH_HEADER_BYTES && batch.magic === MAGIC_V2 && batch.isValid;
-}
-
-/**
- * Returns the base offset of the first valid batch at or after both `position` and `nextOffset`, or
- * null.
- */
-function findBatch(
-  files: FileSystem,
-  path: string,
-  position: number,
-  nextOffset: number,
-): number | null {
-  const file = files.openRead(path);
-  try {
-    const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
-    const limits = { nextOffset, offsetLimit: Infinity, onProgress() {} };
-    return findBatchFrom(bytes, position, limits)?.baseOffset ?? null;
-  } finally {
-    file.close();
-  }
+  return { position, nextOffset, isIntact: position === bytes.size };
 }

@@ -69,9 +69,8 @@ export class LogInspection {
 
   constructor(private readonly location: ReplicaLocation) {
     const { files, directory } = location;
-    const exists = files.exists(directory);
-    this.snapshotIds = exists ? listSnapshots(files, directory) : [];
-    this.baseOffsets = exists ? segmentOffsets(files, directory) : [];
+    this.snapshotIds = files.exists(directory) ? listSnapshots(files, directory) : [];
+    this.baseOffsets = segmentOffsets(files, directory);
     this.recorded = readReplicaState(location);
     this.election = loadElection(files, directory, this.recorded?.election ?? null);
     this.readLatestSnapshot();
@@ -197,18 +196,10 @@ export class LogInspection {
   }
 
   private scanSegments(): IntactSegments {
-    const {
-      location: { files, directory },
-      baseOffsets: [first],
-      snapshot,
-      snapshotEnd,
-      syncedEnd,
-    } = this;
+    const { location: { files, directory }, snapshot, snapshotEnd, syncedEnd } = this;
+    const [first = 0] = this.baseOffsets;
     const epochs: EpochEntry[] = [];
     let sizeBytes = 0;
-    if (first === undefined) {
-      return { endOffset: null, unusableSegments: [], tornTail: null, epochs, sizeBytes };
-    }
     if (first > snapshotEnd.endOffset) {
       const found = snapshot === null
         ? "there is no readable snapshot"

@@ -3,12 +3,12 @@
  * Kafka and earlier versions ignore these names.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { segmentBaseOffsets, segmentPaths } from "../../storage/segment/file_names.ts";
 
 /** The files of this many repairs are retained. */
 const REPAIRS_MAX = 5;
 
 const KEPT_NAME = /^damaged-(\d+)-.+\.kept$/;
-const SEGMENT_NAME = /^\d{20}\.log$/;
 /** The files that loading the log creates from its segments. */
 export const DERIVED_NAME =
   /^(\d{20}\.(index|timeindex|txnindex|snapshot)|leader-epoch-checkpoint|partition\.metadata)$/;
@@ -42,8 +42,9 @@ export function quarantineSegments(files: FileSystem, directory: string): void {
 
 /** Returns the paths of the log's segments in offset order. */
 export function liveSegments(files: FileSystem, directory: string): string[] {
-  return namesIn(files, directory).filter((name) => SEGMENT_NAME.test(name))
-    .map((name) => joinPath(directory, name));
+  return segmentBaseOffsets(namesIn(files, directory)).map((base) =>
+    segmentPaths(directory, base)[0]
+  );
 }
 
 /** Returns the paths of the quarantined segments: the latest repair first, each in offset order. */

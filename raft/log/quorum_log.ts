@@ -29,7 +29,7 @@ export class MetadataQuorumLog implements QuorumLog {
   }
 
   get lostEnd(): LogEnd | null {
-    return this.log.lostEnd;
+    return this.log.health.lostEnd;
   }
 
   endOffsetForEpoch(epoch: number): LogEnd {

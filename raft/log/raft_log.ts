@@ -1,11 +1,11 @@
 /**
- * The metadata log and its snapshots (`KafkaRaftLog`): recovery, snapshot creation and retention.
+ * The metadata log and its snapshots (`KafkaRaftLog`): appends, reads, snapshots and retention.
  *
  * The log starts at offset 0 or at a snapshot's end offset, and is contiguous from every retained
  * snapshot to the log end. Retention deletes only records that a retained snapshot covers.
  */
 import type { Timer } from "../../lib/async/clock.ts";
-import { errorCodeOf, type FileHandle, isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileHandle, isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { invariant } from "../../lib/invariant.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
@@ -13,18 +13,16 @@ import { batchesOf } from "../../protocol/records/read.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogEnvironment } from "../../storage/log/log_environment.ts";
 import { loadLog } from "../../storage/log/log_loader.ts";
-import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/file_names.ts";
+import { DELETED_SUFFIX } from "../../storage/segment/file_names.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 import { isUnreadable } from "../../storage/checked_file.ts";
 import { type EpochEntry, MalformedFileError } from "../../storage/text_formats.ts";
 import { compareEnds, type LogEnd } from "../consensus/messages.ts";
-import { QUORUM_STATE_FILE } from "../quorum_state.ts";
-import { METADATA_TOPIC_ID, removeInvalidDerivedFiles } from "./derived_files.ts";
-import { LogInspection, type RestoredSnapshot } from "./log_start.ts";
-import { keptSegments, quarantine, quarantineSegments } from "./quarantine.ts";
-import { type CheckpointOptions, ReplicaCheckpoint, UNKNOWN_END } from "./replica_checkpoint.ts";
-import { salvage, validBatches } from "./salvage.ts";
+import { METADATA_TOPIC_ID } from "./derived_files.ts";
+import type { HealthOptions, RaftLogHealth } from "./log_health.ts";
+import type { RestoredSnapshot } from "./log_start.ts";
+import type { ReplicaCheckpoint } from "./replica_checkpoint.ts";
 import { locate, readVerified } from "./verified_read.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";
 import type { VoterConfiguration } from "./voter_history.ts";
@@ -49,16 +47,9 @@ export interface SnapshotChunk {
   readonly bytes: Uint8Array;
 }
 
-export interface RaftLogOptions extends CheckpointOptions {
+export interface RaftLogOptions extends HealthOptions {
   readonly logEnvironment: LogEnvironment;
   readonly config: MetadataLogConfig;
-  /** Called when a file of the open log is found damaged. */
-  readonly onDamage?: () => void;
-}
-
-export interface FileDamage {
-  readonly path: string;
-  readonly reason: string;
 }
 
 export interface SegmentLayout {
@@ -91,75 +82,32 @@ export class RaftLog {
   /** Oldest first. */
   private snapshots: SnapshotId[];
   private readonly removalTimers = new Set<Timer>();
-  /** The first offset after the restored snapshot. */
-  private readonly replayOffset: number;
-  private restored: RestoredSnapshot | null;
   /** The batches that the listeners lack. A repair cannot read them from the disk. */
   private undelivered: BatchView[] = [];
   private syncedOffset = 0;
   /** The base offset of the segment that was last truncated, or -1. */
   private truncatedBaseOffset = -1;
-  /** Describes the records that were missing at startup, until they are restored and fsynced. */
-  loss: string | null = null;
-  /** Damage to the open log, until `rebuildFrom` has repaired it. */
-  damage: FileDamage | null = null;
-  /** The number of repairs since startup. */
-  repairs = 0;
   /** Incremented whenever files are truncated or deleted. */
   version = 0;
   /** Whether a truncation is in progress. */
   isChanging = false;
 
-  /** Opens the log with its contiguous intact records. Damaged files are quarantined. */
-  constructor(private readonly options: RaftLogOptions, found = new LogInspection(options)) {
-    const { files, directory, directoryId } = options;
-    this.restored = found.snapshot;
-    this.checkpoint = new ReplicaCheckpoint(options, {
-      directoryId,
-      end: found.requiredEnd,
-      election: found.election.state,
-      isOnlyVoter: found.recorded?.isOnlyVoter ?? null,
-    });
-    this.prepareFiles(found);
-    this.log = this.load(found.logStartOffset, found.snapshot?.id.endOffset ?? 0);
+  /** The files must be intact, which `openRaftLog` ensures. */
+  constructor(
+    private readonly options: RaftLogOptions,
+    readonly health: RaftLogHealth,
+    private restored: RestoredSnapshot | null,
+    logStartOffset: number,
+  ) {
+    const { files, directory } = options;
+    this.checkpoint = health.checkpoint;
+    this.log = this.load(logStartOffset, health.snapshotOffset);
     for (const path of listLeftovers(files, directory)) files.remove(path);
     for (const id of listSnapshots(files, directory)) {
       if (id.endOffset < this.log.logStartOffset) files.remove(snapshotPath(directory, id));
     }
     this.snapshots = listSnapshots(files, directory);
-    this.replayOffset = this.restored?.id.endOffset ?? this.log.logStartOffset;
     this.undelivered = [...this.batches()];
-    if (found.damage === null) return;
-    this.loss = found.description;
-    for (const batch of salvage(this.end, found.salvageOptions)) this.append(batch.bytes);
-  }
-
-  private prepareFiles(found: LogInspection): void {
-    const { files, directory, logger } = this.options;
-    files.createDirectory(directory);
-    // The repair removes the evidence of how far the log reached.
-    if (found.damage !== null) {
-      logger.warn("the metadata log is damaged; repairing it", { damage: found.description });
-      this.checkpoint.updateNow({});
-    }
-    for (const { reason } of found.corrupt) {
-      logger.warn("recovery: skipping a corrupt snapshot", { reason });
-    }
-    if (found.corrupt.length > 0 && found.damage === null) this.repairs++;
-    const damaged = found.corrupt.map(({ id }) => snapshotPath(directory, id));
-    if (found.election.damage !== null) {
-      damaged.push(joinPath(directory, QUORUM_STATE_FILE));
-      this.recordRepair(found.election.damage);
-    }
-    quarantine(files, directory, damaged);
-    if (found.segments === null) return quarantineSegments(files, directory);
-    const { tornTail, unusableSegments, epochs } = found.segments;
-    for (const baseOffset of unusableSegments.toReversed()) {
-      logger.warn("recovery: deleting a segment past the log end offset", { baseOffset });
-      for (const path of segmentPaths(directory, baseOffset)) files.remove(path);
-    }
-    if (tornTail !== null) this.truncateSegment(tornTail.path, tornTail.position);
-    removeInvalidDerivedFiles(files, directory, epochs);
   }
 
   private load(logStartOffset: number, highWatermark: number): PartitionLog {
@@ -176,23 +124,6 @@ export class RaftLog {
       highWatermark,
       report: (message) => logger.warn(`recovery: ${message}`, { log: "metadata" }),
     });
-  }
-
-  /**
-   * Truncates a segment before a page that was lost in a power failure. The next fsync makes this
-   * durable.
-   */
-  private truncateSegment(path: string, position: number): void {
-    const { files, logger } = this.options;
-    logger.warn("recovery: truncating the metadata log at a page lost in a power failure", {
-      path,
-    });
-    const file = files.openWrite(path);
-    try {
-      file.truncate(position);
-    } finally {
-      file.close();
-    }
   }
 
   /**
@@ -244,14 +175,9 @@ export class RaftLog {
   }
 
   /** Returns the end of the records below an offset within the log. */
-  private endAt(endOffset: number): LogEnd {
+  endAt(endOffset: number): LogEnd {
     if (endOffset <= this.log.logStartOffset) return this.start;
     return { epoch: epochAt(this.log.leaderEpochs.all, endOffset - 1), endOffset };
-  }
-
-  /** Where the log ended before it lost records, until it has caught up. Otherwise null. */
-  get lostEnd(): LogEnd | null {
-    return this.loss === null ? null : this.checkpoint.state.end;
   }
 
   get undeliveredBatches(): readonly BatchView[] {
@@ -260,7 +186,7 @@ export class RaftLog {
 
   onDelivered(endOffset: number): void {
     // A repair in progress needs all batches after its snapshot.
-    if (this.damage !== null) return;
+    if (this.health.damage !== null) return;
     this.undelivered = this.undelivered.filter(({ baseOffset }) => baseOffset >= endOffset);
   }
 
@@ -293,48 +219,11 @@ export class RaftLog {
     const end = this.endAt(offset);
     if (compareEnds(end, checkpoint.state.end) < 0) return offset;
     checkpoint.update({ end });
-    if (this.loss !== null) {
+    if (this.health.loss !== null) {
       await checkpoint.sync();
-      this.endLoss();
+      this.health.endLoss();
     }
     return offset;
-  }
-
-  /** The leader has no further records, which is the only way to recover from a loss of unknown size. */
-  onLeaderEndReached(): void {
-    if (this.lostEnd?.epoch !== UNKNOWN_END.epoch) return;
-    this.checkpoint.update({ end: this.end });
-    this.endLoss();
-  }
-
-  private endLoss(): void {
-    if (this.loss !== null) this.recordRepair(this.loss);
-    this.loss = null;
-  }
-
-  recordRepair(damage: string): void {
-    this.repairs++;
-    this.options.logger.warn("repaired damaged metadata files", { damage });
-  }
-
-  /** Yields the quarantined batches that continue the log. Blocks, but the node is not serving yet. */
-  keptBatches(): Iterable<BatchView> {
-    const { files, directory } = this.options;
-    const paths = keptSegments(files, directory);
-    return salvage(this.end, {
-      files,
-      paths,
-      snapshotOffset: this.replayOffset,
-      syncedEnd: this.lostEnd,
-    });
-  }
-
-  /** Returns the first offset past the log end offset at which a quarantined batch starts, or infinity. */
-  nextKeptOffset(): number {
-    const { files, directory } = this.options;
-    return validBatches(files, keptSegments(files, directory))
-      .filter(({ baseOffset }) => baseOffset > this.endOffset)
-      .reduce((first, { baseOffset }) => Math.min(first, baseOffset), Infinity);
   }
 
   get layout(): LogLayout {
@@ -356,15 +245,6 @@ export class RaftLog {
     return { segments, snapshots: this.snapshots, epochs: leaderEpochs.all };
   }
 
-  reportDamage(damage: FileDamage): void {
-    if (this.damage !== null) return;
-    this.damage = damage;
-    this.options.logger.warn("the metadata log is damaged; repairing it", {
-      damage: `${damage.path}: ${damage.reason}`,
-    });
-    this.options.onDamage?.();
-  }
-
   /** If the active segment or the directory was deleted, creates a placeholder until the repair. */
   keepWritable(): void {
     const { files, directory } = this.options;
@@ -374,47 +254,24 @@ export class RaftLog {
     if (!files.exists(this.checkpoint.path)) return;
     files.createDirectory(directory);
     files.openWrite(path).close();
-    this.reportDamage({ path, reason: "the file is missing" });
-  }
-
-  /** Starts the snapshot for `rebuildFrom`. It may replace a damaged one. */
-  createRepairSnapshot(endOffset: number, quorum: VoterConfiguration): SnapshotWriter {
-    const { files, directory, clock } = this.options;
-    this.keepWritable();
-    const damaged = this.snapshots.map((id) => snapshotPath(directory, id)).filter((path) =>
-      path === this.damage?.path
-    );
-    quarantine(files, directory, damaged);
-    const nowMs = clock.now();
-    return new SnapshotWriter({
-      files,
-      directory,
-      id: this.endAt(endOffset),
-      lastContainedLogTimestamp: nowMs,
-      quorum,
-      nowMs,
-      partialTag: "-repair",
-      onFrozen() {},
-    });
+    this.health.reportDamage({ path, reason: "the file is missing" });
   }
 
   /**
-   * Quarantines the segments, and writes the batches after a new snapshot again. No fsync may be in
-   * progress. After a crash, startup finds those batches in the quarantined files.
+   * Loads an empty log after a new snapshot, once `removeSegments` has run, and appends the batches
+   * after that snapshot again. No fsync may be in progress. Resolves to false if the log is closed.
    */
-  async rebuildFrom(id: SnapshotId): Promise<void> {
-    const { files, directory } = this.options;
-    await this.checkpoint.sync();
-    const { log: { highWatermark, isInUse }, endOffset, damage, snapshots } = this;
-    if (!isInUse || damage === null) return;
+  async rewriteFrom(id: SnapshotId, removeSegments: () => void): Promise<boolean> {
+    const { log: { highWatermark, isInUse }, endOffset, snapshots } = this;
+    if (!isInUse) return false;
     // Nothing waits until the log is whole again, because the controller may append at any time.
     this.version++;
     this.log.flush();
     this.log.takeOffline(new Error("the log is being repaired"));
-    quarantineSegments(files, directory);
+    removeSegments();
     this.log = this.load(id.endOffset, id.endOffset);
     this.snapshots = [id];
-    this.damage = null;
+    this.health.onFilesReplaced();
     for (const { bytes, at, end, baseOffset } of this.undelivered.splice(0)) {
       if (baseOffset >= id.endOffset) this.append(bytes.subarray(at, end));
     }
@@ -427,7 +284,7 @@ export class RaftLog {
     this.log.raiseHighWatermark(highWatermark);
     await this.sync();
     for (const other of snapshots) if (compareSnapshots(other, id) !== 0) this.markDeleted(other);
-    this.recordRepair(`${damage.path}: ${damage.reason}`);
+    return true;
   }
 
   /** Runs a change that removes the records from `endOffset` on, so that it does not look like a loss. */
@@ -435,7 +292,7 @@ export class RaftLog {
     this.version++;
     this.isChanging = true;
     this.keepWritable();
-    if (this.loss === null && endOffset < this.endOffset) {
+    if (this.health.loss === null && endOffset < this.endOffset) {
       this.checkpoint.update({ end: this.endAt(endOffset) });
       await this.checkpoint.sync();
       if (!this.log.isInUse) throw new Error("the metadata log is closed");
@@ -483,7 +340,7 @@ export class RaftLog {
       if (isOutOfDescriptors(error) || !log.isInUse) throw error;
       const { segment } = log.segments.locate(offset);
       const damage = { path: segment.logPath, reason: (error as Error).message };
-      this.reportDamage(damage);
+      this.health.reportDamage(damage);
       throw new DamagedLogError(
         `Cannot read ${damage.path}: ${damage.reason}; retry after the repair`,
         { cause: error },
@@ -565,7 +422,7 @@ export class RaftLog {
   }
 
   /** Yields the batches from an offset, by default those after the restored snapshot. */
-  *batches(from = this.replayOffset): Generator<BatchView> {
+  *batches(from = this.health.snapshotOffset): Generator<BatchView> {
     const { log } = this;
     let offset = from;
     while (offset < log.logEndOffset) {
@@ -591,7 +448,7 @@ export class RaftLog {
   ): SnapshotWriter | null {
     const { files, directory, clock } = this.options;
     const exists = this.snapshots.some((other) => compareSnapshots(other, id) === 0);
-    if (exists || id.endOffset < this.log.logStartOffset || this.damage !== null) return null;
+    if (exists || id.endOffset < this.log.logStartOffset || this.health.damage) return null;
     this.requireCommitted(id);
     return new SnapshotWriter({
       files,
@@ -636,7 +493,7 @@ export class RaftLog {
    */
   clean(): void {
     const { retentionBytes, retentionMs } = this.options.config;
-    if (this.damage !== null || this.isChanging) return;
+    if (this.health.damage !== null || this.isChanging) return;
     try {
       if (retentionBytes >= 0) this.deleteWhile(() => this.size > retentionBytes, "size");
       if (retentionMs >= 0) this.deleteWhile((oldest) => this.ageOf(oldest) > retentionMs, "age");
@@ -668,10 +525,8 @@ export class RaftLog {
     const isDamage = error instanceof MalformedFileError || isUnreadable(error) ||
       errorCodeOf(error) === "ENOENT";
     if (!isDamage) throw error;
-    this.reportDamage({
-      path: snapshotPath(this.options.directory, id),
-      reason: (error as Error).message,
-    });
+    const path = snapshotPath(this.options.directory, id);
+    this.health.reportDamage({ path, reason: (error as Error).message });
   }
 
   private deleteWhile(exceedsRetention: (oldest: SnapshotId) => boolean, reason: string): void {

@@ -115,13 +115,14 @@ export class ReplicatedLog {
    */
   appendRepaired(bytes: Uint8Array): string | null {
     if (bytes.length === 0) return null;
-    const problem = this.appendFetched(bytes, this.raftLog.nextKeptOffset());
+    const problem = this.appendFetched(bytes, this.raftLog.health.nextKeptOffset(this.endOffset));
     this.appendKept();
     return problem;
   }
 
   appendKept(): void {
-    for (const batch of this.raftLog.keptBatches()) this.appendFetched(batch.bytes);
+    const { health, end } = this.raftLog;
+    for (const batch of health.keptBatches(end)) this.appendFetched(batch.bytes);
   }
 
   /** Truncates the log, and resolves once that is durable. */

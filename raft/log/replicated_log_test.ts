@@ -4,7 +4,7 @@ import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { ListenerDelivery } from "./listener_delivery.ts";
 import { VoterHistory } from "./voter_history.ts";
-import { RaftLog } from "./raft_log.ts";
+import { openRaftLog } from "../repair/open_log.ts";
 import { ReplicatedLog } from "./replicated_log.ts";
 import { voterOptions } from "../testing/test_voter.ts";
 
@@ -18,7 +18,7 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
 }
 
 Deno.test("a follower appends fetched batches up to the first invalid or out-of-sequence one", () => {
-  const files = new RaftLog(voterOptions(new MemoryFiles(), new ManualClock()));
+  const files = openRaftLog(voterOptions(new MemoryFiles(), new ManualClock()));
   const log = new ReplicatedLog(files, new VoterHistory(), new ListenerDelivery(() => {}));
   const partial = batchAt(2).subarray(0, 40);
   assertEquals(log.appendFetched(joined(batchAt(0), batchAt(1), partial)), null);

@@ -8,11 +8,10 @@ import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { isUnreadable } from "../../storage/checked_file.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
 import { readAround, type UnreadablePages } from "../../storage/segment/bad_sectors.ts";
+import type { BatchBytes } from "../../storage/segment/segment_scan.ts";
 import type { LogEnd } from "../consensus/messages.ts";
 
 const AS_ZEROS: UnreadablePages = { isUnreadable, fillByte: 0 };
-
-const ANY_OFFSET = { nextOffset: 0, offsetLimit: Infinity, onProgress(): void {} };
 
 export function endOf({ leaderEpoch: epoch, nextOffset: endOffset }: BatchView): LogEnd {
   return { epoch, endOffset };
@@ -37,24 +36,37 @@ function tryOpen(files: FileSystem, path: string): FileHandle | null {
   }
 }
 
+/** Yields the header of each valid batch from a position on. Offsets must ascend from `nextOffset`. */
+export function* findHeaders(
+  bytes: BatchBytes,
+  position: number,
+  nextOffset: number | null,
+): Generator<{ position: number; header: BatchView }> {
+  for (;;) {
+    const limits = { nextOffset: nextOffset ?? 0, offsetLimit: Infinity, onProgress() {} };
+    const found = findBatchFrom(bytes, position, limits);
+    if (found === null) return;
+    const header = new BatchView(new Uint8Array(BATCH_HEADER_BYTES));
+    bytes.readInto(header.bytes, found.position);
+    yield { position: found.position, header };
+    position = found.position + Math.max(BATCH_HEADER_BYTES, header.size);
+    if (nextOffset !== null) nextOffset = header.nextOffset;
+  }
+}
+
 /** Yields every batch that has a valid CRC, each in its own buffer. */
 export function* validBatches(files: FileSystem, paths: readonly string[]): Generator<BatchView> {
-  const header = new Uint8Array(BATCH_HEADER_BYTES);
   for (const path of paths) {
     const file = tryOpen(files, path);
     if (file === null) continue;
     try {
       const readInto = (target: Uint8Array, at: number): number =>
         readAround(file, target, at, AS_ZEROS);
-      const source = { size: file.size(), readInto };
-      for (let found = findBatchFrom(source, 0, ANY_OFFSET); found !== null;) {
-        readInto(header, found.position);
-        const bytes = new Uint8Array(Math.max(BATCH_HEADER_BYTES, new BatchView(header).size));
-        readInto(bytes, found.position);
-        const batch = new BatchView(bytes);
+      for (const { position, header } of findHeaders({ size: file.size(), readInto }, 0, null)) {
+        const batch = new BatchView(new Uint8Array(Math.max(BATCH_HEADER_BYTES, header.size)));
+        readInto(batch.bytes, position);
         // A failing sector may be readable only sometimes.
-        if (batch.size === bytes.length && batch.isValid) yield batch;
-        found = findBatchFrom(source, found.position + bytes.length, ANY_OFFSET);
+        if (batch.size === batch.bytes.length && batch.isValid) yield batch;
       }
     } finally {
       file.close();

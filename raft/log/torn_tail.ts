@@ -5,10 +5,10 @@
  * can be truncated at the hole.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
-import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { checkBatches } from "../../storage/recovery/batch_check.ts";
-import { findBatchFrom, hasUnwrittenPage } from "../../storage/recovery/find_batch.ts";
+import { hasUnwrittenPage } from "../../storage/recovery/find_batch.ts";
 import type { BatchBytes } from "../../storage/segment/segment_scan.ts";
+import { findHeaders } from "./salvage.ts";
 
 /**
  * Appended records are fsynced within this time, in milliseconds: a follower fsyncs before its next
@@ -48,20 +48,16 @@ export function isTornTail(
   const needsHole = syncedOffset === undefined || !isAtSegmentEnd;
   let [firstMs, lastMs] = [Infinity, -Infinity];
   for (const [i, path] of segments.entries()) {
-    const file = files.openRead(path);
-    try {
-      const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
-      const valid = validBatches(bytes, i === 0 ? gap.position : 0, gap.nextOffset);
-      if (i === 0 && needsHole && !hasHole(bytes, gap, valid[0]?.position ?? bytes.size)) {
-        return false;
+    const isExplained = withBytes(files, path, (bytes) => {
+      let end = bytes.size;
+      for (const found of findHeaders(bytes, i === 0 ? gap.position : 0, gap.nextOffset)) {
+        end = Math.min(end, found.position);
+        firstMs = Math.min(firstMs, found.header.maxTimestamp);
+        lastMs = Math.max(lastMs, found.header.maxTimestamp);
       }
-      for (const { appendedMs } of valid) {
-        firstMs = Math.min(firstMs, appendedMs);
-        lastMs = Math.max(lastMs, appendedMs);
-      }
-    } finally {
-      file.close();
-    }
+      return i > 0 || !needsHole || hasHole(bytes, gap, end);
+    });
+    if (!isExplained) return false;
   }
   return lastMs - firstMs <= UNSYNCED_MS_MAX;
 }
@@ -76,18 +72,11 @@ function hasHole(bytes: BatchBytes, gap: Gap, end: number): boolean {
   return fault !== null && hasUnwrittenPage(bytes, fault, end);
 }
 
-/** Returns all valid batches at or after both the position `from` and `nextOffset`. */
-function validBatches(bytes: BatchBytes, from: number, nextOffset: number) {
-  const found: { position: number; appendedMs: number }[] = [];
-  const header = new Uint8Array(BATCH_HEADER_BYTES);
-  for (let at = from;;) {
-    const limits = { nextOffset, offsetLimit: Infinity, onProgress() {} };
-    const next = findBatchFrom(bytes, at, limits);
-    if (next === null) return found;
-    bytes.readInto(header, next.position);
-    const { size, maxTimestamp, nextOffset: after } = new BatchView(header);
-    found.push({ position: next.position, appendedMs: maxTimestamp });
-    at = next.position + size;
-    nextOffset = after;
+export function withBytes<T>(files: FileSystem, path: string, use: (bytes: BatchBytes) => T): T {
+  const file = files.openRead(path);
+  try {
+    return use({ size: file.size(), readInto: file.readAt.bind(file) });
+  } finally {
+    file.close();
   }
 }

@@ -10,12 +10,13 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import { VoterHistory } from "./voter_history.ts";
 import { leaderChangeBatch } from "./control_batch.ts";
 import { CHECKPOINT_FILE } from "./replica_checkpoint.ts";
-import { RaftLog } from "./raft_log.ts";
+import { openRaftLog } from "../repair/open_log.ts";
+import type { RaftLog } from "./raft_log.ts";
 import { METADATA_DIRECTORY, voterOptions } from "../testing/test_voter.ts";
 
 /** Returns a log with two single-record batches per epoch. */
 function logOf(files: MemoryFiles, ...epochs: number[]): RaftLog {
-  const log = new RaftLog(voterOptions(files, new ManualClock()));
+  const log = openRaftLog(voterOptions(files, new ManualClock()));
   for (const leaderEpoch of epochs) append(log, leaderEpoch);
   return log;
 }

@@ -49,7 +49,7 @@ export class QuorumMembership {
 
   /** Records a leader change. Returns whether it can be delivered to listeners now. */
   onLeaderChange({ leaderId, epoch }: KnownLeader): boolean {
-    if (this.options.log.raftLog.lostEnd === null) this.autoJoin?.check();
+    if (this.options.log.raftLog.health.lostEnd === null) this.autoJoin?.check();
     const isLeader = leaderId === this.options.self.replica.id;
     if (isLeader) this.changes.onElected();
     return this.initialVoters.onLeaderChange({ leaderId, epoch }, isLeader);
@@ -59,7 +59,7 @@ export class QuorumMembership {
   advance(): void {
     const { log, driver } = this.options;
     // A log that lost records has an outdated voter set.
-    if (log.raftLog.lostEnd !== null) return;
+    if (log.raftLog.health.lostEnd !== null) return;
     const leader = this.initialVoters.advance(driver.quorum.highWatermark);
     if (leader !== null) log.delivery.deliverLeaderChange(leader);
     if (driver.quorum.leader.leaderId < 0) void this.checkLeaderId();

@@ -12,7 +12,8 @@ import { readRecords } from "../../protocol/records/read.ts";
 import { LogInspection } from "../log/log_start.ts";
 import { UNKNOWN_END } from "../log/replica_checkpoint.ts";
 import { type StoredElectionState, writeElectionState } from "../quorum_state.ts";
-import { RaftLog } from "../log/raft_log.ts";
+import type { RaftLog } from "../log/raft_log.ts";
+import { openRaftLog } from "../repair/open_log.ts";
 import { ReplicatedLog } from "../log/replicated_log.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
 import { SnapshotWriter } from "../log/snapshot_writer.ts";
@@ -55,7 +56,7 @@ export class StoppedMember {
   /** Opens the log for writing on first use. */
   private get log(): ReplicatedLog {
     if (this.opened !== null) return this.opened;
-    const raftLog = new RaftLog({
+    const raftLog = openRaftLog({
       ...this.options,
       logEnvironment: createStandaloneLogEnvironment(this.options, this.failures),
       config: DEFAULT_METADATA_LOG_CONFIG,
@@ -113,7 +114,7 @@ export class StoppedMember {
     }
     // The snapshot is fsynced before the log is truncated, so a crash loses neither.
     await this.raftLog.restartFrom(id, () => Promise.resolve());
-    this.raftLog.onLeaderEndReached();
+    this.raftLog.health.onLeaderEndReached(this.raftLog.end);
   }
 
   /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */

@@ -5,7 +5,8 @@ import { tryReadInBackground } from "../../storage/checked_file.ts";
 import { LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA } from "../../storage/text_formats.ts";
 import { DERIVED_NAME, namesIn } from "../log/quarantine.ts";
 import { isWellFormed } from "../log/derived_files.ts";
-import type { FileDamage, SegmentLayout } from "../log/raft_log.ts";
+import type { FileDamage } from "../log/log_health.ts";
+import type { SegmentLayout } from "../log/raft_log.ts";
 
 const INVALID = "the file is missing, unreadable or corrupt";
 

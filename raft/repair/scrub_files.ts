@@ -5,7 +5,8 @@ import { BatchView, CorruptBatchError, LOG_OVERHEAD_BYTES } from "../../protocol
 import { batchesOf } from "../../protocol/records/read.ts";
 import { isUnreadable } from "../../storage/checked_file.ts";
 import { IndexCheck, scrubSmallFiles } from "./scrub_derived.ts";
-import type { FileDamage, LogLayout } from "../log/raft_log.ts";
+import type { FileDamage } from "../log/log_health.ts";
+import type { LogLayout } from "../log/raft_log.ts";
 import { isSnapshotFooter, snapshotPath } from "../log/snapshot.ts";
 import { verifyBatch } from "../log/verified_read.ts";
 

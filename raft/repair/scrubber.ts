@@ -8,9 +8,10 @@ import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { pruneQuarantine } from "../log/quarantine.ts";
+import { pruneQuarantine, quarantine, quarantineSegments } from "../log/quarantine.ts";
 import type { ReplicatedLog } from "../log/replicated_log.ts";
-import type { SnapshotWriter } from "../log/snapshot_writer.ts";
+import { snapshotPath } from "../log/snapshot.ts";
+import { SnapshotWriter } from "../log/snapshot_writer.ts";
 import { scrubFiles } from "./scrub_files.ts";
 
 /** The minimum time between periodic scrubs, in milliseconds. */
@@ -78,12 +79,8 @@ export class MetadataScrubber {
   }
 
   private scheduleNext(): void {
-    const { raftLog } = this.options.log;
-    this.schedule(
-      raftLog.damage !== null
-        ? RETRY_MS
-        : Math.max(SCRUB_INTERVAL_MS, this.sizeBytes / BYTES_PER_MS),
-    );
+    const intervalMs = Math.max(SCRUB_INTERVAL_MS, this.sizeBytes / BYTES_PER_MS);
+    this.schedule(this.options.log.raftLog.health.damage !== null ? RETRY_MS : intervalMs);
   }
 
   private schedule(delayMs: number): void {
@@ -118,25 +115,25 @@ export class MetadataScrubber {
 
   private async run(): Promise<void> {
     const { log: { raftLog }, files, directory, clock } = this.options;
-    const { version } = raftLog;
-    if (raftLog.damage === null) {
+    const { version, health } = raftLog;
+    if (health.damage === null) {
       const bypassesCache = ++this.scrubs % UNCACHED_PERIOD === 0;
       const damage = await scrubFiles({ files, bypassesCache }, directory, raftLog.layout);
       if (this.isAbandoned || version !== raftLog.version || raftLog.isChanging) return;
-      if (damage !== null) raftLog.reportDamage(damage);
+      if (damage !== null) health.reportDamage(damage);
     }
-    if (raftLog.damage !== null) await this.rebuild();
+    if (health.damage !== null) await this.rebuild();
     await this.repairSmallFiles();
-    if (this.isAbandoned || raftLog.damage !== null) return;
+    if (this.isAbandoned || health.damage !== null) return;
     this.lastScrubMs = clock.now();
     this.sizeBytes = raftLog.size;
-    if (raftLog.lostEnd === null) await pruneQuarantine(files, directory);
+    if (health.lostEnd === null) await pruneQuarantine(files, directory);
   }
 
   private async repairSmallFiles(): Promise<void> {
-    const { log: { raftLog }, source, repairElection } = this.options;
-    const record = (path: string): void => raftLog.recordRepair(`${path} was missing or corrupt`);
-    if (await raftLog.checkpoint.repair()) record(raftLog.checkpoint.path);
+    const { log: { raftLog: { health, checkpoint } }, source, repairElection } = this.options;
+    const record = (path: string): void => health.recordRepair(`${path} was missing or corrupt`);
+    if (await checkpoint.repair()) record(checkpoint.path);
     const path = await repairElection();
     if (path !== null) record(path);
     (await source.repairOtherFiles?.(this.abandoned.signal))?.forEach(record);
@@ -145,14 +142,29 @@ export class MetadataScrubber {
   /** Replaces all files with a snapshot of the delivered records and a segment with the later ones. */
   private async rebuild(): Promise<void> {
     const { log: { raftLog, delivery, history }, source, exclusively } = this.options;
-    const { version } = raftLog;
+    const { files, directory, clock } = this.options;
+    const { version, health } = raftLog;
     const [endOffset, values] = await delivery.between((offset) =>
       [offset, source.snapshotValues()] as const
     );
     const isCurrent = (): boolean =>
       !this.isAbandoned && version === raftLog.version && !raftLog.isChanging;
     if (values === null || !isCurrent()) return;
-    const writer = raftLog.createRepairSnapshot(endOffset, history.before(endOffset));
+    raftLog.keepWritable();
+    // The new snapshot may replace a damaged one.
+    const paths = raftLog.layout.snapshots.map((id) => snapshotPath(directory, id));
+    quarantine(files, directory, paths.filter((path) => path === health.damage?.path));
+    const nowMs = clock.now();
+    const writer = new SnapshotWriter({
+      files,
+      directory,
+      id: raftLog.endAt(endOffset),
+      lastContainedLogTimestamp: nowMs,
+      quorum: history.before(endOffset),
+      nowMs,
+      partialTag: "-repair",
+      onFrozen() {},
+    });
     try {
       const steps = this.writeValues(writer, values);
       await (source.scheduler === undefined
@@ -164,7 +176,13 @@ export class MetadataScrubber {
       writer.discard();
     }
     await exclusively(async () => {
-      if (isCurrent()) await raftLog.rebuildFrom(writer.id);
+      if (!isCurrent()) return;
+      await raftLog.checkpoint.sync();
+      const { damage } = health;
+      // After a crash, startup finds the later batches in the quarantined files.
+      const removeSegments = (): void => quarantineSegments(files, directory);
+      if (damage === null || !await raftLog.rewriteFrom(writer.id, removeSegments)) return;
+      health.recordRepair(`${damage.path}: ${damage.reason}`);
     });
   }
 

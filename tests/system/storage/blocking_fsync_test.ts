@@ -29,7 +29,7 @@ const CONFIG = {
  * Code that may block: directories and the metadata log are opened before the node listens, and
  * recovery jobs run in a worker if the disk is real.
  */
-const ALLOWED = /\b(openDirectories|new RaftLog|RecoveryInProcess)\b|recovery_in_process\.ts/;
+const ALLOWED = /\b(openDirectories|openRaftLog|RecoveryInProcess)\b|recovery_in_process\.ts/;
 
 function stackTrace(): string {
   const { stackTraceLimit } = Error;
