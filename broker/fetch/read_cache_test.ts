@@ -141,12 +141,12 @@ class Scenario {
       () => replica.deleteRecords(-1),
       () => this.startTransaction(),
       () => this.abortTransaction(),
-      () => replica.isHeld = true,
+      () => replica.hold("tiering"),
       () => this.bounce(this.pick(1, 2, 2)),
       () => this.recreateTopic(),
     );
     for (let i = 0; i < PARTITIONS; i++) {
-      if (cluster.replica(i).isHeld && this.oneIn(2)) cluster.replica(i).release();
+      if (cluster.replica(i).isHeld && this.oneIn(2)) cluster.replica(i).release("tiering");
     }
     try {
       if (this.oneIn(5)) rare();

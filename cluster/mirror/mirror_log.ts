@@ -3,7 +3,6 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { MissingKeyError } from "../../storage/encryption/missing_key.ts";
-import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { DiskPressure } from "../disk_pressure/disk_pressure.ts";
 import { NO_LEADER_EPOCH, type Partition } from "../replicas/partition.ts";
@@ -134,14 +133,12 @@ export async function restartLog(
   offset: number,
   { logs }: MirrorStorage,
 ): Promise<void> {
-  const { log, leaderEpoch } = partition;
-  partition.isHeld = true;
+  const { log } = partition;
+  partition.hold("mirror");
   try {
     await partition.runTruncation(() => logs.truncateFullyAndStartAt(log, offset));
   } finally {
-    const isHeldByTiering = partition.isLeader && partition.leaderEpoch !== leaderEpoch &&
-      log.hasMarker(UNVERIFIED_MARKER);
-    if (partition.isHeld && !isHeldByTiering) partition.release();
+    partition.release("mirror");
   }
 }
 

@@ -42,6 +42,10 @@ export { NO_LEADER_EPOCH };
 /** The acks value that waits for the full ISR. */
 export const ACKS_ALL = -1;
 
+/** The components that may replace a leader's log, from the object store or from a mirror's source. */
+export type HoldOwner = "tiering" | "mirror";
+const HOLD_BITS: Readonly<Record<HoldOwner, number>> = { tiering: 1, mirror: 2 };
+
 /** Notified when a partition has new data to read or its state changes. */
 export type PartitionWatcher = Watcher<Partition>;
 
@@ -74,9 +78,9 @@ export class Partition extends Watchable {
   imported: ImportedLog | null = null;
   /** Null unless a mirror created the topic. */
   mirror: MirrorTopic | null = null;
-  /** Set while a leader serves nothing, because its log may be replaced from the store or a source. */
-  isHeld = false;
-  /** Called when a leader's hold ends, before its epoch starts. */
+  /** The `HOLD_BITS` of the current holds. */
+  private holds = 0;
+  /** Called when a leader's last hold ends, before its epoch starts. */
   onRelease: (() => void) | null = null;
 
   constructor(
@@ -176,10 +180,25 @@ export class Partition extends Watchable {
     this.log.leaderEpochs.assign(this.epoch, this.epochStartOffset);
   }
 
-  /** Ends the hold. A leader starts its epoch at the end of the log as it is now. */
-  release(): void {
-    this.isHeld = false;
-    if (!this.isLeader) return;
+  /** Whether the partition serves nothing, because its log may be replaced. */
+  get isHeld(): boolean {
+    return this.holds !== 0;
+  }
+
+  isHeldBy(owner: HoldOwner): boolean {
+    return (this.holds & HOLD_BITS[owner]) !== 0;
+  }
+
+  /** An owner has at most one hold, however often it calls this. */
+  hold(owner: HoldOwner): void {
+    this.holds |= HOLD_BITS[owner];
+  }
+
+  /** Ends the owner's hold. After the last one, a leader starts its epoch at the current log end. */
+  release(owner: HoldOwner): void {
+    if (!this.isHeldBy(owner)) return;
+    this.holds &= ~HOLD_BITS[owner];
+    if (this.isHeld || !this.isLeader) return;
     this.onRelease?.();
     this.startEpoch();
     this.leadership?.apply(this.state!, this.epochStartOffset);

@@ -411,3 +411,27 @@ Deno.test("partition: a follower that stops just before it joins the ISR delays 
     assertEquals(leader.log.highWatermark, 3);
   }
 });
+
+Deno.test("a leader with two holds starts its epoch once, when the last is released", () => {
+  for (const [first, last] of [["tiering", "mirror"], ["mirror", "tiering"]] as const) {
+    const test = new TestPartition();
+    const { partition, log } = test;
+    test.appendAndFlush("a");
+    let releases = 0;
+    partition.onRelease = () => releases++;
+    partition.hold(first);
+    partition.hold(last);
+    partition.applyImage(imageOf({ leaderEpoch: 1, partitionEpoch: 1 }));
+
+    partition.release(first);
+    partition.release(first);
+    assertEquals([partition.isHeldBy(first), partition.isHeldBy(last)], [false, true]);
+    assertEquals(errorOf(() => test.append("b")), "NOT_LEADER_OR_FOLLOWER");
+    assertEquals([log.leaderEpochs.latestEpoch, releases], [0, 0]);
+
+    partition.release(last);
+    partition.release(last);
+    assertEquals([log.leaderEpochs.latestEpoch, releases], [1, 1]);
+    assertEquals(test.append("b").firstOffset, 1);
+  }
+});

@@ -83,10 +83,11 @@ export class LeaderWork {
   /** While the claim waits for a heartbeat, a log that lacks stored records must not get new ones. */
   private async screen(): Promise<void> {
     const { context: { claim }, partition, reconciliation } = this;
-    if (this.isHeldForClaim && partition.isHeld) await reconciliation.holdUntilClaimed();
+    const isHeld = (): boolean => partition.isHeldBy("tiering");
+    if (this.isHeldForClaim && isHeld()) await reconciliation.holdUntilClaimed();
     // Starts the first check. The caller reports its failure.
     await Promise.race([claim.compared, claim.require()]);
-    if (claim.isWaiting && !partition.isHeld && partition.log.config.remote !== null) {
+    if (claim.isWaiting && !isHeld() && partition.log.config.remote !== null) {
       const history = await reconciliation.preview();
       this.isDiverged = history === "diverged";
       this.isHeldForClaim = history === "behind";

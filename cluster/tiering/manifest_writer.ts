@@ -81,7 +81,7 @@ export class ManifestWriter {
   async load(): Promise<void> {
     const { claim, loads } = this.context;
     const read = () => (this.requireLeading(), this.view.read());
-    const stored = await (this.partition.isHeld ? read() : loads.run(read));
+    const stored = await (this.partition.isHeldBy("tiering") ? read() : loads.run(read));
     this.requireLeading();
     const { writer } = stored.manifest;
     if (writer.generation > this.generation) await claim.renew();

@@ -43,8 +43,8 @@ export class Reconciliation {
     if (this.mustFence) await writer.swap(writer.manifest);
     const history = await this.compare(writer.manifest);
     if (history === "contains") {
-      if (partition.isHeld) await this.restore(completeTransactions);
-    } else if (partition.isHeld || history === "behind") await this.rebuild();
+      if (this.isHeld) await this.restore(completeTransactions);
+    } else if (this.isHeld || history === "behind") await this.rebuild();
     else await this.handleDivergence();
     const { log } = partition;
     const { manifest } = writer;
@@ -55,7 +55,7 @@ export class Reconciliation {
     const startOffset = hasGap ? log.localStartOffset : manifest.startOffset;
     log.raiseLogStart(Math.min(startOffset, log.highWatermark));
     log.setMarker(UNVERIFIED_MARKER, false);
-    if (partition.isHeld) this.release();
+    if (this.isHeld) this.release();
     else partition.notify();
   }
 
@@ -85,15 +85,20 @@ export class Reconciliation {
     });
   }
 
+  /** A mirror's hold does not count, because it does not mean that the log is unverified. */
+  private get isHeld(): boolean {
+    return this.partition.isHeldBy("tiering");
+  }
+
   private hold(): void {
     this.writer.requireLeading();
-    this.partition.isHeld = true;
+    this.partition.hold("tiering");
     this.partition.notify();
     this.context.onHoldChanged();
   }
 
   private release(): void {
-    this.partition.release();
+    this.partition.release("tiering");
     this.context.onHoldChanged();
   }
 
@@ -102,7 +107,7 @@ export class Reconciliation {
     const { partition, writer } = this;
     writer.requireLeading();
     const history = compareHistory(partition.log, manifest);
-    if (history !== "behind" || partition.isHeld) return history;
+    if (history !== "behind" || this.isHeld) return history;
     const isDifferent = await haveDifferentRecords(this.comparisonWith(manifest));
     writer.requireLeading();
     return isDifferent || partition.log.logEndOffset > this.epochStartOffset ? "diverged" : history;
@@ -115,11 +120,11 @@ export class Reconciliation {
 
   /** Checks the manifest of an earlier generation, which a copy of this cluster may have continued. */
   private async succeed(): Promise<void> {
-    const { partition, writer } = this;
+    const { writer } = this;
     const comparison = this.comparisonWith(writer.manifest);
     const { log, manifest, objects } = comparison;
     const later = manifest.epochs.find(({ epoch }) => epoch > writer.leaderEpoch);
-    if (partition.isHeld && later === undefined) return;
+    if (this.isHeld && later === undefined) return;
     if (successionOf(this.context.image()) !== "takeover") {
       if (later !== undefined || await haveDifferentRecords(comparison)) {
         await this.handleDivergence();
@@ -134,7 +139,7 @@ export class Reconciliation {
       manifest.epochs.find(({ startOffset }) => conflictsAt(log, manifest, startOffset))
         ?.startOffset ?? Infinity,
     );
-    const common = partition.isHeld
+    const common = this.isHeld
       ? await objects.truncated(manifest, later!.startOffset)
       : isReplaced || staysLocal(log.config)
       ? { ...await objects.truncated(manifest, 0), startOffset: 0, endOffset: 0, epochs: [] }
@@ -156,7 +161,7 @@ export class Reconciliation {
    */
   private get mustFence(): boolean {
     const { partition, writer } = this;
-    return partition.isHeld || writer.isOfEarlierGeneration ||
+    return this.isHeld || writer.isOfEarlierGeneration ||
       (writer.exists && predatesDisabling(writer.manifest, partition, this.context));
   }
 
@@ -177,7 +182,7 @@ export class Reconciliation {
   /** The local records have been served. They replace the stored ones only if that loses no others. */
   private async handleDivergence(): Promise<void> {
     const { partition: { log }, writer, context: { logger, clock } } = this;
-    const isLocal = !this.partition.isHeld && log.logStartOffset >= log.localStartOffset;
+    const isLocal = !this.isHeld && log.logStartOffset >= log.localStartOffset;
     // A coordinator cannot be made to wait for the operator, and its backup must continue.
     const isBackup = isLocal && isCoordinatorTopic(this.partition.topic);
     if (isBackup || extentsOf(writer.manifest).length === 0) {
@@ -195,7 +200,7 @@ export class Reconciliation {
     const { logger, stats } = this.context;
     const { partition, partition: { log }, writer } = this;
     log.setMarker(UNVERIFIED_MARKER, true);
-    if (!partition.isHeld) {
+    if (!this.isHeld) {
       this.hold();
       await writer.swap(writer.manifest);
     }

@@ -123,7 +123,7 @@ export class Tiering implements ReplicaTiering {
       recoveryCandidates(partition.image).length > 0 &&
       image.replicas.some((id) => !isActive(this.context.image(), id));
     if (isUnclean || isUncompared) log.setMarker(UNVERIFIED_MARKER, true);
-    if (isElected && log.hasMarker(UNVERIFIED_MARKER)) partition.isHeld = true;
+    if (isElected && log.hasMarker(UNVERIFIED_MARKER)) partition.hold("tiering");
   }
 
   update(partition: Partition): void {
@@ -131,7 +131,9 @@ export class Tiering implements ReplicaTiering {
     const { disabledAt, image, logs } = this.context;
     const isEnabled = partition.log.config.remote !== null;
     if (!isEnabled) partition.log.setMarker(UNVERIFIED_MARKER, false);
-    if (partition.isHeld && (!isEnabled || !partition.isLeader)) this.release(partition);
+    if (partition.isHeldBy("tiering") && !(isEnabled && partition.isLeader)) {
+      this.release(partition);
+    }
     let tier = this.tiers.get(partition);
     if (!isEnabled && tier?.wasEnabled) disabledAt.set(partition, image().offset);
     if (partition.log.isTiered && !tier?.wasEnabled) logs.checkpointLogStart(partition.log);
@@ -150,7 +152,7 @@ export class Tiering implements ReplicaTiering {
     if (partition.truncation !== null && partition.isLeader) {
       return void partition.truncation.then(() => this.update(partition));
     }
-    partition.release();
+    partition.release("tiering");
     if (partition.isLeader) this.context.onHoldChanged();
   }
 

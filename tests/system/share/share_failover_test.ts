@@ -92,9 +92,9 @@ ShareCluster.test("a held leader unloads its share-partitions", 0, async (test) 
   const a = await test.member(1, "a");
   await a.ranges();
   const partition = test.cluster.replicaOn(1, "t")!;
-  partition.isHeld = true;
+  partition.hold("tiering");
   assertEquals((await a.fetch()).error, "NOT_LEADER_OR_FOLLOWER");
-  partition.release();
+  partition.release("tiering");
   assertEquals(await a.ranges(), ["0-1#1"]);
 });
 
