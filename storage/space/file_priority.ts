@@ -1,4 +1,5 @@
 /** Decides which files get the last free blocks of a disk. */
+import { FILE_KINDS, type FilePriority, globPattern } from "../file_kinds.ts";
 import {
   CLEANER_CHECKPOINT,
   HIGH_WATERMARK_CHECKPOINT,
@@ -7,15 +8,7 @@ import {
 } from "../text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../topic_partition.ts";
 
-export type FilePriority =
-  /** Needed to start a node and to delete a topic, so it may use all space. */
-  | "essential"
-  /** Records, which must leave space for essential files. */
-  | "records"
-  /** Startup rebuilds the file if it is missing, so it can stay in memory. */
-  | "rebuildable"
-  /** The writer retries later, so no space is released for it. */
-  | "optional";
+export type { FilePriority };
 
 /** The most valuable one is last: without recovery points, a crash causes a scan of all logs. */
 export const REBUILDABLE_CHECKPOINTS: readonly string[] = [
@@ -41,16 +34,22 @@ export function isInMetadataLog(path: string): boolean {
   return path.includes(`/${CLUSTER_METADATA_TOPIC}-0/`);
 }
 
+function namesWith(priority: FilePriority): RegExp {
+  const names = Object.values(FILE_KINDS).flatMap((kind) => Object.entries(kind.names));
+  return globPattern(names.filter(([, each]) => each === priority).map(([glob]) => glob));
+}
+
+const REBUILDABLE = namesWith("rebuildable");
+const RECORDS = namesWith("records");
+const OPTIONAL = namesWith("optional");
+
+/** Unlike `kindOf`, this is on the write path, so it tests one expression per priority. */
 export function priorityOf(path: string): FilePriority {
-  const name = nameOf(path);
-  if (name.endsWith(".log")) return isInMetadataLog(path) ? "essential" : "records";
-  if (/\.(index|timeindex|snapshot)$|^segments-\d+\.takhin\.deleted$/.test(name)) {
-    return "rebuildable";
+  if (path.endsWith(".log")) {
+    return (isInMetadataLog(path) ? FILE_KINDS.metadataSegment : FILE_KINDS.segment).names["*.log"];
   }
-  if (REBUILDABLE_CHECKPOINTS.includes(name)) return "rebuildable";
-  if (/-checkpoint\.copy$|^scrub-cursor$/.test(name)) return "rebuildable";
-  if (name.endsWith(".checkpoint.part")) return "records";
-  return /\.cleaned$|\.log\.|index\.tmp$|^damaged-|\.takhin-backup$/.test(name)
-    ? "optional"
-    : "essential";
+  const name = nameOf(path);
+  if (REBUILDABLE.test(name)) return "rebuildable";
+  if (RECORDS.test(name)) return "records";
+  return OPTIONAL.test(name) ? "optional" : "essential";
 }

@@ -4,8 +4,8 @@
  * a failed write.
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { FILE_KINDS, kindOf } from "../file_kinds.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
-import { isCacheFileName } from "../segment/file_names.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../text_formats.ts";
 import {
   isEmptyCheckpoint,
@@ -21,9 +21,6 @@ import {
 import type { HeldFiles } from "./held_files.ts";
 import { BLOCK_BYTES } from "./limits.ts";
 
-const LEFTOVER_FILE =
-  /(?:-offset-checkpoint|-replica-checkpoint|^bootstrap\.checkpoint|\.ballast|\.held)\.tmp$/;
-
 /** Lists the files of a log. An operator's `backup-2024` is named like a partition, but has no segment. */
 function logFilesIn(files: FileSystem, directory: string): string[] {
   const names = files.list(directory).map(({ name }) => name);
@@ -35,12 +32,12 @@ export function removeLeftovers(files: FileSystem, directory: string): void {
   for (const { name, isDirectory } of files.list(directory)) {
     const path = joinPath(directory, name);
     if (!isDirectory) {
-      if (LEFTOVER_FILE.test(name)) files.remove(path);
+      if (kindOf("data", name)?.isLeftover) files.remove(path);
     } else if (isDeletedDirectoryName(name)) {
       files.remove(path);
     } else if (name === "remote-log-index-cache") {
       for (const file of files.list(path)) {
-        if (isCacheFileName(file.name)) files.remove(joinPath(path, file.name));
+        if (kindOf("cache", file.name)?.isLeftover) files.remove(joinPath(path, file.name));
       }
     } else if (/-\d+$/.test(name) || parseFutureDirectoryName(name) !== null) {
       removeLeftoverFiles(files, path);
@@ -50,12 +47,12 @@ export function removeLeftovers(files: FileSystem, directory: string): void {
 
 function removeLeftoverFiles(files: FileSystem, directory: string): void {
   const names = logFilesIn(files, directory);
+  const location = isInMetadataLog(`${directory}/`) ? "metadata" : "partition";
+  const kinds = names.map((name) => kindOf(location, name));
   // A `.cleaned` file is the evidence that a swap is incomplete, so the loader must see it.
-  const hasSwap = names.some((name) => name.endsWith(".swap"));
-  for (const name of names) {
-    const isLeftover = /(?<!\.takhin)\.deleted$|\.tmp$|\.checkpoint\.part$/.test(name) ||
-      (name.endsWith(".cleaned") && !hasSwap);
-    if (isLeftover) files.remove(joinPath(directory, name));
+  const evidence = kinds.includes(FILE_KINDS.swap) ? FILE_KINDS.cleaned : null;
+  for (const [i, kind] of kinds.entries()) {
+    if (kind?.isLeftover && kind !== evidence) files.remove(joinPath(directory, names[i]));
   }
 }
 

@@ -1,11 +1,13 @@
 /** The matrix runs on simulated disks, so it is complete only if real disks have no other files. */
 import { pathToFileURL } from "node:url";
 import { systemFiles } from "../../lib/fs/files.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { FILE_KINDS } from "../../storage/file_kinds.ts";
 import { untilPasses } from "../support/damage/until_passes.ts";
 import { NodeProcess } from "../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
-import { listTargets, type Target } from "./listing.ts";
+import { declaredKind, listTargets, NOT_IN_MATRIX, type Target } from "./listing.ts";
 import { Matrix } from "./matrix.ts";
 import { probesOf } from "./probes.ts";
 import { BROKER_CONFIG, createTopics, ROUNDS, writeRound } from "./workload.ts";
@@ -39,11 +41,33 @@ function kindsOf(targets: readonly Target[]): string[] {
   return [...new Set(kinds)].filter((kind) => kind !== LOCK).sort();
 }
 
-Deno.test("damage matrix: it has the kinds of file that a real process writes", async () => {
+/** Returns the names of the declared kinds that none of the targets has. */
+function kindsWithout(targets: readonly Target[]): string[] {
+  const present = new Set(targets.filter(({ isSet }) => !isSet).map(declaredKind));
+  return Object.entries(FILE_KINDS).filter(([, kind]) => !present.has(kind)).map(([name]) => name);
+}
+
+function assertReasons(running: readonly Target[], stopped: readonly Target[]): void {
+  const absent = kindsWithout(running);
+  assertEquals({
+    needsReason: kindsWithout([...running, ...stopped]).filter((name) => !(name in NOT_IN_MATRIX)),
+    hasStaleReason: Object.keys(NOT_IN_MATRIX).filter((name) => !absent.includes(name)),
+  }, { needsReason: [], hasStaleReason: [] });
+}
+
+Deno.test("damage matrix: a file that is not declared fails the listing", () => {
+  const files = new MemoryFiles();
+  files.putText("/data/t-0/quorum-state", "");
+  assertThrows(() => listTargets(files, "/data", 1), Error, "t-0/quorum-state, which is not");
+});
+
+Deno.test("damage matrix: it has the declared kinds of file, and those that a real process writes", async () => {
   const matrix = new Matrix(1);
   const simulated = async (state: "running" | "stopped") =>
-    kindsOf((await matrix.listCells({ role: "single", state })).map(({ target }) => target));
-  const [running, stopped] = [await simulated("running"), await simulated("stopped")];
+    (await matrix.listCells({ role: "single", state })).map(({ target }) => target);
+  const targets = [await simulated("running"), await simulated("stopped")];
+  assertReasons(targets[0], targets[1]);
+  const [running, stopped] = targets.map(kindsOf);
   await using directory = await TemporaryDirectory.create();
   const dataDirectory = directory.join("data");
   const settings = {

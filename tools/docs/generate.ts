@@ -5,6 +5,7 @@
 import { cliReference } from "./cli_reference.ts";
 import { configReference } from "./config_reference.ts";
 import { connectorReference } from "./connector_reference.ts";
+import { fileKindsTable } from "./file_kinds_table.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
 import { clientReference, streamsReference } from "./library_reference.ts";
 import { metricsReference } from "./metrics_reference.ts";
@@ -20,6 +21,7 @@ type Generator = () => string | Promise<string>;
 
 /** Each page that has a generated part, with its generator. */
 export const GENERATED: readonly (readonly [path: string, generate: Generator])[] = [
+  ["docs/concepts/storage.md", fileKindsTable],
   ["docs/reference/cli.md", cliReference],
   ["docs/reference/client-api.md", clientReference],
   ["docs/reference/configuration.md", configReference],
