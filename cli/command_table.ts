@@ -562,7 +562,7 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
   },
   {
     name: "log repair",
-    summary: "Find and remove corrupt batches in a partition directory",
+    summary: "Find and remove corrupt batches in a partition or data directory",
     isDestructive: true,
     load: async () =>
       withExplicitDryRun((await import("./commands/log_repair.ts")).logRepair, "apply"),
