@@ -83,6 +83,13 @@ groups:
           summary: "{{ $value }} damaged replicas on {{ $labels.instance }} have no intact copy."
           action: "Run takhin cluster status for the offsets, and for the command that accepts their loss."
 
+      - alert: TakhinRecordsLost
+        expr: takhin_records_lost_partitions > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have lost their oldest segments on every replica."
+          action: "Run takhin cluster status for the offsets. If you still have the segment files, stop the node and move them back."
+
       - alert: TakhinReplicaDamaged
         expr: sum by (job, instance) (takhin_damaged_replicas{state!="lost"}) > 0
         for: 10m

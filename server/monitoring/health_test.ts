@@ -5,7 +5,7 @@ import { ListenError } from "../../broker/network/server.ts";
 import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { type NodeHealthInput, notReadyReason } from "./health_input.ts";
+import { type NodeHealthInput, notReadyReason, withoutNames } from "./health_input.ts";
 import { findHealthProblems } from "./health_problems.ts";
 import type { Problem } from "../../services/host.ts";
 
@@ -135,6 +135,19 @@ Deno.test("health: each problem is reported with a remedy", () => {
     const problems = findHealthProblems({ ...healthy, partitions: { ...partitions, [fact]: 2 } });
     assertEquals(problems.map(({ values }) => values), [{ partitions: 2 }], fact);
   }
+});
+
+Deno.test("health: lost records are reported, with names only for callers who may see them", () => {
+  const lostStarts = ["orders-0 (offsets 0 to 29)"];
+  const facts = { ...healthy, repairs: { ...healthy.repairs, lostStarts, lostStartCount: 3 } };
+  const hidden = withoutNames(facts);
+  for (const problems of [facts, hidden].map((each) => findHealthProblems(each))) {
+    assertEquals(problems.map(({ code }) => code), ["recordsLost"]);
+    assertEquals(problems[0].values, { partitions: 3 });
+  }
+  assertMatch(findHealthProblems(facts)[0].problem, /: orders-0 \(offsets 0 to 29\) and 2 more\.$/);
+  const text = JSON.stringify([hidden, findHealthProblems(hidden)]);
+  assert(!text.includes("orders"), text);
 });
 
 Deno.test("http: an embedded node listens only if configured, with optional dedicated metrics and health addresses", async () => {

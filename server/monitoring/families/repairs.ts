@@ -9,6 +9,10 @@ export const REPAIR_METRICS = {
     "Number of damaged replicas: repairing, waiting for another replica, or lost (no intact copy).",
     ["state"],
   ),
+  recordsLost: gauge(
+    "takhin_records_lost_partitions",
+    "Number of partitions whose log start offset was advanced past missing segments in the last day.",
+  ),
   detected: counter("takhin_replica_damage_total", "Times that a replica was found damaged."),
   repaired: counter("takhin_replica_repairs_total", "Completed repairs of damaged replicas."),
   fetched: counter(
@@ -33,6 +37,7 @@ export function repairFamilies(view: NodeView): Family[] {
       (state) => labels({ state }),
       (state) => counts[state],
     ),
+    single(REPAIR_METRICS.recordsLost, facts.lostStartCount ?? 0),
     single(REPAIR_METRICS.detected, facts.detected),
     single(REPAIR_METRICS.repaired, facts.repaired),
     single(REPAIR_METRICS.fetched, facts.fetchedBytes),

@@ -61,6 +61,12 @@ TakhinReplicaUnrepairable:
   silent:
     'takhin_damaged_replicas{instance="a",state="lost"}': "0x5"
 
+TakhinRecordsLost:
+  fires:
+    'takhin_records_lost_partitions{instance="a"}': "0 1"
+  silent:
+    'takhin_records_lost_partitions{instance="a"}': "0x5"
+
 TakhinReplicaDamaged:
   fires:
     'takhin_damaged_replicas{instance="a",state="waiting"}': "0 1x11"
