@@ -10,7 +10,7 @@ import {
   type DamagedRange,
   type Verification,
 } from "../segment/segment_integrity.ts";
-import type { SegmentReader } from "./segment_reader.ts";
+import type { SegmentReader } from "../log/segment_reader.ts";
 
 /** The search for the next valid batch finds those of up to half the size of its window. */
 const SEARCH_BYTES_MIN = 4 * 1024 * 1024;

@@ -6,7 +6,7 @@ import { isZero } from "../recovery/find_batch.ts";
 import { CorruptIndexError } from "../segment/index_entries.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
-import { CHUNK_BYTES, type SegmentReader } from "./segment_reader.ts";
+import { CHUNK_BYTES, type SegmentReader } from "../log/segment_reader.ts";
 import { SegmentWriter } from "./segment_writer.ts";
 
 /** What the other replicas have, from a requested offset up to `nextOffset`. */

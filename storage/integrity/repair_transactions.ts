@@ -7,7 +7,7 @@ import { ProducerState } from "../producer/producer_state.ts";
 import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
-import { type Pause } from "./segment_reader.ts";
+import { type Pause } from "../log/segment_reader.ts";
 
 /** Stops at a damaged segment. Throws `JobAbortedError` if the log changes meanwhile. */
 export async function repairTransactions(log: PartitionLog, pause: Pause): Promise<void> {

@@ -20,7 +20,7 @@ import {
 } from "../text_formats.ts";
 import { findDamage } from "./find_damage.ts";
 import { inventoryName } from "./inventory.ts";
-import { CHUNK_BYTES, type Pause, type SegmentReader } from "./segment_reader.ts";
+import { CHUNK_BYTES, type Pause, type SegmentReader } from "../log/segment_reader.ts";
 import { hasEpochs, hasTopicId, padFile, readIfIntact } from "./startup_check.ts";
 
 /** Larger producer snapshots and inventories are verified only when they are used. */

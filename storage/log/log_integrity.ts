@@ -10,7 +10,7 @@ import {
   inventoryName,
   replaceInventory,
 } from "../integrity/inventory.ts";
-import { type Pause, SegmentReader } from "../integrity/segment_reader.ts";
+import { type Pause, SegmentReader } from "./segment_reader.ts";
 import { checksumOfSnapshot } from "../integrity/startup_check.ts";
 import { SAVED_FILE_PREFIX } from "../recovery/corruption.ts";
 import { offsetFileName } from "../segment/file_names.ts";

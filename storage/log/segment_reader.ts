@@ -3,7 +3,7 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { dropFromPageCache } from "../../lib/fs/drop_cache.ts";
 import { errorCodeOf, type FileHandle } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import type { OpenLogState } from "../log/open_log_state.ts";
+import type { OpenLogState } from "./open_log_state.ts";
 import { loadAround } from "../segment/bad_sectors.ts";
 import type { Segment } from "../segment/segment.ts";
 
