@@ -164,7 +164,14 @@ export class ReplicaOpener {
     });
     if (log.logEndOffset >= expectedEnd) return false;
     replication.comparison.expectEnd(partition, expectedEnd, () => {
-      const { log } = partition;
+      const { log, image } = partition;
+      if (image?.leader === this.options.nodeId && log.logEndOffset < expectedEnd) {
+        this.options.logger.warn("records are lost, because no replica has the end of the log", {
+          log: log.name,
+          endOffset: log.logEndOffset,
+          expectedEndOffset: expectedEnd,
+        });
+      }
       this.withDiskErrorHandling(log, () => removeExpectedEnd(files, log.directory));
     });
     return true;

@@ -107,7 +107,8 @@ export function* tieringHealthInput(tiering: TieringView): Steps<TieringHealthIn
   const none = (): AffectedPartitions => ({ count: 0, examples: [] });
   const affected = { late: none(), blocked: none(), held: none() };
   for (const tier of tiering.partitions) {
-    const { isLeader, isHeld, log } = tier.partition;
+    const { isLeader, log } = tier.partition;
+    const isHeld = tier.partition.isHeldBy("tiering");
     const state = !isLeader ? null : isHeld ? "held" : uploadDelayOf(tier, config);
     if (state !== null && affected[state].count++ < EXAMPLES_MAX) {
       affected[state].examples.push(log.name);

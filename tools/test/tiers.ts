@@ -26,6 +26,7 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
   ["storage/backup/races_test.ts", "simulation"],
   ["storage/backup/transaction_cut_test.ts", "simulation"],
   ["storage/manager/log_closing_test.ts", "simulation"],
+  ["tests/system/replication/deletable_files_test.ts", "simulation"],
   ["tests/system/replication/range_repair_test.ts", "simulation"],
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],

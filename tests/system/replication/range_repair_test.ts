@@ -9,6 +9,7 @@ import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { endTxnMarkerBatch } from "../../../protocol/records/end_txn_marker.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
+import { storageReport } from "../../../server/monitoring/storage_report.ts";
 import { removeInventory } from "../../../storage/integrity/inventory.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
@@ -33,7 +34,8 @@ function repairTest(name: string, script: (cluster: ScriptedCluster) => Promise<
     for (let seed = 1; seed <= seeds; seed++) {
       await ScriptedCluster.run(CONFIG, (cluster) => {
         for (const id of NODE_IDS) {
-          cluster.node(id).isExpectedError = (line) => /^log is corrupt|^failed to open/.test(line);
+          cluster.node(id).isExpectedError = (line) =>
+            /^log (is corrupt|has lost its first)|^failed to open/.test(line);
         }
         return script(cluster);
       }, seed);
@@ -86,6 +88,13 @@ function untilState(cluster: ScriptedCluster, id: number, state: string): Promis
   return cluster.until(
     `${id} is ${state}`,
     () => statusOf(cluster, id).damaged[0]?.state === state,
+  );
+}
+
+function untilStartIs(cluster: ScriptedCluster, offset: number): Promise<void> {
+  return cluster.until(
+    `the log starts at ${offset}`,
+    () => cluster.leaderOf("t") === 1 && cluster.replicaOn(1, "t")?.log.logStartOffset === offset,
   );
 }
 
@@ -198,7 +207,7 @@ repairTest(
 );
 
 repairTest(
-  "the only replica reports a lost segment until `log repair` has run",
+  "the only replica reports a lost segment, unless it was the first, until `log repair` has run",
   async (cluster) => {
     const at = cluster.sim.seed % 4;
     await fill(cluster, [1]);
@@ -211,6 +220,7 @@ repairTest(
       await cluster.stop(1);
       await cluster.start(1);
       if (at === 3) assertEquals(cluster.replicaOn(1, "t"), undefined);
+      else if (at === 0) await untilStartIs(cluster, SEGMENT_RECORDS);
       else await untilState(cluster, 1, "lost");
     }
     await runLogRepair(cluster, 1);
@@ -227,10 +237,11 @@ repairTest(
     await cluster.stop(1);
     cluster.node(1).disk.remove(DIRECTORY);
     await cluster.start(1);
-    await untilState(cluster, 1, "lost");
-    assertEquals(statusOf(cluster, 1).damaged[0].offsets, "offsets 0 to 39");
+    await untilStartIs(cluster, VALUES.length);
+    const { problems } = storageReport(internalsOf(cluster.node(1).broker!).services);
+    assertEquals(problems.map(({ code }) => code), ["recordsLost"]);
+    assertStringIncludes(problems[0].problem, "0 to 39");
     await cluster.produce("t", ["later"]);
-    await runLogRepair(cluster, 1);
     await untilIntact(cluster, [1]);
     assertEquals(storedValues(cluster, 1), ["later"]);
     assertEquals(cluster.replicaOn(1, "t")!.log.logEndOffset, VALUES.length + 1);

@@ -25,6 +25,7 @@ const CRITICAL_CODES = [
   "keyMissing",
   "leaderAwaitsStore",
   "replicaUnrepairable",
+  "recordsLost",
   "metadataDamaged",
   "diskStalled",
   "heapFull",

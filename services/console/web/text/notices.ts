@@ -71,7 +71,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   clockStepped: () => ({
     message: "系统时钟发生了跳变。",
-    remedy: "如果时间有误，请校正。基于时间的删除会在一小时内忽略此次跳变。",
+    remedy:
+      "如果时间有误，请校正。基于时间的删除会在一小时内忽略此次跳变。如果时间正确，可逐个重启 Broker 以立即生效。",
   }),
   clockSkewed: () => ({
     message: "系统时钟与其他 Broker 不一致。",
