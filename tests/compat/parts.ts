@@ -25,6 +25,7 @@ import { kerberos } from "./parts/kerberos.ts";
 import { authentication } from "./parts/authentication.ts";
 import { libraries } from "./parts/libraries.ts";
 import { matrix } from "./parts/matrix.ts";
+import { operator } from "./parts/operator.ts";
 import { packages } from "./parts/packages.ts";
 import { proxy } from "./parts/proxy.ts";
 import { registry } from "./parts/registry.ts";
@@ -348,6 +349,19 @@ export const PARTS: Readonly<Record<string, Part>> = {
     rotates: true,
     seconds: { small: 35, full: 40 },
     protects: ["storage/backup/", "cluster/backup/", "cli/commands/snapshot.ts"],
+  },
+  operator: {
+    run: operator,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 45, full: 120 },
+    protects: [
+      "storage/",
+      "cluster/log_dirs/",
+      "cluster/repair/",
+      "cluster/replicas/",
+      "tests/compat/operator/",
+    ],
   },
   corruption: {
     run: corruption,
