@@ -65,6 +65,12 @@ class Claim {
       if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, current);
       yield;
     }
+    for (const [name, { directory: { state } }] of current) {
+      // A log that was moved by hand has left its start offset in the assigned directory.
+      const assigned = directories.find(({ id }) => id === this.directoryOf(name));
+      const start = assigned?.state.logStartOffsets.get(name);
+      if (start && !state.highWatermarks.has(name)) state.logStartOffsets.set(name, start);
+    }
     const vanished = findVanished(
       this.options,
       ({ id }, name) => !current.has(name) && this.directoryOf(name) === id,

@@ -32,6 +32,7 @@ export interface CheckedDirectory {
   readonly config: LogConfig;
   readonly logStartOffset: number;
   readonly highWatermark: number;
+  readonly recoveryPoint: number;
   /** Whether the caller has just read the log's topic ID from `partition.metadata`. */
   readonly isTopicIdVerified?: boolean;
   readonly isReplicated?: boolean;
@@ -114,12 +115,14 @@ export function restoreFiles(
     .filter(({ endOffset }) => (endOffset ?? Infinity) > log.logStartOffset);
   if (shortfalls.length === 0 && !restored.includes(true)) return inventory;
   const damaged = new Set<number>();
+  const knownEnd = Math.max(inventory.fsyncedOffset, log.highWatermark);
   const rest = log.isReplicated ? inventory : withoutLostStart(files, inventory, shortfalls, log);
   for (const shortfall of shortfalls) {
     if (!rest.segments.some((each) => each.baseOffset === shortfall.baseOffset)) continue;
     const { baseOffset, path, size, expectedSize, isActive: isLogEnd } = shortfall;
-    const { isReplicated } = log;
-    const { action } = decide("short", { isLogEnd, isFsynced: expectedSize > 0, isReplicated });
+    const isRemoved = size === 0 && log.recoveryPoint >= knownEnd;
+    const facts = { isLogEnd, isRemoved, isFsynced: expectedSize > 0 };
+    const { action } = decide("short", { ...facts, isReplicated: log.isReplicated });
     if (action === "offline") throw lostEndError(shortfall, log);
     log.report(`${path} is missing or was shortened to ${size} bytes`);
     padFile(files, path, action === "repair" ? expectedSize : 0);

@@ -253,8 +253,9 @@ export class LogIntegrity implements SegmentOwner {
 
   /** Writes the inventory if it has changed. It needs no fsync, because a torn one is ignored. */
   save(): void {
-    const { offsets, isReleased } = this.parts;
-    if (isReleased || (offsets.logEndOffset === 0 && this.fileName === null)) return;
+    const { offsets, isReleased, isClosing } = this.parts;
+    // In a backup, the inventory of an empty log tells a restore from a loss.
+    if (isReleased || (offsets.logEndOffset === 0 && this.fileName === null && !isClosing)) return;
     const inventory = this.inventory();
     if (inventoryName(inventoryBytes(inventory)) !== this.fileName) this.write(inventory);
   }

@@ -62,6 +62,8 @@ export interface Evidence {
   readonly isLogEnd?: boolean;
   /** It starts at the first segment, and no byte of its segments remains. */
   readonly isLogStart?: boolean;
+  /** No byte of it remains, and the recovery point still shows where it ended. */
+  readonly isRemoved?: boolean;
   /** No record of the log remains. */
   readonly isWholeLog?: boolean;
   readonly precedesBatch?: boolean;
@@ -104,6 +106,7 @@ export const RECOVERY_TABLE: readonly Row[] = [
   // A replica that lacks its end is not elected over one that has it (ADR 11).
   ["short",    { isLogEnd: true, isFsynced: false },                          "keep"],
   ["short",    { isLogEnd: true, isFsynced: true, isReplicated: true },       "refetch"],
+  ["short",    { isLogEnd: true, isRemoved: true },                           "keep"],
   ["short",    { isLogEnd: true, isFsynced: true },                           "offline"],
   ["short",    {},                                                            "repair"],
   // The rest of a compacted log would look like a complete table.

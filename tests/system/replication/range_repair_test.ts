@@ -211,7 +211,8 @@ repairTest(
   async (cluster) => {
     const at = cluster.sim.seed % 4;
     await fill(cluster, [1]);
-    if (cluster.sim.seed > 4) cluster.node(1).crash("killed");
+    const isKilled = cluster.sim.seed > 4;
+    if (isKilled) cluster.node(1).crash("killed");
     else await cluster.stop(1);
     const { disk } = cluster.node(1);
     const prefix = segmentsOn(cluster, 1)[at].replace(/log$/, "");
@@ -219,7 +220,8 @@ repairTest(
     for (let starts = 0; starts < 2; starts++) {
       await cluster.stop(1);
       await cluster.start(1);
-      if (at === 3) assertEquals(cluster.replicaOn(1, "t"), undefined);
+      // After a kill, nothing shows where the active segment ended.
+      if (at === 3 && isKilled) assertEquals(cluster.replicaOn(1, "t"), undefined);
       else if (at === 0) await untilStartIs(cluster, SEGMENT_RECORDS);
       else await untilState(cluster, 1, "lost");
     }
