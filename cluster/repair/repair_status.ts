@@ -6,7 +6,8 @@ import { describeOffsets } from "../../storage/recovery/corruption.ts";
 const RANGES_LISTED_MAX = 10;
 
 export const LOST_START_REMEDY = "Consumers continue after the lost records. If you still have " +
-  "the segment files, stop the node and move them back. To free disk space, lower retention instead.";
+  "the segment files, stop all replicas, copy the files back on each, and then start them. " +
+  "To free disk space, lower retention instead.";
 
 /** `waiting`: a replica that may have the records is unreachable. `lost`: none has them. */
 export type RepairState = "repairing" | "waiting" | "lost";

@@ -88,7 +88,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} have lost their oldest segments on every replica."
-          action: "Run takhin cluster status for the offsets. If you still have the segment files, stop the node and move them back."
+          action: "Run takhin cluster status for the offsets. If you still have the segment files, stop all replicas, copy the files back on each, and then start them."
 
       - alert: TakhinReplicaDamaged
         expr: sum by (job, instance) (takhin_damaged_replicas{state!="lost"}) > 0

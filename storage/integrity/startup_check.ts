@@ -33,6 +33,7 @@ export interface CheckedDirectory {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly recoveryPoint: number;
+  readonly clean: boolean;
   /** Whether the caller has just read the log's topic ID from `partition.metadata`. */
   readonly isTopicIdVerified?: boolean;
   readonly isReplicated?: boolean;
@@ -86,7 +87,13 @@ export function chooseInventory(
   const matches = (each: Inventory) =>
     !each.isPartial && each.segments.at(-1)?.baseOffset === present.at(-1) &&
     findShortfalls(files, directory, each).length === 0;
-  return inventories.find(matches) ?? latest;
+  // After compaction, the latest inventory lists smaller segments, which the backup's are not short of.
+  const hasSizes = ({ segments }: Inventory) =>
+    segments.every(({ baseOffset, size }) =>
+      size !== undefined && size === files.status(segmentPaths(directory, baseOffset)[0])?.size
+    );
+  const matching = inventories.filter(matches);
+  return matching.find(hasSizes) ?? matching.at(0) ?? latest;
 }
 
 /** Extends a file with a hole. The loss then shows in the file itself, with or without an inventory. */
@@ -120,7 +127,7 @@ export function restoreFiles(
   for (const shortfall of shortfalls) {
     if (!rest.segments.some((each) => each.baseOffset === shortfall.baseOffset)) continue;
     const { baseOffset, path, size, expectedSize, isActive: isLogEnd } = shortfall;
-    const isRemoved = size === 0 && log.recoveryPoint >= knownEnd;
+    const isRemoved = size === 0 && log.clean && log.recoveryPoint >= knownEnd;
     const facts = { isLogEnd, isRemoved, isFsynced: expectedSize > 0 };
     const { action } = decide("short", { ...facts, isReplicated: log.isReplicated });
     if (action === "offline") throw lostEndError(shortfall, log);

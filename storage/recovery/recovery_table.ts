@@ -62,7 +62,7 @@ export interface Evidence {
   readonly isLogEnd?: boolean;
   /** It starts at the first segment, and no byte of its segments remains. */
   readonly isLogStart?: boolean;
-  /** No byte of it remains, and the recovery point still shows where it ended. */
+  /** No byte of it remains, and a clean shutdown has recorded where it ended. */
   readonly isRemoved?: boolean;
   /** No record of the log remains. */
   readonly isWholeLog?: boolean;

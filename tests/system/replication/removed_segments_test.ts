@@ -4,10 +4,12 @@ import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.t
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
 import { storageReport } from "../../../server/monitoring/storage_report.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
 import { offsetFileName } from "../../../storage/segment/file_names.ts";
+import { textRecord } from "../../../storage/testing/batches.ts";
 import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import { internalsOf } from "../../sim/core/internals.ts";
 import { NODE_IDS } from "../../sim/core/machine.ts";
@@ -122,7 +124,7 @@ test("the oldest segments are removed while the nodes run", async (cluster, ids)
   assertMatch(lossesOf(cluster).join(), /offsets 0 to 9/);
 });
 
-test("removed segments that are moved back are served again", async (cluster, ids) => {
+test("removed segments that are copied back are served again", async (cluster, ids) => {
   await fill(cluster, ids);
   let removed: Map<string, Uint8Array>[] = [];
   await whileStopped(cluster, () => removed = ids.map((id) => remove(cluster, id, [0, 1])));
@@ -190,6 +192,12 @@ for (const [what, pattern] of [["directory", /./], ["segments", /\.log$/]] as co
   }, { "one replica": [1] });
 }
 
+function restore(cluster: ScriptedCluster, backups: readonly MemoryFiles[]): void {
+  backups.forEach((backup, i) => {
+    for (const path of backup.paths) cluster.node(i + 1).disk.put(path, backup.readFile(path));
+  });
+}
+
 test("a backup that is copied over the data directory is served", async (cluster, ids) => {
   await fill(cluster, ids);
   let backups: MemoryFiles[] = [];
@@ -199,11 +207,7 @@ test("a backup that is copied over the data directory is served", async (cluster
   // This leaves a copy of the checkpoint, which the backup does not overwrite.
   cluster.replicaOn(cluster.leaderOf("t")!, "t")!.deleteRecords(41);
   await untilStart(cluster, ids, 41);
-  await whileStopped(cluster, () => {
-    backups.forEach((backup, i) => {
-      for (const path of backup.paths) cluster.node(i + 1).disk.put(path, backup.readFile(path));
-    });
-  });
+  await whileStopped(cluster, () => restore(cluster, backups));
   await cluster.inSync("t", ids);
   await cluster.produce("t", ["new"]);
   await cluster.sim.sleep(2000);
@@ -211,6 +215,39 @@ test("a backup that is copied over the data directory is served", async (cluster
   for (const id of ids) assertEquals(cluster.valuesOn(id, "t"), [...VALUES, "new"]);
   assertEquals(reports(cluster).map(({ detected }) => detected), [0, 0, 0]);
 });
+
+test("a backup that is copied over a log that was compacted since is served", async (cluster) => {
+  await cluster.createTopic("t", [1]);
+  const replica = () => cluster.replicaOn(1, "t")!;
+  for (let offset = 0; offset < 10; offset++) {
+    if (offset === 5 || offset === 9) replica().log.roll();
+    replica().append(buildBatch([textRecord("value", undefined, "key")]), "coordinator", -1);
+  }
+  const { size } = replica().log;
+  let backups: MemoryFiles[] = [];
+  await whileStopped(cluster, () => {
+    backups = NODE_IDS.map((id) => cluster.node(id).disk.copy());
+    const cleaner = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "50" };
+    Object.assign(cluster.node(1).config, cleaner);
+  });
+  await configure(cluster, { "cleanup.policy": "compact" });
+  await cluster.until("compacted", () => replica().log.size < size);
+  await whileStopped(cluster, () => restore(cluster, backups));
+  await cluster.sim.sleep(2000);
+  assertEquals([replica().log.size, reports(cluster)[0].detected], [size, 0]);
+}, { "one replica": [1] });
+
+test("after a kill, the offsets of a removed active segment are not reused", async (cluster) => {
+  await fill(cluster, [1]);
+  cluster.replicaOn(1, "t")!.log.roll();
+  await whileStopped(cluster, () => {});
+  await cluster.produce("t", ["acknowledged"]);
+  cluster.node(1).crash("killed");
+  remove(cluster, 1, [VALUES.length / SEGMENT_RECORDS]);
+  cluster.node(1).isExpectedError = (line) => line.startsWith("failed to open log");
+  await cluster.start(1);
+  assert(cluster.replicaOn(1, "t") === undefined, "the partition is offline");
+}, { "one replica": [1] });
 
 function corrupt(cluster: ScriptedCluster, id: number): void {
   const { disk } = cluster.node(id);

@@ -63,7 +63,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   recordsLost: (values) => ({
     message: `${partitionCount(values)}最早的日志段在所有副本上都已缺失，日志起始偏移量已前移。`,
-    remedy: "消费者会从丢失的记录之后继续。如果还保留着这些日志段文件，请停止节点并将其放回。",
+    remedy:
+      "消费者会从丢失的记录之后继续。如果还保留着这些日志段文件，请先停止所有副本，将文件复制回每个副本，再启动它们。",
   }),
   metadataDamaged: () => ({
     message: "此节点的元数据日志已损坏。",
