@@ -12,10 +12,14 @@ import type { Machine } from "../core/machine.ts";
 /** Includes the topic id, because a topic may be deleted and created again. */
 const nameOf = ({ topic, index, topicId }: Partition): string => `${topic}-${index} (${topicId})`;
 
+const isEligible = (id: number, { image }: Partition): boolean =>
+  image === null || image.isr.includes(id) || image.elr.includes(id);
+
 /** The state of the checks of one replica, for the lifetime of its process. */
 interface Progress {
   readonly name: string;
   highWatermark: number;
+  startOffset: number;
   leaderEpoch: number;
 }
 
@@ -53,6 +57,12 @@ export class Invariants {
     const { log, leaderEpoch } = partition;
     if (log.isOffline) return;
     const progress = this.progress.get(partition) ?? this.checkOpened(id, partition);
+    // A leader's start offset goes back if it is killed before its checkpoint. A follower that has
+    // adopted it replicates the log again (ADR 40), but only once it cannot be elected.
+    if (log.logStartOffset < progress.startOffset && !isEligible(id, partition)) {
+      progress.highWatermark = log.logStartOffset;
+    }
+    progress.startOffset = log.logStartOffset;
     const { name, highWatermark: checkedOffset } = progress;
     if (partition.isLeader && progress.leaderEpoch !== leaderEpoch) {
       progress.leaderEpoch = leaderEpoch;
@@ -79,12 +89,12 @@ export class Invariants {
 
   /** A replica never uses the log of another topic. */
   private checkOpened(id: number, partition: Partition): Progress {
-    const { log, topicId } = partition;
+    const { log, log: { logStartOffset: startOffset }, topicId } = partition;
     const name = nameOf(partition);
     if (log.topicId !== topicId) {
       this.sim.fail(`${name}: node ${id} uses the log of topic ${log.topicId}`);
     }
-    const progress = { name, highWatermark: log.logStartOffset, leaderEpoch: -1 };
+    const progress = { name, highWatermark: startOffset, startOffset, leaderEpoch: -1 };
     this.progress.set(partition, progress);
     return progress;
   }
