@@ -1,10 +1,11 @@
 /** Lists, describes and aborts transactions, and describes the producers of partitions. */
 import { chunks } from "../../lib/collections/chunks.ts";
-import { ErrorCode, isRetriable } from "../../protocol/errors.ts";
+import { ErrorCode, errorMessage, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
+import type { MonitoredCluster } from "../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 /** The states in which a transaction holds back the last stable offset. */
@@ -31,18 +32,21 @@ export function listTransactionsOn(cluster: ClusterClient, coordinator: Node, op
   return cluster.sendToNode(coordinator, ListTransactions, filters);
 }
 
-/** Omits the IDs that have expired or are hidden from the caller. Throws retriable errors. */
+/** Throws the errors that `isFatal` selects. By default, it omits the IDs that have expired or are hidden. */
 export async function describeTransactions(
   cluster: ClusterClient,
   coordinator: Node,
   ids: readonly string[],
+  isFatal: (errorCode: number) => boolean = isRetriable,
 ): Promise<TransactionDescription[]> {
   const found: TransactionDescription[] = [];
   for (const transactionalIds of chunks(ids, IDS_PER_REQUEST)) {
     const request = { transactionalIds };
     const response = await cluster.sendToNode(coordinator, DescribeTransactions, request);
     for (const { errorCode, topics, ...each } of response.transactionStates) {
-      if (isRetriable(errorCode)) requireNoError(errorCode);
+      if (isFatal(errorCode)) {
+        requireNoError(errorCode, `${each.transactionalId}: ${errorMessage(errorCode)}`);
+      }
       if (errorCode !== ErrorCode.NONE) continue;
       found.push({
         transactionalId: each.transactionalId,
@@ -56,6 +60,24 @@ export async function describeTransactions(
     }
   }
   return found;
+}
+
+/** Returns a transaction and its coordinator. Throws TRANSACTIONAL_ID_NOT_FOUND. */
+export function describeTransaction({ cluster, monitor }: MonitoredCluster, id: string) {
+  return cluster.withRetries(async () => {
+    const node = await cluster.coordinator(id, "transaction");
+    const read = () => describeTransactions(cluster, node, [id], () => true);
+    const [found] = await monitor.read(node, read);
+    return { node, transaction: { ...found, coordinator: node.id } };
+  });
+}
+
+export function requireOngoing(found: Pick<TransactionDescription, "transactionalId" | "state">) {
+  if (found.state === "Ongoing") return;
+  const message =
+    `${found.transactionalId} has no open transaction; its state is ${found.state}. ` +
+    'If consumers are blocked, run "takhin transaction find-hanging".';
+  throw new KafkaError("INVALID_TXN_STATE", message);
 }
 
 /** Like Kafka's `Admin.fenceProducers`: bumps the epoch, which aborts the open transaction. */
