@@ -67,6 +67,18 @@ TakhinRecordsLost:
   silent:
     'takhin_records_lost_partitions{instance="a"}': "0x5"
 
+TakhinTransactionHanging:
+  fires:
+    'kafka_server_replicamanager_partitionswithlatetransactionscount{instance="a"}': "0 1"
+  silent:
+    'kafka_server_replicamanager_partitionswithlatetransactionscount{instance="a"}': "0x5"
+
+TakhinTransactionInDoubt:
+  fires:
+    'takhin_transaction_in_doubt_partitions{instance="a"}': "0 1"
+  silent:
+    'takhin_transaction_in_doubt_partitions{instance="a"}': "0x5"
+
 TakhinReplicaDamaged:
   fires:
     'takhin_damaged_replicas{instance="a",state="waiting"}': "0 1x11"

@@ -3,18 +3,21 @@
  * broker and the instances are repeatedly killed during processing. With read_committed, the final
  * counts in the output topic and the changelog must match the input.
  *
- * `COMPAT_STREAMS_KILLS` sets how many times the broker is killed.
+ * `COMPAT_STREAMS_KILLS` sets how many times the broker is killed alone, and
+ * `COMPAT_STREAMS_FAILOVERS` how many times together with an instance.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 import { BrokerUnderTest } from "../tested_broker.ts";
+import { brokerDiagnostics, withDiagnostics } from "../transactions/diagnostics.ts";
 import { Input, Instance } from "./word_count.ts";
 
 const PARTITIONS = 4;
 const APPLICATION = "exact-word-count";
 const KILLS = Number(Deno.env.get("COMPAT_STREAMS_KILLS") ?? 2);
+const FAILOVERS = Number(Deno.env.get("COMPAT_STREAMS_FAILOVERS") ?? 1);
 
 const SETTINGS = {
   "application.id": APPLICATION,
@@ -42,8 +45,13 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
   const input = new Input(broker, joinPath(directory, "input"), changelog);
   await using first = new Instance("first", directory, broker, SETTINGS);
   await using second = new Instance("second", directory, broker, SETTINGS);
+  const diagnostics = {
+    "threads-first.txt": () => first.threadDump(),
+    "threads-second.txt": () => second.threadDump(),
+    ...brokerDiagnostics(tools, broker.bootstrap, APPLICATION),
+  };
 
-  await report.checkInOrder({
+  await report.checkInOrder(withDiagnostics(joinPath(directory, "diagnostics"), diagnostics, {
     "an instance counts words in transactions": async () => {
       await first.start("remain");
       await first.waitForLine(ALL_TASKS);
@@ -67,19 +75,23 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
       return `killed ${detail}`;
     },
     "one instance continues after the other instance and the broker are killed": async () => {
-      await second.start("remain");
-      await second.waitForLine(SOME_TASKS);
-      await input.write();
-      const detail = await input.writeAndAwaitProgress();
-      await second.kill();
-      await broker.killAndStart();
-      await input.waitUntilCounted();
-      return `killed ${detail}`;
+      const details: string[] = [];
+      for (let i = 0; i < FAILOVERS; i++) {
+        await second.deleteState();
+        await second.start("remain");
+        await second.waitForLine(SOME_TASKS);
+        await input.write();
+        details.push(await input.writeAndAwaitProgress());
+        await second.kill();
+        await broker.killAndStart();
+        await input.waitUntilCounted();
+      }
+      return `killed ${details.join(", ")}`;
     },
     "every final count is exact": async () => {
       await first.stop();
       return await input.requireCounts();
     },
     "the broker shuts down gracefully after exactly-once processing": () => broker.stop(),
-  });
+  }));
 }

@@ -5,7 +5,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
-import { mustRun } from "../../support/processes/run.ts";
+import { mustRun, outputOf } from "../../support/processes/run.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
 import { sleep } from "../../support/sleep.ts";
 import { removeDirectory } from "../paths.ts";
@@ -23,6 +23,7 @@ const VOCABULARY = 3000;
 const SEED = 848;
 
 const HEAP_MIB = 256;
+const THREAD_DUMP_TIMEOUT_MS = 60_000;
 
 /**
  * Whether a stopped instance remains in the group (the Streams default) or leaves it. The group
@@ -72,6 +73,17 @@ export class Instance implements AsyncDisposable {
 
   async waitForLine(line: RegExp): Promise<void> {
     await this.program!.waitForLine(line);
+  }
+
+  /** Also returns the latest warnings and errors, which explain a thread that has died. */
+  async threadDump(): Promise<string> {
+    const { program } = this;
+    if (program === undefined) return "not started\n";
+    const command = ["jcmd", String(program.pid), "Thread.print", "-l"];
+    const threads = program.hasExited
+      ? "not running\n"
+      : await outputOf(command, { timeoutMs: THREAD_DUMP_TIMEOUT_MS });
+    return `${threads}\nStandard error:\n${program.stderr}`;
   }
 
   /** Sends SIGKILL. */
