@@ -15,6 +15,7 @@ import type { FetchPartition } from "./fetch_partition.ts";
 import type { ReadCache } from "./read_cache.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
+import type { PurgeNotice } from "../../cluster/replication/missed_purges.ts";
 
 /** The read limits for a client that is redirected to another replica or is throttled. */
 const EMPTY_READ_LIMITS = { bytesMax: 0, minOneBatch: false };
@@ -51,6 +52,7 @@ export interface PartitionRead {
   readonly changeCount: number;
   /** The preferred read replica, or -1. */
   readonly preferredReplica: number;
+  readonly purgeNotice?: PurgeNotice;
 }
 
 export interface FetchReads {
@@ -214,25 +216,25 @@ function readPartition(
         brokerEpoch: params.replicaEpoch,
       });
     }
-    const errorCode = ErrorCode.NONE;
+    const isReplicating = params.replicaId >= 0 && info.slice !== null;
     return {
       partition: requested,
-      errorCode,
+      errorCode: ErrorCode.NONE,
       info,
       source: partition,
       changeCount,
       preferredReplica,
+      purgeNotice: isReplicating ? partition.purgeNotice(params.replicaId, fetchOffset) : undefined,
     };
   } catch (error) {
     if (!(error instanceof KafkaError)) report(error, requested.topic!);
-    const preferredReplica = NO_PREFERRED_REPLICA;
     return {
       partition: requested,
       errorCode: codeOf(error),
       info: null,
       source: null,
       changeCount: 0,
-      preferredReplica,
+      preferredReplica: NO_PREFERRED_REPLICA,
     };
   }
 }

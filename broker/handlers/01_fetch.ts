@@ -51,6 +51,7 @@ const TOP_LEVEL_ERROR_VERSION = 13;
 const FOLLOWER_FETCH_VERSION = 11;
 const REPLICA_STATE_VERSION = 15;
 const LEADER_HINTS_VERSION = 16;
+const SNAPSHOT_ID_VERSION = 12;
 
 const CONSUMER_REPLICA_ID = -1;
 
@@ -245,7 +246,7 @@ function readConditions(request: FetchRequest, context: RequestContext): unknown
 }
 
 function partitionData(
-  { partition, errorCode, info, preferredReplica: preferredReadReplica }: PartitionRead,
+  { partition, errorCode, info, preferredReplica, purgeNotice }: PartitionRead,
   params: FetchParams,
   hints: LeaderHints,
   version: number,
@@ -260,8 +261,9 @@ function partitionData(
       lastStableOffset: info.lastStableOffset,
       logStartOffset: info.logStartOffset,
       divergingEpoch: info.divergingEpoch ?? undefined,
+      snapshotId: version >= SNAPSHOT_ID_VERSION ? purgeNotice : undefined,
       abortedTransactions: withAborted ? info.abortedTransactions : null,
-      preferredReadReplica,
+      preferredReadReplica: preferredReplica,
       records: info.slice ?? NO_RECORDS,
     };
   }

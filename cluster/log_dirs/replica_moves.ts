@@ -20,6 +20,7 @@ import {
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { DirectoryAssignment } from "./directory_reports.ts";
 import type { ReplicationQuota } from "../replication/replication_quota.ts";
+import type { Purges } from "../../storage/log/purges.ts";
 
 /** Bytes to copy per event loop iteration. The last chunk may exceed the limit. */
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
@@ -50,6 +51,8 @@ interface Move {
   readonly directory: LogDirectory;
   /** The id of the directory that the log is in. It is no longer known once that directory fails. */
   readonly sourceId: string;
+  /** Differs from the log's once that is replicated again, which makes the copy obsolete. */
+  readonly purges: Purges;
   assignmentState: AssignmentState;
   /** True once an assignment was sent. A request that failed may still have been committed. */
   mayBeAssigned: boolean;
@@ -140,6 +143,7 @@ export class ReplicaMoves {
       log,
       directory,
       sourceId,
+      purges: log.purges,
       assignmentState: "unsent",
       mayBeAssigned: false,
       isEnded: false,
@@ -253,7 +257,7 @@ export class ReplicaMoves {
     const { log: copy } = logs.futures.of(log.partition)!;
     // The copy takes over the log's producer state, which is incomplete during a truncation.
     if (move.assignmentState === "committed") log.finishTruncation();
-    if (!isPrefixOf(copy, log)) {
+    if (!isPrefixOf(copy, log) || move.purges !== log.purges) {
       this.cancel(log);
       return this.start(log, directory);
     }

@@ -69,7 +69,7 @@ export class ReplicaCopies {
 
   readonly fetch: FetchCopy = (offset, endOffset) => this.fetchFrom(offset, endOffset, false);
 
-  /** Ignores damaged replicas if it can, because they may have lost a tombstone or marker. */
+  /** Ignores damaged and lagging replicas if it can, because they may lack a tombstone or marker. */
   readonly fetchConsistent: FetchCopy = async (offset, endOffset) => {
     const copy = await this.fetchFrom(offset, endOffset, true);
     return copy.isLost ? await this.fetch(offset, endOffset) : copy;
@@ -132,8 +132,9 @@ export class ReplicaCopies {
       throw new KafkaError(errorName(errorCode));
     }
     const { records, lastStableOffset: resumeOffset, highWatermark } = data;
-    if (onlyIntact && data.logStartOffset < 0) return { batches: null, nextOffset: endOffset };
     const isInSync = this.partition.image!.isr.includes(id);
+    const isIntact = data.logStartOffset >= 0 && (isInSync || highWatermark >= log.highWatermark);
+    if (onlyIntact && !isIntact) return { batches: null, nextOffset: endOffset };
     const committedOffset = isInSync ? Math.min(highWatermark, log.highWatermark) : 0;
     if (records?.length) return this.usablePart(records, offset, endOffset, committedOffset);
     if (resumeOffset > fetchOffset) return { batches: null, nextOffset: resumeOffset };

@@ -36,6 +36,7 @@ import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
 import { appendFetched, type FetchedData } from "../replication/follower_log.ts";
 import { Leadership, type LeadershipHost } from "../replication/leadership.ts";
+import type { PurgeNotice } from "../replication/missed_purges.ts";
 
 export { NO_LEADER_EPOCH };
 
@@ -65,6 +66,8 @@ export class Partition extends Watchable {
    * Records before this offset are written to the page cache, and fsynced if the topic requires it.
    */
   private flushedOffset: number;
+  /** The log end offset when the replica was opened. */
+  readonly initialEndOffset: number;
   private state: PartitionImage | null = null;
   /** Set while a follower's log is being truncated. Nothing may be appended until it resolves. */
   truncation: Promise<void> | null = null;
@@ -93,6 +96,8 @@ export class Partition extends Watchable {
   ) {
     super();
     this.flushedOffset = currentLog.flushRecovered();
+    this.initialEndOffset = currentLog.logEndOffset;
+    currentLog.replica = this;
     currentLog.onRetention = () => this.notify();
   }
 
@@ -104,6 +109,7 @@ export class Partition extends Watchable {
   replaceLog(log: PartitionLog): void {
     log.isFollower = this.currentLog.isFollower;
     this.currentLog = log;
+    log.replica = this;
     log.onRetention = () => this.notify();
     this.notify();
   }
@@ -209,6 +215,11 @@ export class Partition extends Watchable {
   /** Whether this node has been the leader ever since `epoch`, so that its appends cannot have been truncated. */
   hasLedSince(epoch: number): boolean {
     return this.leaderSinceEpoch <= epoch;
+  }
+
+  /** Whether the record was written before this leader's epoch, or before it restarted. */
+  isInherited(offset: number): boolean {
+    return offset < this.epochStartOffset;
   }
 
   /** The replica has been removed from this node. */
@@ -325,6 +336,20 @@ export class Partition extends Watchable {
   /** The leader's state of a follower; undefined if this node is not the leader. */
   follower(replica: number): Follower | undefined {
     return this.leadership?.find(replica);
+  }
+
+  /** See `Leadership.purgeLimit`. */
+  get purgeLimit(): number {
+    return this.leadership?.purgeLimit(this.log.purges.endOffset) ?? Infinity;
+  }
+
+  /** Returns a notice if a follower that fetches from `offset` may miss a tombstone or marker. */
+  purgeNotice(replica: number, offset: number): PurgeNotice | undefined {
+    const { purges: { endOffset, generation }, highWatermark } = this.log;
+    if (offset >= endOffset) return undefined;
+    // Only committed records are purged, and the ISR and the ELR have all of them.
+    const isEligible = this.state!.isr.includes(replica) || this.state!.elr.includes(replica);
+    return isEligible && offset >= highWatermark ? undefined : { endOffset, epoch: generation };
   }
 
   /** The smallest log start offset of all live replicas. */

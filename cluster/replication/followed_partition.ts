@@ -15,6 +15,8 @@ export class FollowedPartition {
   wasReset = false;
   /** True once a fetch has shown that the log is a prefix of this leader's log. */
   isVerified = false;
+  /** The generation of the leader's purges when the log was last empty in this epoch, if it was. */
+  copiedGeneration: number | null = null;
   /** The sequence number of the last request that included this partition. */
   private lastRequest = 0;
 

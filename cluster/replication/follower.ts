@@ -32,6 +32,8 @@ export class Follower {
   brokerEpoch: number | null = null;
   /** The log directory of the follower's replica, according to the metadata. */
   directoryId: string = UNASSIGNED_DIRECTORY;
+  /** When its log end offset last changed. */
+  lastProgressMs = -Infinity;
   private lastFetchMs = -Infinity;
   /**
    * Time of the second-to-last fetch. The follower was alive after it, because it fetches again
@@ -96,6 +98,7 @@ export class Follower {
     else if (fetch.offset >= this.leaderEndOffset) {
       this.lastCaughtUpMs = Math.max(this.lastCaughtUpMs, this.lastFetchMs);
     }
+    if (fetch.offset !== this.endOffset) this.lastProgressMs = nowMs;
     this.endOffset = fetch.offset;
     this.logStartOffset = fetch.logStartOffset;
     this.brokerEpoch = fetch.brokerEpoch;

@@ -7,6 +7,9 @@ import type { PartitionImage } from "../image/metadata_image.ts";
 import { Follower, type FollowerFetch } from "./follower.ts";
 import { type CommittedIsr, Isr, type IsrMember, type IsrProposal } from "./isr.ts";
 
+/** A throttle can stop a follower for minutes. One that is stuck for longer delays no purge. */
+const PURGE_DELAY_MS_MAX = 60 * 60 * 1000;
+
 /** The cluster state and services that a leader depends on. */
 export interface LeadershipHost {
   readonly nodeId: number;
@@ -100,6 +103,19 @@ export class Leadership {
       }
     }
     return lowest;
+  }
+
+  /**
+   * Returns the offset from which the followers that are catching up still need the tombstones and
+   * markers. One that is below `purgedOffset` would have to start over after any purge.
+   */
+  purgeLimit(purgedOffset: number): number {
+    const { host, isrState } = this;
+    const limits = this.followers.filter(({ id, lastProgressMs }) =>
+      !isrState.committed.includes(id) && host.isEligibleForIsr(id, -1) &&
+      host.nowMs() - lastProgressMs <= PURGE_DELAY_MS_MAX
+    ).map(({ endOffset }) => endOffset < purgedOffset ? 0 : endOffset);
+    return Math.min(...limits);
   }
 
   /** Returns the in-sync followers that can serve `offset`. */

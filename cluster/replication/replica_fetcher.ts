@@ -30,6 +30,7 @@ import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findExpiredStarts } from "./late_start.ts";
 import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
+import { admitGaps, undoesCompaction } from "./missed_purges.ts";
 
 /** Maximum requests in flight: one delayed at the leader and one with new partitions. */
 const REQUESTS_MAX = 2;
@@ -292,6 +293,10 @@ export class ReplicaFetcher implements PartitionWatcher {
         if (!checks.allowsTruncation(partition, offset, data.highWatermark)) {
           return this.delay(followed);
         }
+        if (undoesCompaction(log, offset)) {
+          const reason = "the log was compacted with committed records that the leader has lost";
+          return this.startOver(followed, data.logStartOffset, reason);
+        }
         return this.truncate(followed, offset, () => logs.truncation.truncateReplica(log, offset));
       }
       if (!followed.isVerified && hasUnverifiableRecords(log, data, followed.leaderEpoch)) {
@@ -300,13 +305,19 @@ export class ReplicaFetcher implements PartitionWatcher {
       }
       if (!followed.isVerified) checks.onVerified(partition);
       followed.isVerified = true;
+      if (!admitGaps(followed, data)) {
+        const reason = "the log may have missed a tombstone or transaction marker";
+        return this.startOver(followed, data.logStartOffset, reason);
+      }
       const start = earlierStartOffset(log, records);
       if (start !== null) {
         return this.truncate(followed, start, async () => {
           await logs.truncateFullyAndStartAt(log, start);
           // Append this batch now: its base offset is below the leader's log start offset, so it
           // cannot be fetched again.
-          if (this.isFollowing(followed)) partition.appendFetched(data);
+          if (this.isFollowing(followed) && admitGaps(followed, data)) {
+            partition.appendFetched(data);
+          }
         });
       }
       followed.wasReset = false;
@@ -429,18 +440,25 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   private refetch(followed: FollowedPartition, { startOffset, endOffset }: LeaderRange): void {
+    if (this.options.checks.allowsTruncation(followed.partition, endOffset, endOffset)) {
+      this.startOver(followed, startOffset, "the log starts later than the leader's");
+    } else this.delay(followed);
+  }
+
+  /** Deletes the log once this replica cannot be elected, and fetches from the leader's start. */
+  private startOver(followed: FollowedPartition, startOffset: number, reason: string): void {
     const { checks, logs, logger } = this.options;
     const { partition, partition: { log } } = followed;
-    const mayRefetch = checks.allowsTruncation(partition, endOffset, endOffset) &&
-      checks.tryBecomeIneligible(partition);
-    if (!mayRefetch) return this.delay(followed);
-    logger.warn("the log starts later than the leader's; replicating it again", {
+    if (!checks.tryBecomeIneligible(partition)) return this.delay(followed);
+    this.session.remove(followed);
+    logger.warn(`${reason}; replicating it again`, {
       log: log.name,
       logStartOffset: log.logStartOffset,
       leaderStartOffset: startOffset,
     });
     // A single other copy may have corrupt records of its own.
-    if (partition.isrSize < 2 && log.size > 0) this.preserve(partition);
+    const hasOwnRecords = log.size > 0 && followed.copiedGeneration === null;
+    if (partition.isrSize < 2 && hasOwnRecords) this.preserve(partition);
     this.fetchAfter(followed, () => logs.truncateFullyAndStartAt(log, startOffset));
   }
 

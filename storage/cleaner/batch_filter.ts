@@ -47,6 +47,8 @@ export interface FilterRules {
   readonly endOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  /** See `CleaningJob`. */
+  readonly purgeLimit?: number;
   readonly compressionLevels: CompressionLevels;
 }
 
@@ -68,6 +70,7 @@ export class BatchFilter {
   private retained = 0;
   private retainedMaxTimestamp = NO_TIMESTAMP;
   private keepsTombstones = false;
+  private purgedOffset = 0;
   /** Whether all retained timestamps are safe integers. */
   private hasExactTimes = true;
 
@@ -78,15 +81,15 @@ export class BatchFilter {
    * only as long as `batch` is.
    */
   filter(batch: BatchView): Uint8Array | null {
-    const { transactions, nowMs, endOffset } = this.rules;
+    const { transactions, endOffset } = this.rules;
     const isDiscardable = batch.isControl
       ? transactions.onControl(batch)
       : transactions.onData(batch);
     // Like a tombstone, a marker whose data was removed is retained until its delete horizon.
-    const dropsAll = isDiscardable &&
-      (!batch.isControl || (batch.hasDeleteHorizon && batch.baseTimestamp <= nowMs));
+    const dropsAll = isDiscardable && (!batch.isControl || this.isPurgeable(batch));
     const mustRetain = this.holdsProducerState(batch) || batch.nextOffset === endOffset;
     if (dropsAll) {
+      if (batch.isControl && batch.recordCount > 0) this.purgedOffset = batch.nextOffset;
       this.recordsRead += batch.recordCount;
       return mustRetain ? emptyBatch(batch) : null;
     }
@@ -109,6 +112,18 @@ export class BatchFilter {
     return this.rules.transactions.takeRetained();
   }
 
+  /** Returns the offset after the last tombstone or marker purged since the last call, or 0. */
+  takePurgedOffset(): number {
+    const { purgedOffset } = this;
+    this.purgedOffset = 0;
+    return purgedOffset;
+  }
+
+  private isPurgeable({ hasDeleteHorizon, baseTimestamp, lastOffset }: BatchView): boolean {
+    const { nowMs, purgeLimit = Infinity } = this.rules;
+    return hasDeleteHorizon && baseTimestamp <= nowMs && lastOffset < purgeLimit;
+  }
+
   /** Whether the batch is needed to recover its producer's sequence numbers or epoch. */
   private holdsProducerState(batch: BatchView): boolean {
     if (!batch.hasProducerId) return false;
@@ -123,7 +138,7 @@ export class BatchFilter {
   private selectRecords(batch: BatchView, data: Uint8Array): void {
     const { cursor, runs } = this;
     const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp, isControl } = batch;
-    const keepsTombstones = !batch.hasDeleteHorizon || this.rules.nowMs < baseTimestamp;
+    const keepsTombstones = !this.isPurgeable(batch);
     runs.length = 0;
     this.retained = 0;
     this.retainedMaxTimestamp = isLogAppendTime ? maxTimestamp : NO_TIMESTAMP;
@@ -155,8 +170,10 @@ export class BatchFilter {
       this.recordsWithoutKey++;
       return false;
     }
-    if (cursor.valueLength < 0 && !keepsTombstones) return false;
-    return offset >= map.get(data, cursor.keyStart, cursor.keyLength);
+    if (offset < map.get(data, cursor.keyStart, cursor.keyLength)) return false;
+    if (cursor.valueLength >= 0 || keepsTombstones) return true;
+    this.purgedOffset = offset + 1;
+    return false;
   }
 
   private rewrite(

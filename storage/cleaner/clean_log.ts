@@ -20,7 +20,7 @@ import { type AbortedTransaction, readTransactionIndex } from "../segment/transa
 import { type ActiveProducer, BatchFilter } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";
-import type { CleaningJob, CleaningResult, SourceSegment } from "./cleaning.ts";
+import type { CleanedGroup, CleaningJob, CleaningResult, SourceSegment } from "./cleaning.ts";
 import { DamagedSourceError, readSource } from "./damaged_source.ts";
 import { KeyHash } from "./key_hash.ts";
 import { OffsetMap } from "./offset_map.ts";
@@ -41,8 +41,7 @@ export interface CleaningEnvironment {
 }
 
 /**
- * Compacts a log. Calls `onCleaned` with the base offsets of each segment group once its
- * replacement is fsynced.
+ * Compacts a log. Calls `onCleaned` for each segment group once its replacement is fsynced.
  *
  * Throws `JobAbortedError`, `MissingKeyError` or an I/O error. For corrupt data, throws
  * `CorruptBatchError`, `DecompressError`, `InvalidRecordError` or `MalformedFileError`. On any
@@ -51,7 +50,7 @@ export interface CleaningEnvironment {
 export function cleanLog(
   environment: CleaningEnvironment,
   job: CleaningJob,
-  onCleaned: (replaced: readonly number[]) => void,
+  onCleaned: (group: CleanedGroup) => void,
 ): CleaningResult {
   const { dedupeBufferSize, ioBufferLoadFactor } = job.settings;
   const keyHash = KeyHash.withRandomSecret(environment.random);
@@ -107,7 +106,7 @@ class LogCleaning {
     return readTransactionIndex(files, path);
   }
 
-  run(onCleaned: (replaced: readonly number[]) => void): CleaningResult {
+  run(onCleaned: (group: CleanedGroup) => void): CleaningResult {
     const { clock } = this.environment;
     const { job, map, reader } = this;
     const startMs = clock.monotonic();
@@ -122,11 +121,13 @@ class LogCleaning {
       endOffset: job.firstUncleanableOffset,
       nowMs: job.nowMs,
       deleteRetentionMs: job.deleteRetentionMs,
+      purgeLimit: job.purgeLimit,
       compressionLevels: job.compressionLevels,
     });
     for (const group of this.groups(endOffset)) {
       this.cleanGroup(group, filter);
-      onCleaned(group.map(({ baseOffset }) => baseOffset));
+      const replaced = group.map(({ baseOffset }) => baseOffset);
+      onCleaned({ replaced, purgedOffset: filter.takePurgedOffset() });
     }
     return {
       endOffset,

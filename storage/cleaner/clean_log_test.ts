@@ -220,7 +220,7 @@ Deno.test("cleanLog: propagates I/O errors and closes all files", () => {
 Deno.test("cleanLog: fsyncs the new segment before calling onCleaned", () => {
   const log = new CompactedLog().segment("a=1 b=1").segment("a=2").segment("-=1");
   const cleaned: number[] = [];
-  cleanLog(log.environment(), log.job(), (replaced) => {
+  cleanLog(log.environment(), log.job(), ({ replaced }) => {
     cleaned.push(...replaced);
     const files = log.test.files.copy();
     files.crash();

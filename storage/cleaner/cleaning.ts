@@ -39,6 +39,8 @@ export interface CleaningJob {
   readonly producers: readonly ActiveProducer[];
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  /** Tombstones and markers from this offset on are retained, however old they are. */
+  readonly purgeLimit?: number;
   readonly segmentBytes: number;
   readonly segmentIndexBytes: number;
   readonly indexIntervalBytes: number;
@@ -69,9 +71,13 @@ export interface CleaningResult {
 /** A compaction in progress. If aborted, it removes any output that it has not reported yet. */
 export type Cleaning = RunningJob<CleaningResult>;
 
-/**
- * Runs compaction jobs, one at a time. Each event lists the base offsets of a segment group whose
- * replacement is complete: the `.cleaned` files named after the first of them. Events arrive in
- * offset order.
- */
-export type CleaningRunner = JobRunner<CleaningJob, readonly number[], CleaningResult>;
+/** A group of segments whose replacement is complete: the `.cleaned` files named after the first. */
+export interface CleanedGroup {
+  /** The segments' base offsets. */
+  readonly replaced: readonly number[];
+  /** The offset after the last tombstone or marker that was purged, or 0 if none was. */
+  readonly purgedOffset: number;
+}
+
+/** Runs compaction jobs, one at a time. Events arrive in offset order. */
+export type CleaningRunner = JobRunner<CleaningJob, CleanedGroup, CleaningResult>;

@@ -1,9 +1,8 @@
 /** Runs compaction in a worker, off the event loop. */
 import { WorkerJobRunner } from "../../lib/async/worker_jobs.ts";
-import type { CleaningJob, CleaningResult } from "./cleaning.ts";
+import type { CleanedGroup, CleaningJob, CleaningResult } from "./cleaning.ts";
 
-export class CleaningInWorker
-  extends WorkerJobRunner<CleaningJob, readonly number[], CleaningResult> {
+export class CleaningInWorker extends WorkerJobRunner<CleaningJob, CleanedGroup, CleaningResult> {
   constructor() {
     super(new URL("./worker.ts", import.meta.url), "log-cleaner");
   }

@@ -44,7 +44,8 @@ Deno.test("CleaningInWorker: runs consecutive jobs and writes a valid segment", 
   const { log } = disk;
   for (let i = 0; i < 2; i++) {
     const replaced: (readonly number[])[] = [];
-    const result = await disk.runner.run(disk.job(), (each) => void replaced.push(each)).done;
+    const result = await disk.runner.run(disk.job(), (each) => void replaced.push(each.replaced))
+      .done;
     assertEquals(replaced, [[0, 2, 3]]);
     assertEquals([result.endOffset, result.recordsRead, result.recordsWritten], [4, 4, 2]);
   }

@@ -24,6 +24,7 @@ import { isIncomplete } from "../producer/producer_entry.ts";
 import { type CleanableRange, cleanableRange, needsCleaning } from "./cleanable.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
 import {
+  type CleanedGroup,
   type Cleaning,
   type CleaningJob,
   type CleaningResult,
@@ -288,7 +289,7 @@ export class LogCleaner {
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
     const active: ActiveCleaning = { ...target, segments, cleaning: null, isCanceled: false };
     this.active = active;
-    const onCleaned = (replaced: readonly number[]) => this.swapIn(replaced);
+    const onCleaned = (group: CleanedGroup) => this.swapIn(group);
     try {
       const job = this.createJob(target);
       // A newer record must be durable before the record that it supersedes is removed.
@@ -350,6 +351,7 @@ export class LogCleaner {
       nowMs,
       // If the clock is in doubt, new delete horizons count from the later time.
       deleteRetentionMs: config.deleteRetentionMs + Math.max(0, this.context.clock.now() - nowMs),
+      purgeLimit: log.replica?.purgeLimit,
       segmentBytes: config.segmentBytes,
       segmentIndexBytes: config.segmentIndexBytes,
       indexIntervalBytes: config.indexIntervalBytes,
@@ -360,11 +362,12 @@ export class LogCleaner {
     };
   }
 
-  /** Replaces the segments that have these base offsets with the cleaned segment. */
-  private swapIn(replaced: readonly number[]): void {
+  /** Replaces a group of segments with the cleaned segment. */
+  private swapIn({ replaced, purgedOffset }: CleanedGroup): void {
     const { active } = this;
     if (active === null || active.isCanceled) return;
     const { log, segments } = active;
+    if (purgedOffset > 0) log.purges.record(purgedOffset);
     try {
       if (log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!))) {
         for (const baseOffset of replaced) segments.delete(baseOffset);

@@ -36,6 +36,7 @@ import type { BatchSearch, TimestampedOffset } from "../segment/segment_scan.ts"
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import type { VerificationGuard } from "../producer/transaction_verification.ts";
+import type { Purges } from "./purges.ts";
 
 /** The context of an append that the transaction coordinator has not verified. */
 const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
@@ -66,6 +67,8 @@ export class PartitionLog {
   onRetention: (() => void) | null = null;
   /** If true, retention does not advance the log start offset, because the leader does. */
   isFollower = false;
+  /** Compaction retains the tombstones and markers from this replica's `purgeLimit` on. */
+  replica: { readonly purgeLimit: number } | null = null;
 
   constructor(
     private readonly environment: LogEnvironment,
@@ -95,6 +98,10 @@ export class PartitionLog {
   /** Null if corruption is not repaired. */
   get integrity(): LogIntegrity | null {
     return this.parts.integrity;
+  }
+
+  get purges(): Purges {
+    return this.parts.purges;
   }
 
   /** Whether part of the log is corrupt, or must be verified before it is read. */
@@ -187,8 +194,9 @@ export class PartitionLog {
 
   /** Whether appended records may be acknowledged only after an fsync. */
   get mustSync(): boolean {
-    const unsynced = this.logEndOffset - this.parts.progress.endOffset;
-    return unsynced >= this.config.flushMessages || this.syncs.blocksAcks;
+    const { endOffset, isForced } = this.parts.progress;
+    return this.logEndOffset - endOffset >= this.config.flushMessages || isForced ||
+      this.syncs.blocksAcks;
   }
 
   /**
@@ -197,7 +205,10 @@ export class PartitionLog {
    */
   flushRecovered(): number {
     const { logEndOffset, durableOffset } = this;
-    if (logEndOffset - durableOffset < this.config.flushMessages) return logEndOffset;
+    // The records may include an abort, which the coordinator does not write again.
+    const flushMessages = this.config.isTransactionState ? 1 : this.config.flushMessages;
+    if (logEndOffset - durableOffset < flushMessages) return logEndOffset;
+    this.parts.progress.force(logEndOffset);
     this.environment.onDirty(this);
     return durableOffset;
   }
@@ -511,6 +522,7 @@ export class PartitionLog {
       this.producerState.copyFrom(original.producerState);
       this.offsets.adoptHighWatermark(original.highWatermark);
     });
+    this.parts.purges = original.purges;
     this.raiseLogStart(original.logStartOffset);
     for (const marker of this.parts.markers) this.setMarker(marker, original.hasMarker(marker));
     this.copyRemoteStartFrom(original);

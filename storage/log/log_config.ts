@@ -88,6 +88,10 @@ export interface LogConfig {
   /** Whether the log copies another cluster's, from which a lost tail is fetched again. */
   readonly isMirroring?: boolean;
   readonly suspendsCompaction?: boolean;
+  /** Whether the log belongs to `__transaction_state`. */
+  readonly isTransactionState?: boolean;
+  /** Set if `__transaction_state` fsyncs every record, so that no completion outlasts its markers. */
+  readonly syncsCommitMarkers?: boolean;
 }
 
 /** Kafka's defaults. */

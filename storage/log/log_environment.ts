@@ -47,6 +47,8 @@ export interface LogState {
   readonly isTopicIdDurable: boolean;
   /** The names of the marker files in the log's directory (`remote_markers.ts`), if it has any. */
   readonly markers?: readonly string[];
+  /** Whether the cleaner has worked on the log, perhaps under an earlier `cleanup.policy`. */
+  readonly wasCompacted?: boolean;
   /** See `LogIntegrity`. */
   readonly inventory?: Inventory | null;
   readonly inventoryName?: string;

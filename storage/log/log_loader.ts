@@ -83,6 +83,8 @@ export interface LoadOptions {
   readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
+  /** See `LogState`. */
+  readonly wasCompacted?: boolean;
   /** Receives a message for each recovery action. */
   readonly report: (message: string) => void;
 }
@@ -178,10 +180,10 @@ export function loadRecovered(
 
 function openLog(
   environment: LogEnvironment,
-  { partition, topicId }: LoadOptions,
+  { partition, topicId, wasCompacted }: LoadOptions,
   state: LogState & { readonly hasLostEpochs: boolean },
 ): PartitionLog {
-  const log = new PartitionLog(environment, partition, topicId, state);
+  const log = new PartitionLog(environment, partition, topicId, { ...state, wasCompacted });
   if (state.hasLostEpochs) log.syncs.leaderEpochsBeforeAcks();
   return log;
 }

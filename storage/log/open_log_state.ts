@@ -11,6 +11,7 @@ import type { LogSegments } from "../segment/log_segments.ts";
 import { LogSync } from "./log_sync.ts";
 import { isTiered, NO_MARKERS } from "./remote_markers.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
+import { Purges } from "./purges.ts";
 
 export class OpenLogState {
   readonly segments: LogSegments;
@@ -22,6 +23,8 @@ export class OpenLogState {
   readonly offsets: LogOffsets;
   /** Null if corruption is not repaired. */
   integrity: LogIntegrity | null = null;
+  /** Replaced when all records are deleted. */
+  purges: Purges;
   /** See `remote_markers.ts`. */
   markers: readonly string[];
   /** Whether the producer state must be rebuilt after a truncation. */
@@ -50,6 +53,9 @@ export class OpenLogState {
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
     this.markers = state.markers ?? NO_MARKERS;
+    // Purges are not stored, so any offset gap from before the restart may be one.
+    const mayHavePurged = state.segments.config.compact || state.wasCompacted;
+    this.purges = new Purges(mayHavePurged ? state.logEndOffset : 0);
   }
 
   /** Whether the log may start before its first segment, with the earlier records in the store. */

@@ -19,6 +19,7 @@ export class SyncProgress {
   private dataOffset: number;
   private waitingSinceMs: number | null = null;
   private untouched: boolean;
+  private forcedOffset = 0;
   private truncations = 0;
   /** Called when an fsync advances the recovery point. */
   onRecoveryPoint: (() => void) | null = null;
@@ -70,6 +71,15 @@ export class SyncProgress {
     this.waitingSinceMs ??= clock.monotonic();
   }
 
+  /** Requires an fsync before the records below `offset` are acknowledged. */
+  force(offset: number): void {
+    this.forcedOffset = offset;
+  }
+
+  get isForced(): boolean {
+    return this.forcedOffset > this.dataOffset;
+  }
+
   /** Stops the `flush.ms` timer, because an fsync of all appended records has been requested. */
   recordSyncRequest(): void {
     this.waitingSinceMs = null;
@@ -92,6 +102,7 @@ export class SyncProgress {
    */
   recordTruncation({ endOffset, activeSegmentOffset }: SyncScope): void {
     this.truncations++;
+    this.forcedOffset = Math.min(this.forcedOffset, endOffset);
     this.untouched = false;
     this.indexedOffset = Math.min(this.indexedOffset, activeSegmentOffset);
     this.dataOffset = Math.min(this.dataOffset, endOffset);

@@ -209,6 +209,7 @@ export class LogOpener {
       logStartOffset: checkpointed(state.logStartOffsets),
       recoveryPoint: checkpointed(state.recoveryPoints),
       highWatermark: checkpointed(state.highWatermarks),
+      wasCompacted: exists && state.cleanedOffsets.has(name),
       report: (message) => this.logger.warn(`recovery: ${message}`, { log: name }),
     };
   }

@@ -165,9 +165,14 @@ export class CompactedLog {
   clean(overrides: Partial<CleaningJob> = {}): CleaningResult {
     const { log } = this;
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
-    const result = cleanLog(this.environment(), this.job(overrides), (replaced) => {
-      assert(log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!)));
-    });
+    const result = cleanLog(
+      this.environment(),
+      this.job(overrides),
+      ({ replaced, purgedOffset }) => {
+        if (purgedOffset > 0) log.purges.record(purgedOffset);
+        assert(log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!)));
+      },
+    );
     this.cleanedOffset = result.endOffset;
     return result;
   }

@@ -14,10 +14,10 @@ function wrapped(changes: {
   return {
     runner: (runner, files): CleaningRunner => ({
       run(job, onCleaned) {
-        const cleaning = runner.run(changes.job?.(job) ?? job, (replaced) => {
+        const cleaning = runner.run(changes.job?.(job) ?? job, ({ replaced, purgedOffset }) => {
           const base = String(replaced[0]).padStart(20, "0");
           changes.beforeSwap?.(files, (suffix) => `${job.directory}/${base}.${suffix}.cleaned`);
-          onCleaned(changes.replaced?.(replaced) ?? replaced);
+          onCleaned({ replaced: changes.replaced?.(replaced) ?? replaced, purgedOffset });
         });
         const done = cleaning.done.then((result) => changes.result?.(result) ?? result);
         return { ...cleaning, done };

@@ -3,6 +3,7 @@
  * the cleaned segments are swapped in.
  */
 import type {
+  CleanedGroup,
   Cleaning,
   CleaningJob,
   CleaningResult,
@@ -16,15 +17,15 @@ export class SlowCleaning implements CleaningRunner {
 
   constructor(private readonly runner: CleaningRunner) {}
 
-  run(job: CleaningJob, onCleaned: (replaced: readonly number[]) => void): Cleaning {
+  run(job: CleaningJob, onCleaned: (group: CleanedGroup) => void): Cleaning {
     if (!this.isSlow) return this.runner.run(job, onCleaned);
-    const pendingSwaps: (readonly number[])[] = [];
-    const cleaning = this.runner.run(job, (replaced) => void pendingSwaps.push(replaced));
+    const pendingSwaps: CleanedGroup[] = [];
+    const cleaning = this.runner.run(job, (group) => void pendingSwaps.push(group));
     const { promise: released, resolve } = Promise.withResolvers<void>();
     this.release = resolve;
     const deliver = async (): Promise<CleaningResult> => {
       const result = await cleaning.done.finally(() => released);
-      for (const replaced of pendingSwaps) onCleaned(replaced);
+      for (const group of pendingSwaps) onCleaned(group);
       return result;
     };
     return { done: deliver(), abort: resolve };

@@ -1,0 +1,65 @@
+/** A replica of a compacted topic returns after its leader has compacted (ADR 62). */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { committedKeys, ScriptedProducer, STATE_TOPIC } from "./scripted_producer.ts";
+
+const CONFIG = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "100" };
+
+interface Absence {
+  readonly deleteRetentionMs?: string;
+  /** Runs just before node 1 returns. */
+  readonly meanwhile?: (cluster: ScriptedCluster) => Promise<void>;
+}
+
+/** Deletes a key and aborts a transaction while node 1 is away. Returns how often it started over. */
+async function absence(
+  cluster: ScriptedCluster,
+  { deleteRetentionMs = "200", meanwhile }: Absence,
+): Promise<number> {
+  await cluster.createTopic(STATE_TOPIC);
+  await cluster.createTopic("t", [1, 2, 3], {
+    "cleanup.policy": "compact",
+    "delete.retention.ms": deleteRetentionMs,
+    "min.cleanable.dirty.ratio": "0",
+    "segment.ms": "100",
+  });
+  const producer = new ScriptedProducer(cluster, 1);
+  await producer.init();
+  await producer.commit("kept");
+  await producer.commit("deleted");
+  await producer.write("aborted");
+  await cluster.stop(1);
+  await producer.end("abort");
+  await producer.commit("deleted", null);
+  for (let i = 0; i < 25; i++) await producer.commit("other");
+  assert(cluster.replicaOn(2, "t")!.log.segments.contiguousFrom > 10, "the log is compacted");
+  await meanwhile?.(cluster);
+  let restarts = 0;
+  cluster.node(1).logListeners.push((_level, message) => {
+    if (message.includes("replicating it again")) restarts++;
+  });
+  await cluster.start(1);
+  await cluster.inSync("t");
+  await cluster.elect("t", [1, 2, 3]);
+  await producer.commit("other");
+  assertEquals(await committedKeys(cluster), ["kept", "other"]);
+  return restarts;
+}
+
+Deno.test("returning replica: it serves neither a deleted key nor an aborted record", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => assertEquals(await absence(cluster, {}), 1)));
+
+Deno.test("returning replica: it keeps its log if nothing was purged", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    assertEquals(await absence(cluster, { deleteRetentionMs: "86400000" }), 0);
+  }));
+
+Deno.test("returning replica: a leader that has restarted still accounts for its purges", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    async function meanwhile(): Promise<void> {
+      for (const id of [2, 3]) cluster.node(id).crash("killed");
+      await cluster.start(2, 3);
+      await cluster.inSync("t", [2, 3]);
+    }
+    assertEquals(await absence(cluster, { meanwhile }), 1);
+  }));
