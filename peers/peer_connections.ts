@@ -20,6 +20,8 @@ import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/sc
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ReadTimeoutError } from "./connection.ts";
 import { PeerUnreachableError } from "./peer_unreachable_error.ts";
+import { DescribeTransactions } from "../protocol/messages/65_describe_transactions.ts";
+import { ListTransactions } from "../protocol/messages/66_list_transactions.ts";
 
 /** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;
@@ -36,6 +38,8 @@ const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
     Fetch,
     AddPartitionsToTxn,
     WriteTxnMarkers,
+    ListTransactions,
+    DescribeTransactions,
     Envelope,
     BrokerHeartbeat,
     InitializeShareGroupState,

@@ -22,6 +22,10 @@ import { markerWriter } from "../broker/transactions/write_markers.ts";
 import type { Environment } from "./environment.ts";
 import { coordinatorBytesMax } from "../coordinator/runtime/state_budget.ts";
 import { heapLimitBytes } from "../lib/os/heap_limit.ts";
+import { LeftoverTransactions } from "../broker/transactions/leftover_transactions.ts";
+import { TransactionMonitor } from "../broker/transactions/transaction_monitor.ts";
+import { findUnfinished } from "../broker/transactions/unfinished_transactions.ts";
+import { lastShutdownOf } from "../storage/manager/last_shutdown.ts";
 
 export interface NodeCoordinatorsOptions {
   readonly nodeId: number;
@@ -46,6 +50,8 @@ export class NodeCoordinators {
   readonly writeMarker: WriteMarker;
   /** Sends AddPartitionsToTxn requests to local or remote transaction coordinators. */
   readonly txnPartitions: AddPartitionsToTxnManager;
+  readonly leftovers: LeftoverTransactions;
+  readonly transactionMonitor: TransactionMonitor;
   private isStarted = false;
 
   constructor(options: NodeCoordinatorsOptions) {
@@ -81,6 +87,7 @@ export class NodeCoordinators {
       clock,
       scheduler,
       timeoutMs: () => config.number("request.timeout.ms"),
+      onMarker: (partition, marker) => this.transactionMonitor.onMarker(partition, marker),
     });
     const { brokers } = peers;
     const { writeMarker: writeLocally } = this;
@@ -93,6 +100,14 @@ export class NodeCoordinators {
     });
     const { transactions } = this;
     this.txnPartitions = new AddPartitionsToTxnManager({ ...withPeers, transactions });
+    const { txnPartitions, writeMarker } = this;
+    this.leftovers = new LeftoverTransactions({ txnPartitions, writeMarker, logger });
+    this.transactionMonitor = new TransactionMonitor({
+      ...common,
+      settings: transactions.settings,
+      lastShutdown: lastShutdownOf(logs.directories, environment.files, clock.system ?? clock),
+      findUnfinished: (producerIds) => findUnfinished({ ...withPeers, transactions }, producerIds),
+    });
   }
 
   /** Applies a new metadata image. The replica manager must have applied it first. */
@@ -107,6 +122,7 @@ export class NodeCoordinators {
     this.isStarted = true;
     this.shareCoordinator.start();
     this.groups.start();
+    this.transactionMonitor.start();
     this.transactions.start();
   }
 
@@ -119,6 +135,7 @@ export class NodeCoordinators {
 
   /** Shuts down gracefully, after completing in-flight writes. */
   async close(): Promise<void> {
+    this.transactionMonitor.stop();
     await this.transactions.close();
     await this.groups.close();
     await this.shareCoordinator.close();
@@ -127,6 +144,7 @@ export class NodeCoordinators {
 
   /** Stops immediately, like a crash. */
   abandon(): void {
+    this.transactionMonitor.stop();
     this.transactions.abandon();
     this.groups.abandon();
     this.shareCoordinator.abandon();

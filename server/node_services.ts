@@ -108,6 +108,8 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     },
     writeMarker,
     txnPartitions,
+    leftovers: parts.coordinators.leftovers,
+    transactionMonitor: parts.coordinators.transactionMonitor,
     fetchSessions: new FetchSessions({
       clock,
       random,
@@ -115,12 +117,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     }),
     waitingFetches,
     remoteOffsets: (partitions, position) =>
-      fetchRemoteOffsets(
-        partitions,
-        position,
-        { image: loader.image, clock, logger },
-        parts.brokers,
-      ),
+      fetchRemoteOffsets(partitions, position, services, parts.brokers),
     producerIds,
     autoTopics: new AutoTopicCreator({ controllerChannel, config, clock, logger }),
     validatedTopics,

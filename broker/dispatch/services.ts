@@ -36,6 +36,8 @@ import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
 import type { DeadLetterWriter } from "../share/dead_letters/dead_letter_writer.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
+import type { LeftoverTransactions } from "../transactions/leftover_transactions.ts";
+import type { TransactionMonitor } from "../transactions/transaction_monitor.ts";
 
 /** The range of versions that clients may use for an API. */
 export interface AdvertisedApi {
@@ -78,6 +80,8 @@ export interface Services {
   readonly writeMarker: WriteMarker;
   /** Adds or verifies partitions with the transaction coordinator, local or remote. */
   readonly txnPartitions: AddPartitionsToTxnManager;
+  readonly leftovers: LeftoverTransactions;
+  readonly transactionMonitor: TransactionMonitor;
   readonly fetchSessions: FetchSessions;
   readonly waitingFetches: WaitingFetches;
   /** Queries the partitions' leaders. Partitions whose leader does not respond are omitted. */

@@ -44,7 +44,7 @@ async function verify(
   request: TxnOffsetCommitRequest,
   { services, version }: RequestContext,
 ): Promise<VerificationGuard | null> {
-  const { groups, txnPartitions, config } = services;
+  const { groups, txnPartitions, leftovers, replicas, config } = services;
   const { groupId, producerId, producerEpoch, transactionalId } = request;
   const support = transactionSupportFor(version);
   const isSkipped = support !== "add" &&
@@ -54,15 +54,24 @@ async function verify(
   await groups.whenCreated();
   const producer = { producerId, producerEpoch, baseSequence: NO_SEQUENCE };
   const beginVerification = () => groups.beginVerification(groupId, producer, bumpsEpoch(support));
+  const partition = groups.partitionOf(groupId)!;
+  const replica = replicas.find(GROUP_METADATA_TOPIC, partition);
+  if (replica !== undefined && bumpsEpoch(support)) {
+    const writes = [{ partition: replica, batch: producer }];
+    const [error] = (await leftovers.checkEpochs(transactionalId, writes)).values();
+    if (error !== undefined) throw toClientError(new KafkaError(errorName(error)));
+  }
   let guard: VerificationGuard | null = null;
   let code: number = ErrorCode.NONE;
   await verifyInRounds(support, services, async () => {
     guard = beginVerification();
     if (guard === null) return "final";
-    const partition = groups.partitionOf(groupId)!;
     const partitions = new Map([[GROUP_METADATA_TOPIC, new Set([partition])]]);
     const codes = await txnPartitions.addOrVerify(transactionalId, producer, partitions, support);
     code = codes(GROUP_METADATA_TOPIC, partition);
+    if (code === ErrorCode.NONE && replica && leftovers.abortEarlier(replica, producer)) {
+      code = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    }
     if (code === ErrorCode.CONCURRENT_TRANSACTIONS) return "busy";
     return code !== ErrorCode.NONE || [null, guard].includes(beginVerification())
       ? "final"

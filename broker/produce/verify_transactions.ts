@@ -43,14 +43,17 @@ export function needsVerification(
   requested: readonly PartitionRecords[],
   context: RequestContext,
 ): boolean {
-  const { replicas } = context.services;
+  const { replicas, leftovers } = context.services;
   if (!requested.some(({ isTransactional }) => isTransactional)) return false;
-  if (isSkipped(transactionSupportFor(context.version), context)) return false;
+  const support = transactionSupportFor(context.version);
+  if (isSkipped(support, context)) return false;
   return requested.some(({ topic, index, records, isTransactional }) => {
     if (!isTransactional) return false;
-    const { producerId, producerEpoch } = new BatchView(records);
+    const batch = new BatchView(records);
     const partition = replicas.find(topic!, index);
-    return partition?.log.producerState.hasOpenTransaction(producerId, producerEpoch) === false;
+    if (partition === undefined) return false;
+    return !partition.log.producerState.hasOpenTransaction(batch.producerId, batch.producerEpoch) ||
+      (bumpsEpoch(support) && leftovers.mayReuseEpoch({ partition, batch }));
   });
 }
 
@@ -64,8 +67,7 @@ export async function verifyTransactions(
 ): Promise<Verifications> {
   const support = transactionSupportFor(context.version);
   const { services } = context;
-  const verified = new Map<PartitionRecords, Verification>();
-  const { replicas } = services;
+  const { replicas, leftovers } = services;
   if (requested.some(({ topic, index }) => replicas.isPending(topic!, index))) {
     // The loop below does not yield, so it must not create the logs.
     await inSteps(
@@ -73,9 +75,13 @@ export async function verifyTransactions(
       forEachInSteps(requested, (each) => replicas.find(each.topic!, each.index)),
     );
   }
+  const verified = bumpsEpoch(support)
+    ? await rejectReusedEpochs(requested, transactionalId!, context)
+    : new Map<PartitionRecords, Verification>();
+  const remaining = requested.filter((each) => !verified.has(each));
   await verifyInRounds(support, services, async () => {
     const pending = new Map<PartitionRecords, VerificationGuard>();
-    for (const each of requested) {
+    for (const each of remaining) {
       const started = startVerification(each, support, context);
       if (started === null) continue;
       if ("guard" in started && started.guard !== null) pending.set(each, started.guard);
@@ -92,7 +98,11 @@ export async function verifyTransactions(
     const codes = await txnPartitions.addOrVerify(transactionalId!, producer, partitions, support);
     let isOutdated = false;
     for (const [each, guard] of pending) {
-      const code = codes(each.topic!, each.index);
+      let code = codes(each.topic!, each.index);
+      const partition = replicas.find(each.topic!, each.index);
+      if (code === ErrorCode.NONE && partition && leftovers.abortEarlier(partition, producer)) {
+        code = ErrorCode.CONCURRENT_TRANSACTIONS;
+      }
       verified.set(each, code === ErrorCode.NONE ? { guard } : toRejection(code, support));
       isOutdated ||= code === ErrorCode.NONE &&
         !isGuardValid(guard, startVerification(each, support, context));
@@ -101,6 +111,19 @@ export async function verifyTransactions(
     return isOutdated ? "outdated" : "final";
   });
   return verified;
+}
+
+async function rejectReusedEpochs(
+  requested: readonly PartitionRecords[],
+  transactionalId: string,
+  { services: { replicas, leftovers } }: RequestContext,
+): Promise<Map<PartitionRecords, Verification>> {
+  const writes = requested.flatMap((each) => {
+    const partition = each.isTransactional && replicas.find(each.topic!, each.index);
+    return partition ? { each, partition, batch: new BatchView(each.records) } : [];
+  });
+  const errors = await leftovers.checkEpochs(transactionalId, writes);
+  return new Map(Array.from(errors, ([{ each }, code]) => [each, toRejection(code, "add")]));
 }
 
 /** A guard is valid unless the partition now returns a different one. */

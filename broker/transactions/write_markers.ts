@@ -29,6 +29,8 @@ export interface MarkerWriterOptions {
   readonly scheduler: Scheduler;
   /** How long to wait for replication, in milliseconds (`request.timeout.ms`). */
   readonly timeoutMs: () => number;
+  /** Called before each append. */
+  readonly onMarker: (partition: Partition, marker: AddressedMarker) => void;
 }
 
 /**
@@ -70,6 +72,7 @@ function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps
   for (const [topic, indexes] of marker.partitions) {
     for (const partition of indexes) {
       const found = options.replicas.find(topic, partition);
+      if (found !== undefined) options.onMarker(found, marker);
       if (found === undefined || found.log.isOffline) {
         const errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
         written.results.push({ topic, partition, errorCode });

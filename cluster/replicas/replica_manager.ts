@@ -38,6 +38,7 @@ import { IsrRemovals } from "../replication/isr_removals.ts";
 import { ReplicaRepairs } from "../repair/replica_repairs.ts";
 import { StartupLogs } from "./startup_logs.ts";
 import { TopicLogConfigs } from "./topic_log_configs.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 
 export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
   readonly scheduler: Scheduler;
@@ -190,9 +191,11 @@ export class ReplicaManager {
     this.setImage(image);
     for (const topic of changes.removedTopics.values()) this.removeTopic(topic);
     // Configs come first: a smaller ISR must not commit under an older min.insync.replicas.
+    const isChanged = (name: string): boolean =>
+      changes.configs.has(configResourceKey(ConfigResourceType.TOPIC, name));
+    const affectsMarkers = isChanged(TRANSACTION_STATE_TOPIC);
     for (const name of this.replicas.keys()) {
-      const key = configResourceKey(ConfigResourceType.TOPIC, name);
-      if (changes.configs.has(key)) this.reconfigure(name);
+      if (affectsMarkers || isChanged(name)) this.reconfigure(name);
     }
     for (const id of changes.topics) {
       const topic = image.topicsById.get(id);

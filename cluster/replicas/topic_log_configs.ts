@@ -5,6 +5,7 @@ import {
   configRepairOf,
   findInternalTopic,
   hasEncryptionKeys,
+  TRANSACTION_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
@@ -31,6 +32,10 @@ export class TopicLogConfigs {
       cached = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
       const remote = this.backupOf(topic);
       if (remote !== null) cached = { ...cached, remote };
+      if (topic === TRANSACTION_STATE_TOPIC) cached = { ...cached, isTransactionState: true };
+      else if (this.of(TRANSACTION_STATE_TOPIC).flushMessages === 1) {
+        cached = { ...cached, syncsCommitMarkers: true };
+      }
       cached = mirrorLogConfig(cached, mirrorTopicOf(this.image(), topic));
       this.configs.set(topic, cached);
     }

@@ -17,8 +17,14 @@ import { leaderLog } from "../runtime/coordinator_log.ts";
 import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch } from "../runtime/shard.ts";
 import { toClientError } from "../runtime/client_error.ts";
-import { MarkerSender, type WriteMarker } from "./transaction_markers.ts";
-import type { TopicPartitions, TransactionMetadata } from "./transaction_metadata.ts";
+import { type MarkerResult, MarkerSender, type WriteMarker } from "./transaction_markers.ts";
+import {
+  partitionsByTopic,
+  PRODUCER_EPOCH_MAX,
+  type TopicPartitions,
+  type TransactionMetadata,
+  TransactionStatus,
+} from "./transaction_metadata.ts";
 import { transactionFormat, type TransactionRecord } from "./transaction_record.ts";
 import { TransactionSettings } from "./transaction_settings.ts";
 import {
@@ -132,22 +138,58 @@ export class TransactionCoordinator {
     prepared: TransactionMetadata,
   ): Promise<void> {
     const shouldContinue = () => shard.isCurrent(transactionalId, prepared);
+    const ahead: MarkerResult[] = [];
     const isWritten = await this.sender.send(
       transactionalId,
       prepared,
       shard.coordinatorEpoch,
       shouldContinue,
+      (result) => ahead.push(result),
     );
     if (!isWritten) return;
     while (shouldContinue()) {
       try {
-        await this.write(transactionalId, (shard) => shard.complete(transactionalId, prepared));
+        if (ahead.length > 0) await this.retireProducerId(shard, transactionalId, prepared, ahead);
+        else {await this.write(transactionalId, (shard) =>
+            shard.complete(transactionalId, prepared));}
       } catch (error) {
-        const isRetriable = error instanceof KafkaError && RETRIABLE.has(error.errorName);
+        // The controller may be unable to allocate a producer id for a while.
+        const isRetriable = error instanceof KafkaError &&
+          (RETRIABLE.has(error.errorName) || ahead.length > 0);
         if (!isRetriable || !shouldContinue()) throw error;
         await sleep(this.options.clock, COMPLETE_RETRY_MS);
       }
     }
+  }
+
+  /**
+   * Completes a transaction whose producer has used epochs that the coordinator has lost (ADR 63).
+   * It cannot tell how many, so only a new producer id is safe.
+   */
+  private async retireProducerId(
+    shard: TransactionShard,
+    transactionalId: string,
+    prepared: TransactionMetadata,
+    ahead: readonly MarkerResult[],
+  ): Promise<void> {
+    const newProducerId = await this.options.newProducerId();
+    // A deposed coordinator also meets later epochs, but cannot commit this write.
+    const isRetired = await this.write(
+      transactionalId,
+      (current) => current.completeWithNewId(transactionalId, prepared, newProducerId),
+    );
+    if (!isRetired) return;
+    this.options.logger.warn(
+      "the coordinator has lost a producer's latest transactions; replaced its producer ID",
+      { transactionalId, producerId: prepared.producerId, newProducerId },
+    );
+    const abort = {
+      ...prepared,
+      status: TransactionStatus.PREPARE_ABORT,
+      producerEpoch: PRODUCER_EPOCH_MAX,
+      partitions: partitionsByTopic(ahead),
+    };
+    await this.sender.send(transactionalId, abort, shard.coordinatorEpoch, () => true);
   }
 
   /** Aborts a transaction that has timed out. */

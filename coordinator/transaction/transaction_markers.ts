@@ -4,15 +4,16 @@
  */
 import { type Clock, sleep } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import { ErrorCode, type ErrorName, errorName } from "../../protocol/errors.ts";
 import type { TransactionMarker } from "../runtime/shard.ts";
 import {
-  mergePartitions,
-  NO_PARTITIONS,
+  partitionsByTopic,
   type TopicPartitions,
   type TransactionMetadata,
   TransactionStatus,
 } from "./transaction_metadata.ts";
+
+const { INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED } = ErrorCode;
 
 /** The backoff before retrying failed partitions, in milliseconds. */
 const RETRY_MS = 100;
@@ -39,12 +40,6 @@ const DONE: ReadonlySet<ErrorName> = new Set([
   "UNSUPPORTED_VERSION",
 ]);
 
-/** A newer producer or coordinator epoch exists, so sending must stop. */
-const FENCED: ReadonlySet<ErrorName> = new Set([
-  "INVALID_PRODUCER_EPOCH",
-  "TRANSACTION_COORDINATOR_FENCED",
-]);
-
 export interface MarkerSenderOptions {
   readonly write: WriteMarker;
   readonly exists: (topic: string, partition: number) => boolean;
@@ -59,13 +54,16 @@ export class MarkerSender {
 
   /**
    * Writes the markers of a prepared transaction. Resolves to true once all are written, or to
-   * false if the send is canceled or fenced.
+   * false if the send is canceled or the coordinator is fenced.
+   * @param onNewerEpoch Called for a partition that is skipped, because the producer has written to
+   * it in a later epoch than the coordinator knows.
    */
   async send(
     transactionalId: string,
     prepared: TransactionMetadata,
     coordinatorEpoch: number,
     shouldContinue: () => boolean,
+    onNewerEpoch: (result: MarkerResult) => void = () => {},
   ): Promise<boolean> {
     const { producerId, producerEpoch, status, clientVersion } = prepared;
     let partitions = this.existingPartitions(prepared.partitions);
@@ -80,23 +78,22 @@ export class MarkerSender {
       });
       if (this.closed || !shouldContinue()) return false;
       const failed = results.filter(({ errorCode }) => !DONE.has(errorName(errorCode)));
-      const fenced = failed.find(({ errorCode }) => FENCED.has(errorName(errorCode)));
+      const fenced = failed.find(({ errorCode }) => errorCode === TRANSACTION_COORDINATOR_FENCED);
       if (fenced !== undefined) {
         this.options.logger.warn(
-          "canceled sending transaction markers: the producer or coordinator is fenced",
+          "canceled sending transaction markers: the coordinator is fenced",
           {
             transactionalId,
             partition: `${fenced.topic}-${fenced.partition}`,
-            error: errorName(fenced.errorCode),
           },
         );
         return false;
       }
-      partitions = this.existingPartitions(failed.reduce(
-        (rest, { topic, partition }) =>
-          mergePartitions(rest, new Map([[topic, new Set([partition])]])),
-        NO_PARTITIONS,
-      ));
+      const isAhead = ({ errorCode }: MarkerResult) => errorCode === INVALID_PRODUCER_EPOCH;
+      failed.filter(isAhead).forEach(onNewerEpoch);
+      partitions = this.existingPartitions(
+        partitionsByTopic(failed.filter((each) => !isAhead(each))),
+      );
       if (partitions.size === 0) break;
       await sleep(this.options.clock, RETRY_MS);
       if (this.closed || !shouldContinue()) return false;

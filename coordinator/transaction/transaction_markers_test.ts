@@ -124,14 +124,23 @@ Deno.test("markers: a partition that does not support markers is not retried", a
   assertEquals(test.rounds.length, 1);
 });
 
-Deno.test("markers: the send stops if the producer or coordinator is fenced", async () => {
-  for (const error of ["INVALID_PRODUCER_EPOCH", "TRANSACTION_COORDINATOR_FENCED"] as const) {
-    const test = new Fixture();
-    test.errors.set("a-0", [error]);
-    test.errors.set("a-1", ["NOT_LEADER_OR_FOLLOWER"]);
-    assertEquals(await test.send(), false);
-    assertEquals(test.rounds.length, 1);
-  }
+Deno.test("markers: the send stops if the coordinator is fenced", async () => {
+  const test = new Fixture();
+  test.errors.set("a-0", ["TRANSACTION_COORDINATOR_FENCED"]);
+  test.errors.set("a-1", ["NOT_LEADER_OR_FOLLOWER"]);
+  assertEquals(await test.send(), false);
+  assertEquals(test.rounds.length, 1);
+});
+
+Deno.test("markers: a partition with a newer producer epoch is skipped, and the others are retried", async () => {
+  const test = new Fixture();
+  test.errors.set("a-0", ["INVALID_PRODUCER_EPOCH"]);
+  test.errors.set("a-1", ["NOT_LEADER_OR_FOLLOWER"]);
+  const sent = test.send();
+  await settle();
+  test.clock.advance(100);
+  assertEquals(await sent, true);
+  assertEquals(test.rounds, ["a:0,1 b:0", "a:1"]);
 });
 
 Deno.test("markers: a canceled or closed send is not retried", async () => {

@@ -303,6 +303,18 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     return { records: [this.recordOf(transactionalId, next)], response: undefined };
   }
 
+  /** Like `complete`, but also replaces the producer id. Responds with whether it did. */
+  completeWithNewId(
+    transactionalId: string,
+    prepared: TransactionMetadata,
+    producerId: number,
+  ): Result<boolean> {
+    if (this.transactions.get(transactionalId) !== prepared) return withoutRecords(false);
+    const producer = { producerId, producerEpoch: 0, lastProducerEpoch: NO_PRODUCER_EPOCH };
+    const next = { ...complete(prepared, this.context.now()), ...producer };
+    return { records: [this.recordOf(transactionalId, next)], response: true };
+  }
+
   private scheduleAborts(): void {
     const { timers } = this.context;
     timers.schedule(ABORT_TIMER, this.options.settings.abortCheckIntervalMs, () => {

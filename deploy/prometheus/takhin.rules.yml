@@ -90,6 +90,20 @@ groups:
           summary: "{{ $value }} partitions on {{ $labels.instance }} have lost their oldest segments on every replica."
           action: "Run takhin cluster status for the offsets. If you still have the segment files, stop all replicas, copy the files back on each, and then start them."
 
+      - alert: TakhinTransactionHanging
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A hanging transaction blocks read_committed consumers in {{ $value }} partitions on {{ $labels.instance }}."
+          action: "Run takhin transaction find-hanging, and then takhin transaction abort."
+
+      - alert: TakhinTransactionInDoubt
+        expr: takhin_transaction_in_doubt_partitions > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A commit in {{ $value }} partitions on {{ $labels.instance }} may have included uncommitted records."
+          action: "Run takhin cluster status for the offsets, and check those records."
+
       - alert: TakhinReplicaDamaged
         expr: sum by (job, instance) (takhin_damaged_replicas{state!="lost"}) > 0
         for: 10m

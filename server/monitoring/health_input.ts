@@ -11,6 +11,7 @@ import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
 import { repairHealthInput } from "./repair_health.ts";
 import { tieringHealthInput, tieringWithoutNames } from "./tiering_health.ts";
+import { transactionHealthInput } from "./transaction_health.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
@@ -96,6 +97,7 @@ export function* healthInput(view: NodeView) {
     directories,
     disks: diskHealthInput(view),
     repairs: repairHealthInput(view),
+    transactions: transactionHealthInput(view),
     metadata: services.raft.integrity,
     clock: clockHealthInput(view),
     tieredStorage,
@@ -124,5 +126,6 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const deadLetters = facts.deadLetters && { ...facts.deadLetters, cause: "see the node's log" };
   const connect = facts.connect && connectWithoutNames(facts.connect);
   const repairs = { ...facts.repairs, damaged: [], lostStarts: [] };
-  return { ...facts, directories, repairs, tieredStorage, deadLetters, connect };
+  const transactions = { ...facts.transactions, hanging: [], inDoubt: [] };
+  return { ...facts, directories, repairs, transactions, tieredStorage, deadLetters, connect };
 }

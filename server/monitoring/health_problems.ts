@@ -11,6 +11,7 @@ import { metadataProblems } from "./metadata_health.ts";
 import type { NodeView } from "./node_view.ts";
 import { lostStartProblems, repairProblems } from "./repair_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
+import { transactionProblems } from "./transaction_health.ts";
 
 /** A disk with less than this fraction free is reported as almost full. */
 const FREE_RATIO_MIN = 0.1;
@@ -26,6 +27,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...lostStartProblems(facts.repairs),
     ...diskProblems(facts.disks),
     ...storageProblems(facts),
+    ...transactionProblems(facts.transactions),
     ...clockProblems(facts.clock),
     ...facts.tieredStorage === null ? [] : tieringProblems(facts.tieredStorage),
     ...facts.internalTopics,

@@ -32,6 +32,7 @@ import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
 import type { NodeView } from "./node_view.ts";
 import { SELECT_ALL, type Selection } from "./selection.ts";
+import { transactionFamilies } from "./families/transactions.ts";
 
 export const SCRAPE_METRICS = {
   omitted: gauge(
@@ -114,6 +115,7 @@ export class Scrapes {
         ...await scheduler.run(nodeFamilies(view)),
         ...diskFamilies(view),
         ...repairFamilies(view),
+        ...transactionFamilies(view),
         ...metadataIntegrityFamilies(view),
         ...serviceProcessFamilies(view),
         ...requestFamilies(view),

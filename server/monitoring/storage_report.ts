@@ -5,6 +5,7 @@ import { clockHealthInput, clockProblems } from "./clock_health.ts";
 import { diskHealthInput, diskProblems } from "./disk_health.ts";
 import { metadataProblems } from "./metadata_health.ts";
 import { lostStartProblems, repairHealthInput } from "./repair_health.ts";
+import { transactionHealthInput, transactionProblems } from "./transaction_health.ts";
 
 export type { StorageReport };
 
@@ -22,6 +23,7 @@ export function storageReport(services: Services): StorageReport {
       ...metadataProblems(integrity),
       ...lostStartProblems(repairs),
       ...diskProblems(disks),
+      ...transactionProblems(transactionHealthInput({ services })),
       ...clockProblems(clockHealthInput({ services })),
     ],
   };

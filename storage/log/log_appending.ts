@@ -19,6 +19,7 @@ import {
   validateRecords,
 } from "./record_validator.ts";
 import type { LogConfig } from "./log_config.ts";
+import { forcesSync } from "./forced_syncs.ts";
 
 /** Work that was done before the append, under the log's current config. */
 export interface PreparedBatch {
@@ -141,6 +142,7 @@ function appendBatch(parts: OpenLogState, batch: BatchView): void {
   producerState.update(batch);
   offsets.setEnd(batch.nextOffset);
   progress.recordAppend(environment.clock);
+  if (forcesSync(batch, segments.config)) progress.force(batch.nextOffset);
 }
 
 /** The batch is already appended, so exhausted resources or damage only skip an index entry. */

@@ -30,6 +30,7 @@ import { MIRROR_METRICS } from "../../server/mirror/monitoring/metrics.ts";
 import { CONNECT_METRICS } from "../../server/monitoring/families/connect.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
 import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
+import { TRANSACTION_METRICS } from "../../server/monitoring/families/transactions.ts";
 
 interface MetricCategory {
   readonly title: string;
@@ -69,6 +70,7 @@ const CATEGORIES: readonly MetricCategory[] = [
     title: "Damage and repair",
     metrics: [...Object.values(REPAIR_METRICS), ...Object.values(METADATA_INTEGRITY_METRICS)],
   },
+  { title: "Transactions", metrics: Object.values(TRANSACTION_METRICS) },
   { title: "Requests", metrics: Object.values(REQUEST_METRICS) },
   { title: "Batch threads", metrics: Object.values(BATCH_POOL_METRICS) },
   {

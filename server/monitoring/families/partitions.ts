@@ -60,6 +60,11 @@ const METRICS: readonly PartitionMetric[] = [
     (partition) => Number(partition.isrSize < replicaCount(partition)),
   ],
   ["kafka_cluster_partition_replicascount", "Number of replicas.", replicaCount],
+  [
+    "kafka_cluster_partition_laststableoffsetlag",
+    "Offsets between the last stable offset and the high watermark.",
+    ({ log }) => log.highWatermark - log.lastStableOffset,
+  ],
 ];
 
 /** One family for each of `METRICS`, in the same order. */

@@ -1,0 +1,109 @@
+/**
+ * Keeps a new transaction apart from what an earlier one has left in a partition (ADR 63). After a
+ * power failure, a partition and a coordinator may each have lost other records of one producer.
+ */
+import type { Partition } from "../../cluster/replicas/partition.ts";
+import type { ProducerIdAndEpoch } from "../../coordinator/runtime/shard.ts";
+import type { WriteMarker } from "../../coordinator/transaction/transaction_markers.ts";
+import {
+  partitionsByTopic,
+  type TopicPartitions,
+} from "../../coordinator/transaction/transaction_metadata.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
+import type { AddPartitionsToTxnManager } from "./add_partitions_to_txn_manager.ts";
+
+export interface LeftoverTransactionsOptions {
+  readonly txnPartitions: Pick<AddPartitionsToTxnManager, "addOrVerify">;
+  readonly writeMarker: WriteMarker;
+  readonly logger: LogOutput;
+}
+
+/** A batch that a producer is about to append. */
+export interface TransactionalWrite {
+  readonly partition: Partition;
+  readonly batch: ProducerFields;
+}
+
+function addressesOf(partitions: readonly Partition[]): TopicPartitions {
+  return partitionsByTopic(partitions.map(({ topic, index }) => ({ topic, partition: index })));
+}
+
+function isBehind({ partition, batch }: TransactionalWrite): boolean {
+  const entry = partition.log.producerState.entries.get(batch.producerId);
+  return entry !== undefined && entry.epoch > batch.producerEpoch;
+}
+
+export class LeftoverTransactions {
+  constructor(private readonly options: LeftoverTransactionsOptions) {}
+
+  /**
+   * Whether the coordinator may have assigned this epoch twice. The batch would then join the earlier
+   * transaction, or be dropped as a duplicate of its first batch.
+   */
+  mayReuseEpoch({ partition, batch }: TransactionalWrite): boolean {
+    const entry = partition.log.producerState.entries.get(batch.producerId);
+    if (entry?.epoch !== batch.producerEpoch || !partition.isLeader) return false;
+    return partition.isInherited(entry.batches.at(-1)?.lastOffset ?? Infinity) &&
+      (entry.currentTxnFirstOffset >= 0 || batch.baseSequence === 0);
+  }
+
+  /**
+   * Returns the error codes of the writes that reuse an epoch. Only transaction version 2 needs this,
+   * because its epochs are not fsynced.
+   */
+  async checkEpochs<W extends TransactionalWrite>(
+    transactionalId: string,
+    writes: readonly W[],
+  ): Promise<Map<W, number>> {
+    const request = (some: readonly W[], support: "add" | "verifyAbortable") => {
+      const { producerId, producerEpoch } = some[0].batch;
+      const partitions = addressesOf(some.map(({ partition }) => partition));
+      const { txnPartitions } = this.options;
+      return txnPartitions.addOrVerify(
+        transactionalId,
+        { producerId, producerEpoch },
+        partitions,
+        support,
+      );
+    };
+    // These writes fail anyway. If the coordinator accepts their epoch, its markers will reveal its loss.
+    const behind = writes.filter(isBehind);
+    if (behind.length > 0) await request(behind, "add");
+    const errors = new Map<W, number>();
+    const suspects = writes.filter((write) => this.mayReuseEpoch(write));
+    if (suspects.length === 0) return errors;
+    const codes = await request(suspects, "verifyAbortable");
+    for (const write of suspects) {
+      const code = codes(write.partition.topic, write.partition.index);
+      if (code !== ErrorCode.NONE) errors.set(write, code);
+    }
+    return errors;
+  }
+
+  /**
+   * Starts to abort the producer's open transaction of an earlier epoch, and returns whether it has
+   * one. The coordinator must have confirmed the new epoch, which proves that no marker is on its way.
+   */
+  abortEarlier(partition: Partition, { producerId, producerEpoch }: ProducerIdAndEpoch): boolean {
+    const { log } = partition;
+    const entry = log.producerState.entries.get(producerId);
+    if (!entry || entry.currentTxnFirstOffset < 0 || entry.epoch >= producerEpoch) return false;
+    const { writeMarker, logger } = this.options;
+    const fields = { log: log.name, producerId, startOffset: entry.currentTxnFirstOffset };
+    // If this fails, the producer's retry repeats it.
+    void writeMarker({
+      producerId,
+      producerEpoch: entry.epoch,
+      committed: false,
+      coordinatorEpoch: entry.coordinatorEpoch,
+      transactionVersion: 0,
+      partitions: addressesOf([partition]),
+    }).then(([{ errorCode }]) => {
+      if (errorCode !== ErrorCode.NONE) return;
+      logger.warn("aborted a hanging transaction, because its producer has a new epoch", fields);
+    });
+    return true;
+  }
+}
