@@ -274,6 +274,10 @@ export function endTransactionWithBump(
       ? TransactionStatus.COMPLETE_COMMIT
       : TransactionStatus.COMPLETE_ABORT;
     if (status === complete) return { ended: current };
+    // A timeout bumps the epoch too, and INVALID_TXN_STATE would end a Streams thread (KAFKA-20785).
+    if (committed && status === TransactionStatus.COMPLETE_ABORT) {
+      throw new KafkaError("PRODUCER_FENCED", "The transaction has timed out or was aborted");
+    }
   } else if (!committed) {
     return prepareWithBump(current, false, newProducerId, nowMs, nowMs);
   }

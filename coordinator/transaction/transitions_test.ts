@@ -164,7 +164,8 @@ const ENDS = {
     [PREPARE_COMMIT, WAITS, WAITS, WAITS, WAITS],
     [PREPARE_ABORT, WAITS, WAITS, WAITS, WAITS],
     [COMPLETE_COMMIT, "INVALID_TXN_STATE", "status 3", "ended", "INVALID_TXN_STATE"],
-    [COMPLETE_ABORT, "ended", "status 3", "INVALID_TXN_STATE", "INVALID_TXN_STATE"],
+    // Kafka 4.4.0 still returns INVALID_TXN_STATE for the commit in the previous epoch (KAFKA-20785).
+    [COMPLETE_ABORT, "ended", "status 3", "PRODUCER_FENCED", "INVALID_TXN_STATE"],
   ],
 } as const;
 
