@@ -39,12 +39,15 @@ import {
   type DeletionRules,
   readDeletionRules,
 } from "../topic_deletion.ts";
-import { type ConfigsByBroker, readReplicaConfigs } from "../../client/admin/config_differences.ts";
+import {
+  type ConfigsByBroker,
+  readReplicaConfigs,
+} from "../../client/admin/config_comparison/differences.ts";
 import {
   type ConfigWarning,
   replicaWarnings,
   topicResetWarnings,
-} from "../../client/admin/config_warnings.ts";
+} from "../../client/admin/config_comparison/warnings.ts";
 import { nullOn } from "../../client/admin/requests.ts";
 
 const CONFIG_OPTION = {

@@ -24,8 +24,8 @@ import { findBroker, KnownKeys } from "./known_keys.ts";
 import { LossPreview } from "../../../client/admin/data_loss/preview.ts";
 import type { DataLoss } from "../../../client/admin/data_loss/summary.ts";
 import { dataLossLines } from "../../format/data_loss.ts";
-import { brokerChangeWarnings } from "../../../client/admin/config_warnings.ts";
-import { isTopicDefault } from "../../../client/admin/config_differences.ts";
+import { brokerChangeWarnings } from "../../../client/admin/config_comparison/warnings.ts";
+import { isTopicDefault } from "../../../client/admin/config_comparison/differences.ts";
 
 /** A null value deletes the key. */
 type BrokerConfigChanges = ReadonlyMap<string, string | null>;

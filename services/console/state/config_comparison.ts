@@ -6,8 +6,11 @@ import {
   readReplicaConfigs,
   replicaDifferences,
   synonymsOf,
-} from "../../../client/admin/config_differences.ts";
-import { brokerChangeWarnings, topicResetWarnings } from "../../../client/admin/config_warnings.ts";
+} from "../../../client/admin/config_comparison/differences.ts";
+import {
+  brokerChangeWarnings,
+  topicResetWarnings,
+} from "../../../client/admin/config_comparison/warnings.ts";
 import { configValues } from "../../../client/admin/configs.ts";
 import type { MonitoredCluster } from "../../../client/availability.ts";
 import { CLEANUP_POLICY } from "../../../config/internal_topics.ts";

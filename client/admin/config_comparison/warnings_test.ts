@@ -1,10 +1,10 @@
-import { BrokerConfig } from "../../config/broker_config.ts";
-import { defaultTopicValue } from "../../config/topic/topic_config.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { replicaDifferences, type Setting } from "./config_differences.ts";
-import { compareBrokerChange, topicResetWarnings } from "./config_warnings.ts";
-import type { ConfigEntry } from "./configs.ts";
+import { BrokerConfig } from "../../../config/broker_config.ts";
+import { defaultTopicValue } from "../../../config/topic/topic_config.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { replicaDifferences, type Setting } from "./differences.ts";
+import { compareBrokerChange, topicResetWarnings } from "./warnings.ts";
+import type { ConfigEntry } from "../configs.ts";
 
 const MS = "log.retention.ms";
 const HOURS = "log.retention.hours";

@@ -2,9 +2,9 @@
  * Compares configs between brokers. Each broker applies its own defaults to its replicas, so one broker's
  * DescribeConfigs response does not describe a topic or the cluster.
  */
-import { TOPIC_SYNONYMS } from "../../config/topic/topic_configs.ts";
-import { ascending, ifAvailable, type MonitoredCluster } from "../availability.ts";
-import { registeredBrokers } from "./brokers.ts";
+import { TOPIC_SYNONYMS } from "../../../config/topic/topic_configs.ts";
+import { ascending, ifAvailable, type MonitoredCluster } from "../../availability.ts";
+import { registeredBrokers } from "../brokers.ts";
 import {
   brokerResource,
   type ConfigEntry,
@@ -12,8 +12,8 @@ import {
   type ConfigResource,
   readConfigs,
   topicResource,
-} from "./configs.ts";
-import { nullOn, viaBroker } from "./requests.ts";
+} from "../configs.ts";
+import { nullOn, viaBroker } from "../requests.ts";
 
 /** An effective value, and the brokers that apply it. */
 export interface BrokerValue {

@@ -1,6 +1,6 @@
 /** Warns about configs that differ between brokers, or that would after a change. */
-import { configUnit } from "../../config/units.ts";
-import type { MonitoredCluster } from "../availability.ts";
+import { configUnit } from "../../../config/units.ts";
+import type { MonitoredCluster } from "../../availability.ts";
 import {
   type BrokerValue,
   type ConfigsByBroker,
@@ -13,9 +13,9 @@ import {
   type Setting,
   settingsOf,
   synonymsOf,
-} from "./config_differences.ts";
-import type { ConfigEdit } from "./configs.ts";
-import { nullOn } from "./requests.ts";
+} from "./differences.ts";
+import type { ConfigEdit } from "../configs.ts";
+import { nullOn } from "../requests.ts";
 
 export interface ConfigWarning {
   readonly code: "brokersDiffer" | "defaultShadowed" | "replicasDiffer" | "brokersNotCompared";
