@@ -343,6 +343,30 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/mirror/stop.ts")).mirrorStop,
   },
   {
+    name: "transaction list",
+    summary: "List transactional IDs and their states",
+    isReadOnly: true,
+    load: async () => (await import("./commands/transaction.ts")).transactionList,
+  },
+  {
+    name: "transaction describe",
+    summary: "Show a transaction's state, timeout and partitions",
+    isReadOnly: true,
+    load: async () => (await import("./commands/transaction.ts")).transactionDescribe,
+  },
+  {
+    name: "transaction find-hanging",
+    summary: "Find open transactions that no coordinator will end",
+    isReadOnly: true,
+    load: async () => (await import("./commands/transaction.ts")).transactionFindHanging,
+  },
+  {
+    name: "transaction abort",
+    summary: "Abort an ongoing transaction, or a hanging one in a partition",
+    isDestructive: true,
+    load: async () => (await import("./commands/transaction.ts")).transactionAbort,
+  },
+  {
     name: "client list",
     summary: "List the clients connected to a node",
     isDestructive: false,

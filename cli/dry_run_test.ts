@@ -2,6 +2,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "../lib/testing/
 import { until } from "../lib/testing/wait.ts";
 import { ConnectNode, fileSink } from "../tests/support/connect/connect_node.ts";
 import { PairNode } from "../tests/support/mirror/mirror_pair.ts";
+import { openTransaction, startProducer } from "../tests/support/open_transactions.ts";
 import { COMMAND_TABLE } from "./command_table.ts";
 import { type Run, run, runWith } from "./testing/run.ts";
 
@@ -32,6 +33,7 @@ const CASES: readonly (readonly [line: string, preview: RegExp, observer: string
   ["connector alter c --set errors.tolerance=all", /Set errors.tolerance/, "connector config c"],
   ["connector apply $/c.json", /Remove errors.tolerance/, "connector config c"],
   ["connector delete c", /offsets would remain/, "connector config c"],
+  ["transaction abort x", /Would abort .* x in open \(0\)/, "transaction describe x"],
   ["mirror promote --topics m --force", /Would promote/, "topic describe m"],
   ["profile delete p", /Would delete .*profile p/, "profile list"],
 ];
@@ -104,6 +106,11 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
   for (const [line, preview, observer] of CASES) {
     // A mirror topic would appear in the previews of the earlier cases.
     if (line.startsWith("mirror ")) await succeed(`mirror start --source ${source.address}`);
+    if (line.startsWith("transaction ")) {
+      using client = node.broker.serviceHost.internalClient("test");
+      await succeed("topic create open");
+      await openTransaction(client, "live", await startProducer(client, "x"), "open");
+    }
     const before = (await succeed(observer)).out;
     const { out, err } = await succeed(`${line} --dry-run`);
     assertMatch(out + err, preview);

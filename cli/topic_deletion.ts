@@ -11,10 +11,10 @@ import {
 import type { Arguments } from "../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { InputError } from "./command.ts";
+import { confirm } from "./confirm.ts";
 import { printError } from "./format/output.ts";
 
 const DELETION_ENABLED = "delete.topic.enable";
-const REPLY_BYTES_MAX = 1024;
 
 export interface DeletionRules {
   readonly auditTopic: string;
@@ -57,13 +57,6 @@ export function checkDeletion(name: string, rules: DeletionRules): string[] {
   throw new KafkaError("POLICY_VIOLATION", `${warning} ${LIFT_PROTECTION}`);
 }
 
-async function confirm(question: string): Promise<boolean> {
-  Deno.stderr.writeSync(new TextEncoder().encode(`${question} [y/N] `));
-  const buffer = new Uint8Array(REPLY_BYTES_MAX);
-  const length = await Deno.stdin.read(buffer) ?? 0;
-  return /^y(?:es)?$/i.test(new TextDecoder().decode(buffer.subarray(0, length)).trim());
-}
-
 /** Warns of the internal topics among the arguments. On a terminal, throws `InputError` unless the user agrees. */
 export async function confirmInternalTopics(
   { cluster }: MonitoredCluster,
@@ -76,9 +69,7 @@ export async function confirmInternalTopics(
     .filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     .map(({ name }) => name!);
   for (const name of existing) printError(`Warning: ${deletionWarning(name, auditTopic)}`);
-  const canAsk = Deno.stdin.isTerminal() && Deno.stderr.isTerminal();
-  if (existing.length === 0 || !canAsk || args.has("yes")) return;
-  if (!await confirm(`Delete ${existing.join(", ")}?`)) {
+  if (existing.length > 0 && !await confirm(args, `Delete ${existing.join(", ")}?`)) {
     throw new InputError("canceled; no topic was deleted");
   }
 }

@@ -23,6 +23,7 @@ const KINDS: readonly (readonly [placeholder: RegExp, kind: ValueKind])[] = [
   [/DIR/, "directories"],
   [/^TOPIC/, "topic"],
   [/^GROUP/, "group"],
+  [/^TRANSACTIONAL_ID/, "transaction"],
   [/^CONNECTOR/, "connector"],
   [/^(?:NODE|BROKER)/, "broker"],
 ];

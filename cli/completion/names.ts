@@ -1,11 +1,12 @@
 /** Looks up the names that completion offers, in the cluster that the command would use. */
 import { listGroupsOn } from "../../client/admin/groups.ts";
+import { listTransactionsOn } from "../../client/admin/transactions.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { Arguments } from "../../lib/text/args.ts";
 import { clusterOpener } from "../connection/connect.ts";
 
-export type NameKind = "topic" | "group" | "broker" | "connector";
+export type NameKind = "topic" | "group" | "transaction" | "broker" | "connector";
 
 /** The shell is blocked meanwhile, so a slow cluster gets no completion. */
 const LOOKUP_MS_MAX = 2000;
@@ -18,6 +19,10 @@ async function collect(cluster: ClusterClient, kind: NameKind, names: Set<string
   }
   await Promise.allSettled((await cluster.nodes()).map(async (node) => {
     if (kind === "broker") return void names.add(String(node.id));
+    if (kind === "transaction") {
+      const { transactionStates } = await listTransactionsOn(cluster, node);
+      return transactionStates.forEach(({ transactionalId }) => names.add(transactionalId));
+    }
     const { groups } = await listGroupsOn(cluster, node);
     for (const { groupId } of groups) names.add(groupId);
   }));
