@@ -7,6 +7,7 @@ import {
   listOf,
   listQuery,
   MissingNodes,
+  Offset,
   PartitionIndex,
   planFields,
   QueryFlag,
@@ -82,6 +83,28 @@ export type Transactions = z.infer<typeof Transactions>;
 export const TransactionAborted = z.object({ ...planFields, transaction: Transaction })
   .meta({ id: "TransactionAborted" });
 export type TransactionAborted = z.infer<typeof TransactionAborted>;
+
+export const OpenTransaction = z.object({
+  topic: z.string(),
+  partition: PartitionIndex,
+  startOffset: Offset,
+  producerId: Int64,
+  producerEpoch: z.number().int(),
+  coordinatorEpoch: z.number().int(),
+  transactionalId: z.string().nullable(),
+  reason: z.enum(["live", "mirrored", "coordinatorUnavailable", "notAuthorized", "markerOverdue"])
+    .nullable().meta({ description: "Why it is not provably hanging; null if it hangs" }),
+}).meta({ id: "OpenTransaction" });
+export type OpenTransaction = z.infer<typeof OpenTransaction>;
+export const HangingTransactions = z.object({
+  hanging: z.array(OpenTransaction),
+  unknown: z.array(OpenTransaction),
+  unchecked: z.array(TopicPartitions.extend({ error: z.string() })),
+}).meta({ id: "HangingTransactions" });
+export type HangingTransactions = z.infer<typeof HangingTransactions>;
+export const HangingAborted = z.object({ ...planFields, transaction: OpenTransaction })
+  .meta({ id: "HangingAborted" });
+export type HangingAborted = z.infer<typeof HangingAborted>;
 
 export const ReassignmentsQuery = z.strictObject({ ...listQuery(["topic"]) });
 export const Reassignment = z.object({

@@ -12,8 +12,6 @@ import { hashOf } from "../../../lib/crypto/java_hash.ts";
 import type { Transaction } from "../api/activity.ts";
 import { getClusterState } from "./cluster_state.ts";
 
-export const ONGOING = "Ongoing";
-
 interface Listing {
   readonly transactions: readonly { readonly transaction: Transaction; readonly node: Node }[];
   /** Brokers whose transactions are missing. */

@@ -87,6 +87,8 @@ const API: Readonly<Record<string, RouteCase>> = {
   "get /partitions": { needs: "view" },
   "get /history": { needs: "view" },
   "get /clients": { needs: "view" },
+  "get /hanging-transactions": { needs: "view" },
+  "delete /hanging-transactions/{topic}/{partition}/{offset}": { needs: "admin", status: 409 },
   "get /transactions": { needs: "view" },
   "delete /transactions/{transactionalId}": { needs: "admin", query: DRY, status: 404 },
   "get /reassignments": { needs: "view" },

@@ -1,16 +1,24 @@
 /** Routes for listing and aborting transactions across all coordinators. */
 import { z } from "zod";
-import { fenceProducer } from "../../../../client/admin/transactions.ts";
+import {
+  abortHangingTransaction,
+  findHangingTransactions,
+  type OpenTransaction,
+} from "../../../../client/admin/hanging_transactions.ts";
+import { fenceProducer, requireOngoing } from "../../../../client/admin/transactions.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   ActivityChangeQuery,
+  HangingAborted,
+  HangingTransactions,
   TransactionAborted,
   Transactions,
   TransactionsQuery,
 } from "../../api/activity.ts";
-import { PAGE_LIMIT } from "../../api/common.ts";
+import { Offset, PAGE_LIMIT, PartitionKey, QueryFlag, TopicName } from "../../api/common.ts";
+import { getClusterState } from "../../state/cluster_state.ts";
 import { listPage } from "../../state/list_page.ts";
-import { listTransactions, ONGOING } from "../../state/transactions.ts";
+import { listTransactions } from "../../state/transactions.ts";
 import { operation } from "../operation.ts";
 
 const list = operation({
@@ -67,11 +75,7 @@ const abort = operation({
       throw new KafkaError("TRANSACTIONAL_ID_NOT_FOUND", message);
     }
     const { transaction, node } = found;
-    if (transaction.state !== ONGOING) {
-      const message =
-        `${transactionalId} has no open transaction; its state is ${transaction.state}`;
-      throw new KafkaError("INVALID_TXN_STATE", message);
-    }
+    requireOngoing(transaction);
     if (!dryRun) {
       await fenceProducer(cluster, node, transactionalId, transaction.timeoutMs!);
       serviceHost.auditOf(caller).changed("AbortTransaction", { transactionalId });
@@ -80,4 +84,44 @@ const abort = operation({
   },
 });
 
-export const TRANSACTION_OPERATIONS = [list, abort];
+function toJson(open: OpenTransaction) {
+  return { ...open, startOffset: String(open.startOffset), producerId: String(open.producerId) };
+}
+
+const findHanging = operation({
+  method: "get",
+  path: "/hanging-transactions",
+  tag: "Activity",
+  summary: "Find open transactions that no coordinator will end",
+  description: "The result is conclusive only if `unknown` and `unchecked` are empty.",
+  role: "view",
+  response: HangingTransactions,
+  run: async (_, { serviceHost, cluster }) => {
+    const { monitor } = getClusterState(serviceHost).nodes;
+    const { hanging, unknown, unchecked } = await findHangingTransactions(cluster, { monitor });
+    return { hanging: hanging.map(toJson), unknown: unknown.map(toJson), unchecked };
+  },
+});
+
+const abortHanging = operation({
+  method: "delete",
+  path: "/hanging-transactions/{topic}/{partition}/{offset}",
+  tag: "Activity",
+  summary: "Abort the hanging transaction that starts at an offset",
+  description: "`force` also aborts one that is not provably hanging, which can break atomicity.",
+  role: "admin",
+  params: z.object({ topic: TopicName, partition: PartitionKey, offset: Offset }),
+  query: ActivityChangeQuery.extend({ force: QueryFlag.optional() }),
+  response: HangingAborted,
+  run: async ({ params, query }, { serviceHost, caller, cluster }) => {
+    const { dryRun = false, force = false } = query;
+    const { monitor } = getClusterState(serviceHost).nodes;
+    const { topic, partition, offset } = params;
+    const start = { topic, partition: Number(partition), startOffset: Number(offset) };
+    const found = await abortHangingTransaction(cluster, start, { dryRun, force, monitor });
+    if (!dryRun) serviceHost.auditOf(caller).changed("AbortTransaction", { ...start, force });
+    return { dryRun, warnings: [], transaction: toJson(found) };
+  },
+});
+
+export const TRANSACTION_OPERATIONS = [list, abort, findHanging, abortHanging];

@@ -26,6 +26,7 @@ const CRITICAL_CODES = [
   "leaderAwaitsStore",
   "replicaUnrepairable",
   "recordsLost",
+  "transactionHanging",
   "metadataDamaged",
   "diskStalled",
   "heapFull",

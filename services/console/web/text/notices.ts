@@ -66,6 +66,18 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy:
       "消费者会从丢失的记录之后继续。如果还保留着这些日志段文件，请先停止所有副本，将文件复制回每个副本，再启动它们。",
   }),
+  transactionHanging: (values) => ({
+    message: `${partitionCount(values)}存在悬挂事务，阻塞了 read_committed 消费者。`,
+    remedy:
+      "请在事务页面查找并中止它，或运行“takhin transaction find-hanging”和“takhin transaction abort”。",
+  }),
+  transactionInDoubt: (values) => ({
+    message: `${
+      partitionCount(values)
+    }中，曾经悬挂或在断电时尚未结束的事务已被提交，其中可能包含生产者并未提交的消息。`,
+    remedy:
+      "请核对受影响的消息，其位置详见该节点的 /health。设置 log.flush.interval.messages=1 可避免再次发生。此问题会在一天后或重启后消失。",
+  }),
   metadataDamaged: () => ({
     message: "此节点的元数据日志已损坏。",
     remedy: "请启动所有 Controller 并检查磁盘；节点会自动修复。",

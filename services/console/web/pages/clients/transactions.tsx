@@ -13,6 +13,7 @@ import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { ListView } from "../list_view.tsx";
+import { FindHanging } from "./hanging_transactions.tsx";
 
 const useText = texts({
   label: "Transactions",
@@ -159,18 +160,22 @@ export function Transactions() {
       columns={columns}
       keyOf={({ transactionalId }) => transactionalId}
       empty={<EmptyState icon="clients" title={text.empty}>{text.emptyHint}</EmptyState>}
-      actions={({ reload }) =>
-        aborted !== null && (
-          <Abort
-            key={aborted}
-            id={aborted}
-            onClose={() => setAborted(null)}
-            onDone={() => {
-              setAborted(null);
-              reload();
-            }}
-          />
-        )}
+      actions={({ reload }) => (
+        <>
+          <FindHanging />
+          {aborted !== null && (
+            <Abort
+              key={aborted}
+              id={aborted}
+              onClose={() => setAborted(null)}
+              onDone={() => {
+                setAborted(null);
+                reload();
+              }}
+            />
+          )}
+        </>
+      )}
     />
   );
 }

@@ -71,6 +71,8 @@ function linksOf(issue: Issue): Links {
       return { group: linkTo(["groups", String(values.groupId)]) };
     case "transactionBlocking":
       return { transaction: linkTo(["clients", "transactions"], { q: values.transactionalId }) };
+    case "transactionHanging":
+      return { transactions: linkTo(["clients", "transactions"], { hanging: true }) };
     case "uploadsBlocked":
       return { transactions: linkTo(["clients", "transactions"], { sort: "durationMs" }) };
     case "deadLettersBlocked":
