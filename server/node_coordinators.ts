@@ -100,14 +100,14 @@ export class NodeCoordinators {
     });
     const { transactions } = this;
     this.txnPartitions = new AddPartitionsToTxnManager({ ...withPeers, transactions });
-    const { txnPartitions, writeMarker } = this;
-    this.leftovers = new LeftoverTransactions({ txnPartitions, writeMarker, logger });
     this.transactionMonitor = new TransactionMonitor({
       ...common,
       settings: transactions.settings,
       lastShutdown: lastShutdownOf(logs.directories, environment.files, clock.system ?? clock),
       findUnfinished: (producerIds) => findUnfinished({ ...withPeers, transactions }, producerIds),
     });
+    const { txnPartitions, writeMarker, transactionMonitor: monitor } = this;
+    this.leftovers = new LeftoverTransactions({ txnPartitions, writeMarker, monitor });
   }
 
   /** Applies a new metadata image. The replica manager must have applied it first. */

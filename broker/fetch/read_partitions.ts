@@ -6,7 +6,12 @@ import type { Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
-import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
+import type {
+  Isolation,
+  PurgeNotice,
+  ReadInfo,
+  ReadOptions,
+} from "../../cluster/replicas/partition_reading.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
 import type { DiskClient } from "../../storage/segment/disk_loads.ts";
@@ -15,7 +20,6 @@ import type { FetchPartition } from "./fetch_partition.ts";
 import type { ReadCache } from "./read_cache.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
-import type { PurgeNotice } from "../../cluster/replication/missed_purges.ts";
 
 /** The read limits for a client that is redirected to another replica or is throttled. */
 const EMPTY_READ_LIMITS = { bytesMax: 0, minOneBatch: false };

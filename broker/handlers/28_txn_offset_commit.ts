@@ -56,9 +56,9 @@ async function verify(
   const beginVerification = () => groups.beginVerification(groupId, producer, bumpsEpoch(support));
   const partition = groups.partitionOf(groupId)!;
   const replica = replicas.find(GROUP_METADATA_TOPIC, partition);
-  if (replica !== undefined && bumpsEpoch(support)) {
+  if (replica !== undefined) {
     const writes = [{ partition: replica, batch: producer }];
-    const [error] = (await leftovers.checkEpochs(transactionalId, writes)).values();
+    const [error] = (await leftovers.checkEpochs(transactionalId, writes, support)).values();
     if (error !== undefined) throw toClientError(new KafkaError(errorName(error)));
   }
   let guard: VerificationGuard | null = null;

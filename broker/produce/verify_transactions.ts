@@ -53,7 +53,7 @@ export function needsVerification(
     const partition = replicas.find(topic!, index);
     if (partition === undefined) return false;
     return !partition.log.producerState.hasOpenTransaction(batch.producerId, batch.producerEpoch) ||
-      (bumpsEpoch(support) && leftovers.mayReuseEpoch({ partition, batch }));
+      leftovers.mayReuseEpoch({ partition, batch });
   });
 }
 
@@ -75,9 +75,7 @@ export async function verifyTransactions(
       forEachInSteps(requested, (each) => replicas.find(each.topic!, each.index)),
     );
   }
-  const verified = bumpsEpoch(support)
-    ? await rejectReusedEpochs(requested, transactionalId!, context)
-    : new Map<PartitionRecords, Verification>();
+  const verified = await rejectReusedEpochs(requested, transactionalId!, support, context);
   const remaining = requested.filter((each) => !verified.has(each));
   await verifyInRounds(support, services, async () => {
     const pending = new Map<PartitionRecords, VerificationGuard>();
@@ -116,14 +114,15 @@ export async function verifyTransactions(
 async function rejectReusedEpochs(
   requested: readonly PartitionRecords[],
   transactionalId: string,
+  support: TransactionSupport,
   { services: { replicas, leftovers } }: RequestContext,
 ): Promise<Map<PartitionRecords, Verification>> {
   const writes = requested.flatMap((each) => {
     const partition = each.isTransactional && replicas.find(each.topic!, each.index);
     return partition ? { each, partition, batch: new BatchView(each.records) } : [];
   });
-  const errors = await leftovers.checkEpochs(transactionalId, writes);
-  return new Map(Array.from(errors, ([{ each }, code]) => [each, toRejection(code, "add")]));
+  const errors = await leftovers.checkEpochs(transactionalId, writes, support);
+  return new Map(Array.from(errors, ([{ each }, code]) => [each, toRejection(code, support)]));
 }
 
 /** A guard is valid unless the partition now returns a different one. */

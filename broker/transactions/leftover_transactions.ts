@@ -9,15 +9,18 @@ import {
   partitionsByTopic,
   type TopicPartitions,
 } from "../../coordinator/transaction/transaction_metadata.ts";
-import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
-import type { AddPartitionsToTxnManager } from "./add_partitions_to_txn_manager.ts";
+import type {
+  AddPartitionsToTxnManager,
+  TransactionSupport,
+} from "./add_partitions_to_txn_manager.ts";
+import type { TransactionMonitor } from "./transaction_monitor.ts";
 
 export interface LeftoverTransactionsOptions {
   readonly txnPartitions: Pick<AddPartitionsToTxnManager, "addOrVerify">;
   readonly writeMarker: WriteMarker;
-  readonly logger: LogOutput;
+  readonly monitor: Pick<TransactionMonitor, "onAbandoned">;
 }
 
 /** A batch that a producer is about to append. */
@@ -39,8 +42,8 @@ export class LeftoverTransactions {
   constructor(private readonly options: LeftoverTransactionsOptions) {}
 
   /**
-   * Whether the coordinator may have assigned this epoch twice. The batch would then join the earlier
-   * transaction, or be dropped as a duplicate of its first batch.
+   * Whether the batch continues an epoch whose transaction the coordinator may have lost. No marker
+   * would commit it, and if the epoch was assigned twice, it could be dropped as a duplicate.
    */
   mayReuseEpoch({ partition, batch }: TransactionalWrite): boolean {
     const entry = partition.log.producerState.entries.get(batch.producerId);
@@ -49,15 +52,13 @@ export class LeftoverTransactions {
       (entry.currentTxnFirstOffset >= 0 || batch.baseSequence === 0);
   }
 
-  /**
-   * Returns the error codes of the writes that reuse an epoch. Only transaction version 2 needs this,
-   * because its epochs are not fsynced.
-   */
+  /** Returns the error codes of the writes that continue a transaction that the coordinator has lost. */
   async checkEpochs<W extends TransactionalWrite>(
     transactionalId: string,
     writes: readonly W[],
+    support: TransactionSupport,
   ): Promise<Map<W, number>> {
-    const request = (some: readonly W[], support: "add" | "verifyAbortable") => {
+    const request = (some: readonly W[], mode: TransactionSupport) => {
       const { producerId, producerEpoch } = some[0].batch;
       const partitions = addressesOf(some.map(({ partition }) => partition));
       const { txnPartitions } = this.options;
@@ -65,16 +66,16 @@ export class LeftoverTransactions {
         transactionalId,
         { producerId, producerEpoch },
         partitions,
-        support,
+        mode,
       );
     };
     // These writes fail anyway. If the coordinator accepts their epoch, its markers will reveal its loss.
-    const behind = writes.filter(isBehind);
+    const behind = support === "add" ? writes.filter(isBehind) : [];
     if (behind.length > 0) await request(behind, "add");
     const errors = new Map<W, number>();
     const suspects = writes.filter((write) => this.mayReuseEpoch(write));
     if (suspects.length === 0) return errors;
-    const codes = await request(suspects, "verifyAbortable");
+    const codes = await request(suspects, support === "add" ? "verifyAbortable" : support);
     for (const write of suspects) {
       const code = codes(write.partition.topic, write.partition.index);
       if (code !== ErrorCode.NONE) errors.set(write, code);
@@ -87,11 +88,10 @@ export class LeftoverTransactions {
    * one. The coordinator must have confirmed the new epoch, which proves that no marker is on its way.
    */
   abortEarlier(partition: Partition, { producerId, producerEpoch }: ProducerIdAndEpoch): boolean {
-    const { log } = partition;
-    const entry = log.producerState.entries.get(producerId);
+    const entry = partition.log.producerState.entries.get(producerId);
     if (!entry || entry.currentTxnFirstOffset < 0 || entry.epoch >= producerEpoch) return false;
-    const { writeMarker, logger } = this.options;
-    const fields = { log: log.name, producerId, startOffset: entry.currentTxnFirstOffset };
+    const { writeMarker, monitor } = this.options;
+    const report = monitor.onAbandoned(partition, producerId);
     // If this fails, the producer's retry repeats it.
     void writeMarker({
       producerId,
@@ -100,10 +100,7 @@ export class LeftoverTransactions {
       coordinatorEpoch: entry.coordinatorEpoch,
       transactionVersion: 0,
       partitions: addressesOf([partition]),
-    }).then(([{ errorCode }]) => {
-      if (errorCode !== ErrorCode.NONE) return;
-      logger.warn("aborted a hanging transaction, because its producer has a new epoch", fields);
-    });
+    }).then(report);
     return true;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Finds the hanging transactions of the partitions that this broker leads (KIP-664), and reports
- * commits that may include the records of another transaction (ADR 63).
+ * transactions that may have ended with the wrong outcome (ADR 63).
  */
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
@@ -21,7 +21,7 @@ const CHECK_INTERVAL_MS_MAX = 10_000;
 /** A coordinator that is just moving omits its transactions, so one lookup proves nothing. */
 const MISSES_MIN = 2;
 
-/** A commit cannot be undone, so its report has to end without an operator. */
+/** A marker cannot be undone, so its report has to end without an operator. */
 const IN_DOUBT_REPORT_MS = 24 * 60 * 60 * 1000;
 const IN_DOUBT_REPORTS_MAX = 1000;
 
@@ -76,7 +76,7 @@ function isOpen({ partition, producerId, startOffset }: OpenTransaction): boolea
 
 export class TransactionMonitor {
   private open = new Map<string, OpenTransaction>();
-  private readonly doubts = new Map<string, { commit: ReportedTransaction; atMs: number }>();
+  private readonly doubts = new Map<string, { ended: ReportedTransaction; atMs: number }>();
   /** The leader epochs at startup, if the shutdown was unclean. */
   private readonly recoveredEpochs = new WeakMap<Partition, number>();
   private timer: Timer | null = null;
@@ -112,42 +112,67 @@ export class TransactionMonitor {
 
   get inDoubt(): ReportedTransaction[] {
     const oldestMs = this.options.clock.monotonic() - IN_DOUBT_REPORT_MS;
-    return [...this.doubts.values()].filter(({ atMs }) => atMs > oldestMs).map(({ commit }) =>
-      commit
-    );
+    const recent = [...this.doubts.values()].filter(({ atMs }) => atMs > oldestMs);
+    return recent.map(({ ended }) => ended);
   }
 
   /**
-   * Call it before a marker is appended. Without epoch bumps, a marker does not identify its
-   * transaction, so a coordinator that has lost records can commit the wrong one.
+   * Call it before a marker is appended, and its result afterward. Without epoch bumps, a marker does
+   * not identify its transaction, so a coordinator that has lost records can commit the wrong one.
    */
-  onMarker(partition: Partition, marker: TransactionMarker): void {
-    if (!marker.committed || marker.transactionVersion >= EPOCH_BUMP_VERSION) return;
-    const { producerId } = marker;
+  onMarker(partition: Partition, marker: TransactionMarker): (() => void) | undefined {
+    const { producerId, producerEpoch, committed, transactionVersion } = marker;
+    const entry = partition.log.producerState.entries.get(producerId);
+    if (entry === undefined || entry.currentTxnFirstOffset < 0 || !isMonitored(partition)) return;
+    if (!committed) {
+      // The coordinator bumps the epoch by at most one for a transaction that it knows.
+      return producerEpoch > entry.epoch + 1 ? this.onAbandoned(partition, producerId) : undefined;
+    }
+    if (transactionVersion >= EPOCH_BUMP_VERSION) return;
+    const startOffset = entry.currentTxnFirstOffset;
+    if (this.open.get(keyOf(partition, producerId, startOffset))?.wasUnknown) {
+      return this.reporter(partition, producerId, "committed a transaction that was hanging", true);
+    }
+    if (!this.isRecovered(partition, startOffset)) return;
+    const message = "committed a transaction that was open during an unclean shutdown";
+    return this.reporter(
+      partition,
+      producerId,
+      message,
+      this.options.lastShutdown === "machineCrash",
+    );
+  }
+
+  /** Like `onMarker`, for the abort of a transaction that may have lost its commit marker. */
+  onAbandoned(partition: Partition, producerId: number): () => void {
+    const message = "aborted a hanging transaction, because its producer has a new epoch";
+    return this.reporter(partition, producerId, message, true);
+  }
+
+  /** Returns a function that reports the producer's open transaction if that has ended by then. */
+  private reporter(
+    partition: Partition,
+    producerId: number,
+    message: string,
+    isProblem: boolean,
+  ): () => void {
     const startOffset = startOffsetOf(partition, producerId);
-    if (startOffset < 0 || !isMonitored(partition)) return;
-    const { topic, index, log } = partition;
-    const key = keyOf(partition, producerId, startOffset);
-    const isUnknown = this.open.get(key)?.wasUnknown === true;
-    if (!isUnknown && !this.isRecovered(partition, startOffset)) return;
-    const { logger, clock, lastShutdown } = this.options;
-    logger.warn(
-      `committed a transaction that was ${
-        isUnknown ? "hanging" : "open during an unclean shutdown"
-      }`,
-      {
+    return () => {
+      if (startOffsetOf(partition, producerId) === startOffset) return;
+      const { doubts, options: { logger, clock } } = this;
+      const { topic, index, log } = partition;
+      logger.warn(message, {
         log: log.name,
         producerId,
         startOffset,
         endOffset: log.logEndOffset,
-        risk: "if all nodes lost power, it may include records that the producer did not commit",
-      },
-    );
-    if (!isUnknown && lastShutdown !== "machineCrash") return;
-    const commit = { topic, partition: index, producerId, startOffset };
-    const { doubts } = this;
-    doubts.set(key, { commit, atMs: clock.monotonic() });
-    if (doubts.size > IN_DOUBT_REPORTS_MAX) doubts.delete(doubts.keys().next().value!);
+        risk: "if all nodes lost power, this may not be the outcome that the producer chose",
+      });
+      if (!isProblem) return;
+      const ended = { topic, partition: index, producerId, startOffset };
+      doubts.set(keyOf(partition, producerId, startOffset), { ended, atMs: clock.monotonic() });
+      if (doubts.size > IN_DOUBT_REPORTS_MAX) doubts.delete(doubts.keys().next().value!);
+    };
   }
 
   /** Whether the record predates a crash in which the coordinator may have lost records too. */

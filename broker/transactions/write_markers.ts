@@ -29,8 +29,8 @@ export interface MarkerWriterOptions {
   readonly scheduler: Scheduler;
   /** How long to wait for replication, in milliseconds (`request.timeout.ms`). */
   readonly timeoutMs: () => number;
-  /** Called before each append. */
-  readonly onMarker: (partition: Partition, marker: AddressedMarker) => void;
+  /** Called before each append. Its result is called afterward. */
+  readonly onMarker: (partition: Partition, marker: AddressedMarker) => (() => void) | undefined;
 }
 
 /**
@@ -51,7 +51,7 @@ export function markerWriter(options: MarkerWriterOptions): WriteMarker {
   return async (marker) => {
     const { results, offsets, appended } = await options.scheduler.run(writeAll(marker, options));
     const [completed, acknowledgments] = await Promise.all([
-      Promise.all(offsets.map((partition) => completeOffsets(options.groups, partition, marker))),
+      Promise.all(offsets.map((partition) => completeOffsets(options, partition, marker))),
       appended.length === 0 ? [] : waitForReplication(appended, options),
     ]);
     return [...results, ...completed, ...acknowledgments];
@@ -62,7 +62,7 @@ interface AppendOutcome {
   /** The partitions that failed, with their error codes. */
   readonly results: MarkerResult[];
   /** The offsets topic partitions, whose markers the group coordinator writes. */
-  readonly offsets: number[];
+  readonly offsets: Partition[];
   readonly appended: Appended[];
 }
 
@@ -72,16 +72,17 @@ function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps
   for (const [topic, indexes] of marker.partitions) {
     for (const partition of indexes) {
       const found = options.replicas.find(topic, partition);
-      if (found !== undefined) options.onMarker(found, marker);
       if (found === undefined || found.log.isOffline) {
         const errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
         written.results.push({ topic, partition, errorCode });
       } else if (isInvalid(marker)) {
         const errorCode = ErrorCode.UNKNOWN_SERVER_ERROR;
         written.results.push({ topic, partition, errorCode });
-      } else if (topic === GROUP_METADATA_TOPIC) written.offsets.push(partition);
+      } else if (topic === GROUP_METADATA_TOPIC) written.offsets.push(found);
       else {
+        const report = options.onMarker(found, marker);
         const result = append(found, marker, options.clock.now());
+        report?.();
         if ("errorCode" in result) written.results.push(result);
         else written.appended.push(result);
       }
@@ -134,11 +135,12 @@ async function waitForReplication(
 
 /** Commits or discards the pending offsets of the transaction. */
 async function completeOffsets(
-  groups: GroupCoordinator,
-  partition: number,
+  { groups, onMarker }: MarkerWriterOptions,
+  replica: Partition,
   marker: AddressedMarker,
 ): Promise<MarkerResult> {
-  const topic = GROUP_METADATA_TOPIC;
+  const { topic, index: partition } = replica;
+  const report = onMarker(replica, marker);
   try {
     await groups.completeTransaction(partition, marker);
     return { topic, partition, errorCode: ErrorCode.NONE };
@@ -150,5 +152,7 @@ async function completeOffsets(
       partition,
       errorCode: isNotReady ? ErrorCode.NOT_LEADER_OR_FOLLOWER : codeOf(error),
     };
+  } finally {
+    report?.();
   }
 }

@@ -20,7 +20,6 @@ import {
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { DirectoryAssignment } from "./directory_reports.ts";
 import type { ReplicationQuota } from "../replication/replication_quota.ts";
-import type { Purges } from "../../storage/log/purges.ts";
 
 /** Bytes to copy per event loop iteration. The last chunk may exceed the limit. */
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
@@ -51,8 +50,8 @@ interface Move {
   readonly directory: LogDirectory;
   /** The id of the directory that the log is in. It is no longer known once that directory fails. */
   readonly sourceId: string;
-  /** Differs from the log's once that is replicated again, which makes the copy obsolete. */
-  readonly purges: Purges;
+  /** See `Purges.lineage`. */
+  readonly lineage: number;
   assignmentState: AssignmentState;
   /** True once an assignment was sent. A request that failed may still have been committed. */
   mayBeAssigned: boolean;
@@ -118,7 +117,9 @@ export class ReplicaMoves {
    */
   private mayMissCompaction(copy: PartitionLog, log: PartitionLog): boolean {
     const source = this.options.logs.directories.find(({ logs }) => logs.has(log));
-    return (source?.cleanedOffset(log) ?? 0) > copy.logEndOffset;
+    // A log that was replicated again has gaps, but no cleaner offset yet.
+    const gapsEnd = log.config.compact && log.integrity !== null ? log.segments.contiguousFrom : 0;
+    return Math.max(source?.cleanedOffset(log) ?? 0, gapsEnd) > copy.logEndOffset;
   }
 
   /** Opens the future log, or returns null if it is corrupt. Throws on a disk failure. */
@@ -143,7 +144,7 @@ export class ReplicaMoves {
       log,
       directory,
       sourceId,
-      purges: log.purges,
+      lineage: log.purges.lineage,
       assignmentState: "unsent",
       mayBeAssigned: false,
       isEnded: false,
@@ -257,7 +258,7 @@ export class ReplicaMoves {
     const { log: copy } = logs.futures.of(log.partition)!;
     // The copy takes over the log's producer state, which is incomplete during a truncation.
     if (move.assignmentState === "committed") log.finishTruncation();
-    if (!isPrefixOf(copy, log) || move.purges !== log.purges) {
+    if (!isPrefixOf(copy, log) || move.lineage !== log.purges.lineage) {
       this.cancel(log);
       return this.start(log, directory);
     }

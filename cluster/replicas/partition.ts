@@ -23,6 +23,7 @@ import {
   epochEndOf,
   type Isolation,
   NO_LEADER_EPOCH,
+  type PurgeNotice,
   type ReadInfo,
   readLog,
   type ReadOptions,
@@ -36,7 +37,6 @@ import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
 import { appendFetched, type FetchedData } from "../replication/follower_log.ts";
 import { Leadership, type LeadershipHost } from "../replication/leadership.ts";
-import type { PurgeNotice } from "../replication/missed_purges.ts";
 
 export { NO_LEADER_EPOCH };
 

@@ -30,6 +30,13 @@ export interface EpochEnd {
   readonly endOffset: number;
 }
 
+/** The leader's `Purges`, as the `snapshotId` of a fetch response. Both are -1 if it sent none. */
+export interface PurgeNotice {
+  readonly endOffset: number;
+  /** The generation. */
+  readonly epoch: number;
+}
+
 export interface ReadInfo {
   readonly highWatermark: number;
   readonly lastStableOffset: number;

@@ -6,13 +6,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
 import type { FetchedData } from "./follower_log.ts";
-
-/** The leader's `Purges`, as the `snapshotId` of a fetch response. Both are -1 if it sent none. */
-export interface PurgeNotice {
-  readonly endOffset: number;
-  /** The generation. */
-  readonly epoch: number;
-}
+import type { PurgeNotice } from "../replicas/partition_reading.ts";
 
 /** Whether any record between the two offsets is missing from the fetched batches. */
 function hasGap(records: Uint8Array, offset: number, endOffset: number): boolean {

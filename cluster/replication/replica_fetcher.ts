@@ -17,7 +17,6 @@ import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { linkAsStray } from "../../storage/manager/stray_copy.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
@@ -31,6 +30,7 @@ import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findExpiredStarts } from "./late_start.ts";
 import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
 import { admitGaps, undoesCompaction } from "./missed_purges.ts";
+import { preserveUntilInSync } from "./preserved_segments.ts";
 
 /** Maximum requests in flight: one delayed at the leader and one with new partitions. */
 const REQUESTS_MAX = 2;
@@ -163,8 +163,8 @@ export class ReplicaFetcher implements PartitionWatcher {
 
   /**
    * Returns true while any append is not durable yet. A fetch offset acknowledges the records
-   * before it, so it must not be sent earlier. A partition whose write is postponed leaves the
-   * session instead, so that its disk does not delay the others.
+   * before it, so it must not be sent earlier. A partition whose write is postponed, or that fsyncs
+   * an abort, leaves the session instead, so that it does not delay the others.
    */
   private isAwaitingFlush(): boolean {
     let isAwaiting = false;
@@ -173,7 +173,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       else {
         partition.watch(this);
         const isStalled = this.options.followerDisks?.isStalled(partition);
-        if (partition.log.unwrittenBytes > 0 || isStalled) this.leaveUntilFlushed(partition);
+        const { unwrittenBytes, isSyncForced } = partition.log;
+        if (unwrittenBytes > 0 || isSyncForced || isStalled) this.leaveUntilFlushed(partition);
         else isAwaiting = true;
       }
     }
@@ -457,21 +458,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       leaderStartOffset: startOffset,
     });
     // A single other copy may have corrupt records of its own.
-    const hasOwnRecords = log.size > 0 && followed.copiedGeneration === null;
-    if (partition.isrSize < 2 && hasOwnRecords) this.preserve(partition);
+    if (partition.isrSize < 2 && log.size > 0) preserveUntilInSync(partition, this.options);
     this.fetchAfter(followed, () => logs.truncateFullyAndStartAt(log, startOffset));
-  }
-
-  private preserve({ log }: Partition): void {
-    const { logs, logger } = this.options;
-    try {
-      const path = linkAsStray(log, logs.logEnvironment);
-      logger.warn("preserved the old segments; delete them once the replica is in the ISR", {
-        path,
-      });
-    } catch (error) {
-      logger.warn("failed to preserve the old segments", { log: log.name, error: String(error) });
-    }
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */

@@ -101,7 +101,7 @@ groups:
         expr: takhin_transaction_in_doubt_partitions > 0
         labels: { severity: warning }
         annotations:
-          summary: "A commit in {{ $value }} partitions on {{ $labels.instance }} may have included uncommitted records."
+          summary: "A transaction in {{ $value }} partitions on {{ $labels.instance }} may have ended with the wrong outcome."
           action: "Run takhin cluster status for the offsets, and check those records."
 
       - alert: TakhinReplicaDamaged

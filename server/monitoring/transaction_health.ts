@@ -1,4 +1,4 @@
-/** Reports hanging transactions, and commits that are in doubt. */
+/** Reports hanging transactions, and those whose outcome is in doubt. */
 import type { ReportedTransaction } from "../../broker/transactions/transaction_monitor.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Problem } from "../../services/host.ts";
@@ -56,11 +56,10 @@ export function* transactionProblems(facts: TransactionHealthInput): Iterable<Pr
     code: "transactionInDoubt",
     values: { partitions: inDoubtPartitions },
     problem:
-      "A transaction that was hanging, or open during a power failure, was committed. It may " +
-      `include records that its producer did not commit, in ${
-        describe(inDoubtPartitions, inDoubt)
-      }.`,
-    remedy: "Check those records. To prevent this, set log.flush.interval.messages=1. " +
-      "This problem clears after a day or a restart.",
+      "A transaction that was hanging, or open during a power failure, may have ended with " +
+      `the wrong outcome in ${describe(inDoubtPartitions, inDoubt)}.`,
+    remedy:
+      "Check those records with read_uncommitted; the node's log has the outcome. To prevent " +
+      "this, set log.flush.interval.messages=1. This problem clears after a day or a restart.",
   };
 }

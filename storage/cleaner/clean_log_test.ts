@@ -282,3 +282,13 @@ Deno.test("cleanLog: removes tombstones based on wall-clock time", () => {
   assertEquals(log.texts[0], "1 b=1");
   assertEquals(log.texts.some((text) => text.includes("a!")), false);
 });
+
+Deno.test("cleanLog: purges expired tombstones only below the limit, and reports how far", () => {
+  const log = new CompactedLog({ deleteRetentionMs: 0 }).segment("a!", "b!").segment("-=1");
+  log.clean();
+  assertEquals(log.log.purges.endOffset, 0);
+  log.segment("-=2").clean({ purgeLimit: 1 });
+  assertEquals([log.texts[0], log.log.purges.endOffset], ["1 b!", 1]);
+  log.segment("-=3").clean();
+  assertEquals(log.log.purges.endOffset, 2);
+});

@@ -75,7 +75,7 @@ export async function copySegment(reader: SegmentReader, fetchCopy: FetchCopy): 
     if (missing !== null) return segment.integrity.setNeedsCopy(!missing.isLost);
     await writer.finish(endOffset, await abortedIn(reader));
     reader.requireCurrent();
-    parts.purges.record(endOffset);
+    parts.purges.onReplaced(endOffset);
     for (const { integrity } of writer.swap()) {
       integrity.setNeedsCopy(false);
       integrity.setNeedsTransactions(true);

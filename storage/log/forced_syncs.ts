@@ -11,9 +11,11 @@ import type { LogConfig } from "./log_config.ts";
 /** In a `TransactionLogValue`, the status follows the version, producer ID, epoch and timeout. */
 const STATUS_AT = 2 + 8 + 2 + 4;
 
-/** InitProducerId writes the status Empty. */
-const EMPTY = 0;
-const PREPARE_ABORT = 3;
+/**
+ * Empty, which InitProducerId writes, PrepareAbort and CompleteAbort. Without the last, the markers
+ * would be written again, and abort the next transaction.
+ */
+const FORCED_STATUSES: readonly number[] = [0, 3, 5];
 
 export function forcesSync(batch: BatchView, config: LogConfig): boolean {
   if (batch.isControl) {
@@ -22,7 +24,7 @@ export function forcesSync(batch: BatchView, config: LogConfig): boolean {
   }
   if (config.isTransactionState !== true) return false;
   for (const { value } of readRecords(batch)) {
-    if (value?.[STATUS_AT] === EMPTY || value?.[STATUS_AT] === PREPARE_ABORT) return true;
+    if (value !== null && FORCED_STATUSES.includes(value[STATUS_AT])) return true;
   }
   return false;
 }

@@ -199,6 +199,11 @@ export class PartitionLog {
       this.syncs.blocksAcks;
   }
 
+  /** Whether the log awaits an fsync that its ordinary appends do not need (`forced_syncs.ts`). */
+  get isSyncForced(): boolean {
+    return this.parts.progress.isForced && this.config.flushMessages > 1;
+  }
+
   /**
    * Schedules the fsync that `flush.messages` still requires for records that survived a crash in the
    * page cache. Returns the offset below which a newly opened log's records may be acknowledged.

@@ -20,7 +20,6 @@ import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
 import { replayInSteps } from "../recovery/replay.ts";
-import { Purges } from "./purges.ts";
 
 /** How long a truncation may block the event loop before it yields. */
 const SLICE_MS_MAX = 5;
@@ -207,7 +206,7 @@ function restartAt(parts: OpenLogState, offset: number): void {
   parts.segments.restartAt(offset);
   parts.producerState.restartAt(offset);
   parts.offsets.resetTo(offset);
-  parts.purges = new Purges();
+  parts.purges.onEmptied();
   parts.hasStaleProducers = false;
   parts.progress.recordTruncation(parts.extent);
 }

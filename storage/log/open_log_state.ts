@@ -23,7 +23,6 @@ export class OpenLogState {
   readonly offsets: LogOffsets;
   /** Null if corruption is not repaired. */
   integrity: LogIntegrity | null = null;
-  /** Replaced when all records are deleted. */
   purges: Purges;
   /** See `remote_markers.ts`. */
   markers: readonly string[];

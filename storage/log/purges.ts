@@ -5,6 +5,7 @@
 export class Purges {
   private end: number;
   private changes = 0;
+  private replacements = 0;
 
   constructor(endOffset = 0) {
     this.end = endOffset;
@@ -18,6 +19,23 @@ export class Purges {
   /** Changes with every purge, including one below `endOffset`. It is a non-negative int32. */
   get generation(): number {
     return this.changes;
+  }
+
+  /** Changes if the log's records are replaced by another replica's, which makes a partial copy obsolete. */
+  get lineage(): number {
+    return this.replacements;
+  }
+
+  /** Records that all records were deleted. */
+  onEmptied(): void {
+    this.end = 0;
+    this.onReplaced(0);
+  }
+
+  /** Records that a repair has replaced records below `endOffset`. */
+  onReplaced(endOffset: number): void {
+    this.replacements++;
+    this.record(endOffset);
   }
 
   /** Records that something below `endOffset` may have been purged. */

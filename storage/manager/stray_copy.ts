@@ -6,13 +6,14 @@ import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
 import { writePartitionMetadata } from "../text_formats.ts";
 import { uniqueDirectoryName } from "../topic_partition.ts";
 
-/** Hard-links the log files into a new stray directory, and returns its path. */
+/** Hard-links the log files into a new stray directory, and returns its name. */
 export function linkAsStray(log: PartitionLog, { files, random }: LogEnvironment): string {
-  const path = joinPath(parentPath(log.directory), uniqueDirectoryName(log.name, "stray", random));
+  const name = uniqueDirectoryName(log.name, "stray", random);
+  const path = joinPath(parentPath(log.directory), name);
   files.createDirectory(path);
   writePartitionMetadata(files, path, log.topicId);
   for (const { logPath, baseOffset } of [...log.segments.closed, log.segments.active]) {
     files.link(logPath, joinPath(path, offsetFileName(baseOffset, LOG_SUFFIX)));
   }
-  return path;
+  return name;
 }

@@ -2,9 +2,7 @@
 import "../../authorization/dead_letter_changes.ts";
 import "../../configs/alter.ts";
 import "../../configs/describe.ts";
-import "../../configs/security_changes.ts";
 import "../../handlers/20_delete_topics.ts";
-import "../../handlers/30_create_acls.ts";
 import "../../handlers/31_delete_acls.ts";
 import "../../handlers/32_describe_configs.ts";
 import "../../handlers/33_alter_configs.ts";

@@ -10,7 +10,7 @@ export const TRANSACTION_METRICS = {
   ),
   inDoubt: gauge(
     "takhin_transaction_in_doubt_partitions",
-    "Number of partitions in which a commit of the last day may have included uncommitted records.",
+    "Number of partitions in which a transaction may have ended with the wrong outcome in the last day.",
   ),
 };
 

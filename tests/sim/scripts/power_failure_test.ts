@@ -2,7 +2,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { storageReport } from "../../../server/monitoring/storage_report.ts";
-import { ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../clusters/scripted_cluster.ts";
 import { internalsOf } from "../core/internals.ts";
 import { NODE_IDS } from "../core/machine.ts";
 import { committedKeys, ScriptedProducer, STATE_TOPIC } from "./scripted_producer.ts";
@@ -115,8 +115,32 @@ test("a lost commit marker is reported", null, async (cluster, producer, version
   await cluster.sim.sleep(DETECTION_MS);
   assertEquals(problems(cluster), ["transactionHanging"]);
   await producer.commit("next");
-  assertEquals(
-    [await committedKeys(cluster), problems(cluster)],
-    version === 1 ? [["hanging", "next"], ["transactionInDoubt"]] : [["next"], []],
-  );
+  assertEquals(await committedKeys(cluster), version === 1 ? ["hanging", "next"] : ["next"]);
+  assertEquals(problems(cluster), ["transactionInDoubt"]);
 });
+
+test("an abort is not repeated on the next transaction", "t", async (cluster, producer) => {
+  await producer.write("aborted");
+  await producer.end("abort");
+  await producer.write("open");
+  await cutPower(cluster);
+  await cluster.sim.sleep(DETECTION_MS);
+  assertEquals(problems(cluster), ["transactionHanging"]);
+});
+
+Deno.test("forced fsync: a follower keeps replicating other partitions meanwhile", () =>
+  ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+    for (const topic of ["t", STATE_TOPIC]) await cluster.createTopic(topic);
+    const producer = new ScriptedProducer(cluster, 1);
+    await producer.init();
+    await cluster.produce("t", ["before"]);
+    const disk = Promise.withResolvers<void>();
+    cluster.node(3).disk.diskDelay = disk.promise;
+    let isInitialized = false;
+    const initialized = producer.init().then(() => isInitialized = true);
+    await cluster.sim.sleep(50);
+    await cluster.produce("t", ["during"]);
+    assertEquals([isInitialized, cluster.valuesOn(3, "t")], [false, ["before", "during"]]);
+    disk.resolve();
+    await initialized;
+  }));

@@ -6,6 +6,7 @@ import { committedKeys, ScriptedProducer, STATE_TOPIC } from "./scripted_produce
 const CONFIG = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "100" };
 
 interface Absence {
+  readonly replicas?: readonly number[];
   readonly deleteRetentionMs?: string;
   /** Runs just before node 1 returns. */
   readonly meanwhile?: (cluster: ScriptedCluster) => Promise<void>;
@@ -14,10 +15,11 @@ interface Absence {
 /** Deletes a key and aborts a transaction while node 1 is away. Returns how often it started over. */
 async function absence(
   cluster: ScriptedCluster,
-  { deleteRetentionMs = "200", meanwhile }: Absence,
+  { replicas = [1, 2, 3], deleteRetentionMs = "200", meanwhile }: Absence,
 ): Promise<number> {
   await cluster.createTopic(STATE_TOPIC);
-  await cluster.createTopic("t", [1, 2, 3], {
+  await cluster.createTopic("t", replicas, {
+    "min.insync.replicas": String(replicas.length - 1),
     "cleanup.policy": "compact",
     "delete.retention.ms": deleteRetentionMs,
     "min.cleanable.dirty.ratio": "0",
@@ -39,8 +41,8 @@ async function absence(
     if (message.includes("replicating it again")) restarts++;
   });
   await cluster.start(1);
-  await cluster.inSync("t");
-  await cluster.elect("t", [1, 2, 3]);
+  await cluster.inSync("t", replicas);
+  await cluster.elect("t", replicas);
   await producer.commit("other");
   assertEquals(await committedKeys(cluster), ["kept", "other"]);
   return restarts;
@@ -62,4 +64,13 @@ Deno.test("returning replica: a leader that has restarted still accounts for its
       await cluster.inSync("t", [2, 3]);
     }
     assertEquals(await absence(cluster, { meanwhile }), 1);
+  }));
+
+Deno.test("returning replica: with one other replica, it keeps its old segments until it is in sync", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    const hasStray = () => cluster.node(1).disk.paths.some((path) => path.includes("-stray/"));
+    let hadStray = false;
+    cluster.node(1).logListeners.push(() => hadStray ||= hasStray());
+    await absence(cluster, { replicas: [1, 2] });
+    assertEquals([hadStray, hasStray()], [true, false]);
   }));

@@ -74,7 +74,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   transactionInDoubt: (values) => ({
     message: `${
       partitionCount(values)
-    }中，曾经悬挂或在断电时尚未结束的事务已被提交，其中可能包含生产者并未提交的消息。`,
+    }中，曾经悬挂或在断电时尚未结束的事务可能被错误地提交或中止。`,
     remedy:
       "请核对受影响的消息，其位置详见该节点的 /health。设置 log.flush.interval.messages=1 可避免再次发生。此问题会在一天后或重启后消失。",
   }),
