@@ -2,6 +2,7 @@
  * Known differences from Apache Kafka 4.4.0, with reasons. They are documented for users in
  * `docs/internals/protocol-differences.md` or `docs/reference/kafka-compatibility.md`.
  */
+import { ErrorCode } from "../../../protocol/errors.ts";
 import type { KnownDifference } from "./report.ts";
 import { SHARE_DIFFERENCES } from "./share/known.ts";
 
@@ -112,6 +113,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     label: /^AddPartitionsToTxn .* batch: none$/,
     path: /^$/,
     reason: "Kafka never responds to an AddPartitionsToTxn without transactions; Takhin does",
+  },
+  {
+    label: /^EndTxn v5 /,
+    path: /^errorCode$/,
+    values: { kafka: ErrorCode.INVALID_TXN_STATE, ours: ErrorCode.PRODUCER_FENCED },
+    reason: "a commit after an abort is fenced, which Kafka Streams survives (KAFKA-20785)",
   },
   {
     label: /^OffsetFetch .*(consumers' fetches: no member, epoch|at random: )/,

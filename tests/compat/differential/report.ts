@@ -8,6 +8,8 @@ export interface KnownDifference {
   readonly label: RegExp;
   /** Matches the paths of the affected response fields. */
   readonly path: RegExp;
+  /** If set, only this pair of values is a known difference. */
+  readonly values?: { readonly kafka: Json; readonly ours: Json };
   readonly reason: string;
 }
 
@@ -79,8 +81,10 @@ export function classifyDifferences(
   const unknown: Difference[] = [];
   const seen = new Map<KnownDifference, number>();
   for (const difference of differences) {
-    const match = known.find(({ label, path }) =>
-      label.test(difference.label) && path.test(difference.path)
+    const match = known.find(({ label, path, values }) =>
+      label.test(difference.label) && path.test(difference.path) &&
+      (values === undefined ||
+        (values.kafka === difference.kafka && values.ours === difference.ours))
     );
     if (match === undefined) unknown.push(difference);
     else seen.set(match, (seen.get(match) ?? 0) + 1);

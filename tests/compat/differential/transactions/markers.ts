@@ -102,12 +102,12 @@ async function markers(client: ScenarioClient): Promise<void> {
 /** Writes markers for open transactions with each transaction version and with nearby epochs. */
 async function transactionVersions(client: ScenarioClient, topic: string): Promise<void> {
   const { write, producers } = markerHelpers(client, topic);
-  for (const [i, transactionVersion] of [0, 1, 2, 3, -1].entries()) {
+  // Without an epoch bump, the final commit would be older than the last marker. Kafka then never
+  // completes the transaction, and Takhin replaces the producer ID (ADR 63).
+  const bumping = Object.create(client, { level: { value: BUMP_LEVEL } }) as ScenarioClient;
+  for (const transactionVersion of [0, 1, 2, 3, -1]) {
     const name = `of version ${transactionVersion}`;
-    const others = Object.create(client, {
-      level: { value: i % 2 === 0 ? 3 : BUMP_LEVEL },
-    }) as ScenarioClient;
-    const one = new TransactionalProducer(others, name, client.unique(name));
+    const one = new TransactionalProducer(bumping, name, client.unique(name));
     await one.init("init");
     await one.write("opens", { [topic]: [2] });
     for (const [which, producerEpoch] of boundaryCases(one.producerEpoch, -1)) {
