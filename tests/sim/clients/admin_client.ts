@@ -40,7 +40,10 @@ export interface NewTopic {
 }
 
 export class AdminClient {
-  constructor(readonly client: SimulatedClient) {}
+  constructor(
+    readonly client: SimulatedClient,
+    private readonly nodes: readonly number[] = NODE_IDS,
+  ) {}
 
   /** Repeats a request until it succeeds. Throws `InvariantViolationError` for an unexpected error code. */
   async request<Q extends Fields, S extends Fields>(
@@ -48,7 +51,7 @@ export class AdminClient {
     version: number,
     body: Draft<Message<Q>>,
     codeOf: (response: Decoded<Message<S>>) => number,
-    { accepted = [], retried = [], nodes = NODE_IDS }: RequestOptions = {},
+    { accepted = [], retried = [], nodes = this.nodes }: RequestOptions = {},
   ): Promise<Outcome<Decoded<Message<S>>>> {
     const { client, client: { sim } } = this;
     let node = sim.pick(nodes);
@@ -101,7 +104,7 @@ export class AdminClient {
       1,
       { resources: [{ resourceType, resourceName, configs }] },
       ({ responses }) => responses[0].errorCode,
-      { nodes: isOneBroker ? [Number(resourceName)] : NODE_IDS },
+      { nodes: isOneBroker ? [Number(resourceName)] : this.nodes },
     );
   }
 }

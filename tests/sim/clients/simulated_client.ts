@@ -179,6 +179,11 @@ export class SimulatedClient {
     this.leaders.delete(`${topic}-${partition}`);
   }
 
+  /** Accepts older leader epochs again, as a restarted client does. */
+  resetEpochs(): void {
+    this.epochs.clear();
+  }
+
   /** Returns the coordinator of a group (key type 0) or a transactional ID (key type 1). */
   async coordinatorOf(keyType: number, key: string): Promise<number> {
     const cached = this.coordinators.get(`${keyType} ${key}`);

@@ -1,13 +1,14 @@
 /** The state that all parts of one history share: virtual time, randomness, and the event log. */
 import { inNextIteration } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { integerVariable } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
 /** The number of occurrences of each event, summed over histories. */
 export type EventCounts = Map<string, number>;
 
 /** The event log retains this many of the most recent events. */
-const EVENTS_MAX = 400;
+const EVENTS_MAX = integerVariable("SIMULATION_EVENTS", 400);
 
 /** Virtual time advances by this much in each event loop iteration. */
 const TICK_MS = 1;
