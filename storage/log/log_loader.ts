@@ -83,6 +83,8 @@ export interface LoadOptions {
   readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
+  /** See `RecoveryJob`. */
+  readonly isRecoveryPointCurrent?: boolean;
   /** See `LogState`. */
   readonly wasCompacted?: boolean;
   /** Receives a message for each recovery action. */
@@ -448,6 +450,7 @@ function recoveryJob(
     hasCompleteReplica,
     isMirror: config.isMirroring,
     isCompacted: config.compact,
+    isRecoveryPointCurrent: options.isRecoveryPointCurrent,
     ...repairs && { repair },
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,

@@ -6,7 +6,7 @@ import { afterIoPoll } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { requireExactCase } from "../../lib/fs/letter_case.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { OffsetsByPartition } from "../text_formats.ts";
+import { type OffsetsByPartition, RECOVERY_POINT_CHECKPOINT } from "../text_formats.ts";
 import { removeInventory } from "../integrity/inventory.ts";
 import { PartitionLog } from "../log/log.ts";
 import type { LogEnvironment, RepairService } from "../log/log_environment.ts";
@@ -209,6 +209,8 @@ export class LogOpener {
       logStartOffset: checkpointed(state.logStartOffsets),
       recoveryPoint: checkpointed(state.recoveryPoints),
       highWatermark: checkpointed(state.highWatermarks),
+      isRecoveryPointCurrent: checkpointed(state.recoveryPoints) > 0 &&
+        state.stored.get(RECOVERY_POINT_CHECKPOINT)?.hasTrailer,
       wasCompacted: exists && state.cleanedOffsets.has(name),
       report: (message) => this.logger.warn(`recovery: ${message}`, { log: name }),
     };

@@ -112,11 +112,15 @@ function factsOf(
   return { isReplicated, hasCompleteReplica, isMirror, isCompacted };
 }
 
-function gapAction({ job, segments }: Examination, at: number, nextOffset: number): Action {
+function gapAction(log: Examination, at: number, nextOffset: number): Action {
+  const { job, segments, fsyncedOffset, contiguousFrom = Infinity } = log;
   const nextBase = segments.at(at + 1)?.baseOffset ?? nextOffset;
   const isMarker = segments[at].size === 0 && nextBase - nextOffset > INDEXED_GAP_OFFSETS_MAX;
   if (isMarker || Math.max(nextOffset, job.logStartOffset) >= nextBase) return "keep";
-  return decide("gap", { ...factsOf(job), isFsynced: nextOffset < job.recoveryPoint }).action;
+  const isFsynced = nextOffset < job.recoveryPoint;
+  const isUncleaned = nextOffset >= fsyncedOffset &&
+    (job.isRecoveryPointCurrent || nextOffset >= contiguousFrom);
+  return decide("gap", { ...factsOf(job), isFsynced, isUncleaned }).action;
 }
 
 function explain(reason: Reason, { end }: InvalidRange, log: Examination, at: number): string {

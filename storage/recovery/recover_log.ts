@@ -217,6 +217,16 @@ class LogRecovery {
   /** Writes a segment's rebuilt indexes, unless the open log takes them over. */
   private finish(at: number, { nextOffset }: Verdict): void {
     const segment = this.segments[at];
+    const nextBase = this.segments.at(at + 1)?.baseOffset ?? nextOffset;
+    if (
+      nextOffset < nextBase &&
+      nextOffset >= Math.max(this.damage.fsyncedOffset, this.logStartOffset)
+    ) {
+      // A power failure may have shortened the segment. A compacted log is replayed from its start,
+      // because a snapshot may list a transaction as open whose marker is gone.
+      this.hasLostBatches = true;
+      this.removeSnapshotsAfter(this.job.isCompacted ? this.segments[0].baseOffset : nextOffset);
+    }
     this.damage.onScanned(at, nextOffset);
     this.rewritten.push(segment.baseOffset);
     if (at === this.segments.length - 1) {

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testi
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../text_formats.ts";
-import { batchOfSize, producerBatch } from "../testing/batches.ts";
+import { batchOfSize, producerBatch, textBatch } from "../testing/batches.ts";
 import {
   assertCorruption,
   BATCH,
@@ -177,4 +177,26 @@ Deno.test("recoverLog: also truncates at corruption found while replaying produc
   rewrite(test, 3, (bytes) => setBatchLength(bytes, BATCH, 5));
   test.crash({ hasCompleteReplica: true, clean: true });
   assertEquals([test.log.logEndOffset, offsets(test)], [4, upTo(4)]);
+});
+
+Deno.test("recoverLog: a batch that a closed segment has lost is not taken for a duplicate", () => {
+  const test = new TestLog();
+  const batch = (baseSequence: number) =>
+    textBatch(["v"], { producerId: 1, producerEpoch: 0, baseSequence });
+  for (const sequence of [0, 1]) test.appendBatch(batch(sequence));
+  test.log.roll();
+  rewrite(test, 0, (bytes) => bytes.slice(0, bytes.length / 2));
+  test.crash();
+  assertEquals(test.appendBatch(batch(1)).duplicate, false);
+  assertEquals(offsets(test), [0, 2]);
+});
+
+Deno.test("recoverLog: a compacted replica is truncated at a gap only if compaction cannot explain it", () => {
+  for (const isRecoveryPointCurrent of [false, true]) {
+    const test = segmented(7);
+    rewrite(test, 3, (bytes) => bytes.slice(0, 2 * BATCH));
+    const config = { ...test.config, compact: true };
+    test.crash({ config, isReplicated: true, recoveryPoint: 3, isRecoveryPointCurrent });
+    assertEquals(offsets(test), isRecoveryPointCurrent ? upTo(5) : [...upTo(5), 6]);
+  }
 });

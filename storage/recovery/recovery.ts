@@ -37,6 +37,8 @@ export interface RecoveryJob {
   readonly hasCompleteReplica: boolean;
   readonly isMirror?: boolean;
   readonly isCompacted?: boolean;
+  /** Whether the recovery point is from a checkpoint that is written before every compaction. */
+  readonly isRecoveryPointCurrent?: boolean;
   /** Set if the open log repairs corruption. */
   readonly repair?: RepairInput;
   readonly indexIntervalBytes: number;

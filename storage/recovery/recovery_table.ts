@@ -46,6 +46,8 @@ export interface Evidence {
   /** The object store may have the records. */
   readonly isTiered?: boolean;
   readonly isCompacted?: boolean;
+  /** The cleaner has provably not reached it. */
+  readonly isUncleaned?: boolean;
   /** `cleanup.policy` includes `delete`, so consumers must expect the log start offset to advance. */
   readonly expires?: boolean;
   /** The open log can look for another copy of the range. */
@@ -101,6 +103,7 @@ export const RECOVERY_TABLE: readonly Row[] = [
   ["gap",      { isFsynced: true },                                           "keep"],
   ["gap",      { isReplicated: true, hasCompleteReplica: true },              "refetch"],
   ["gap",      { isReplicated: true, isCompacted: false },                    "truncate"],
+  ["gap",      { isReplicated: true, isUncleaned: true },                     "truncate"],
   ["gap",      { isMirror: true },                                            "truncate"],
   ["gap",      {},                                                            "keep"],
   // A replica that lacks its end is not elected over one that has it (ADR 11).

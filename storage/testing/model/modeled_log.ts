@@ -340,7 +340,8 @@ export class ModeledLog {
     assert(log.highWatermark <= hwMax, `high watermark ${log.highWatermark} is too high`);
     model.highWatermark = log.highWatermark;
     model.flushedEnd = end;
-    model.checkpointedStart = start;
+    // An empty log skips ahead without an fsync, and a kill does not make that durable.
+    if (shutdown !== "killed" || start < end) model.checkpointedStart = start;
     model.resetKnownBatches();
     this.leaderEpoch++;
   }
