@@ -22,6 +22,7 @@ const PROBLEM_SOURCES = [
   "health_problems",
   "clock_health",
   "disk_health",
+  "transaction_health",
   "memory_monitor",
   "metadata_health",
   "repair_health",

@@ -178,8 +178,10 @@ export class TransactionMonitor {
   /** Whether the record predates a crash in which the coordinator may have lost records too. */
   private isRecovered(partition: Partition, offset: number): boolean {
     const { config, leaderEpochs } = partition.log;
-    const epoch = this.recoveredEpochs.get(partition);
-    return epoch !== undefined && !config.syncsCommitMarkers && partition.isInherited(offset) &&
+    if (this.options.lastShutdown === "clean" || config.syncsCommitMarkers) return false;
+    // The local coordinator can write markers before the monitor has started.
+    const epoch = this.recoveredEpochs.get(partition) ?? -1;
+    return partition.isInherited(offset) &&
       (offset < partition.initialEndOffset || epochAt(leaderEpochs.all, offset) < epoch);
   }
 

@@ -225,8 +225,7 @@ Deno.test("transactions: a timed-out transaction is aborted unless it has ended 
   assertEquals([test.state(), test.state("ended")], ["PrepareAbort", "PrepareCommit"]);
   assertEquals(errorOf(() => test.end(producer)), "CONCURRENT_TRANSACTIONS");
   test.complete();
-  // As in Kafka, a request with the previous epoch is treated as a retry of EndTxn.
-  assertEquals(errorOf(() => test.end(producer)), "INVALID_TXN_STATE");
+  assertEquals(errorOf(() => test.end(producer)), "PRODUCER_FENCED");
 });
 
 Deno.test("transactions: idle ids expire, but ids with an ongoing transaction do not", () => {
