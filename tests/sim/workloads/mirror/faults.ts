@@ -21,8 +21,9 @@ const NODE_FAULTS: readonly NodeFault[] = [
     await victim.start();
   },
   async function losePower(pair, site, victim) {
-    // Without a complete ISR, the victim may have the only copy of a record.
-    pair.crash(victim, site.healthProblem() === null ? "power lost" : "killed");
+    // The source has a topic with `min.insync.replicas=1`, of which the victim may have the only copy.
+    const mayHaveOnlyCopy = site === pair.source && site.healthProblem() !== null;
+    pair.crash(victim, mayHaveOnlyCopy ? "killed" : "power lost");
     await hold(pair);
     await victim.start();
     await awaitResolved(pair.sim, () => site.healthProblem());

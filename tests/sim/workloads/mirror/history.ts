@@ -3,7 +3,6 @@ import { loadMirrorRules } from "../../../../broker/configs/mirror_configs.ts";
 import { rollBackTopics } from "../../../../client/mirror/rollback.ts";
 import { writeMirrorSettings } from "../../../../client/mirror/state.ts";
 import { loadMirror } from "../../../../server/mirror_host.ts";
-import { allOf } from "../../core/overrides.ts";
 import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
 import {
   awaitCopiedOrReported,
@@ -244,11 +243,9 @@ export async function runOnPair(
   // An import takes real time, which would make the history depend on more than its seed.
   await Promise.all([loadMirror(), loadMirrorRules()]);
   const pair = new Pair(sim);
-  const undo = allOf(pair.source.compactsOnlyIfHealthy(), pair.mirror.compactsOnlyIfHealthy())();
   try {
     return await runHistory(sim, replay, script(pair), HISTORY_MS_MAX);
   } finally {
-    undo();
     for (const machine of [...pair.source.machines, ...pair.mirror.machines]) {
       machine.crash("killed");
     }

@@ -1,14 +1,11 @@
 /** One of the two clusters of a mirror history. Both share a clock and a network. */
 import type { MetadataImage } from "../../../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../../../cluster/replicas/partition.ts";
-import type { Patch } from "../../../../lib/testing/patches.ts";
-import { LogCleaner } from "../../../../storage/cleaner/log_cleaner.ts";
 import type { TopicPartition } from "../../../../storage/topic_partition.ts";
 import { SimulatedClient } from "../../clients/simulated_client.ts";
 import { internalsOf } from "../../core/internals.ts";
 import { CLIENT_PORT, Machine } from "../../core/machine.ts";
 import type { Network } from "../../core/network.ts";
-import { overrideMethod } from "../../core/overrides.ts";
 import { InvariantViolationError, type Simulation } from "../../core/simulation.ts";
 
 export const CLIENT_ADDRESS = 101;
@@ -129,26 +126,6 @@ export class Site {
       }
     }
     return null;
-  }
-
-  /**
-   * As in Kafka, a follower that lags beyond `delete.retention.ms` can miss a tombstone. That is unrelated to
-   * mirroring, so this patch suspends compaction while the cluster is unhealthy.
-   */
-  compactsOnlyIfHealthy(): Patch {
-    const isSuspended = (cleaner: LogCleaner): boolean =>
-      this.machines.some(({ broker }) =>
-        broker && internalsOf(broker).logs["cleaner"] === cleaner
-      ) &&
-      this.healthProblem() !== null;
-    return overrideMethod(
-      LogCleaner.prototype,
-      (self) => self["evaluateLog"],
-      (original) =>
-        function (log) {
-          return isSuspended(this) ? null : original.call(this, log);
-        },
-    );
   }
 
   /** Waits until the cluster is healthy, and all replicas have committed their leader's log, up to `limitOf`. */

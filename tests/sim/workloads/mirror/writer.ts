@@ -22,9 +22,6 @@ const TRANSACTION_KEY_TYPE = 1;
 const TRANSACTION_TIMEOUT_MS = 5000;
 const PRODUCE_TIMEOUT_MS = 500;
 
-/** As in Kafka, a transaction never completes if a partition has a producer epoch that the coordinator has lost. */
-const INIT_ATTEMPTS_MAX = 30;
-
 const encoder = new TextEncoder();
 
 export interface Acknowledgment extends TopicPartition {
@@ -66,7 +63,6 @@ export class Writer {
   async write(partitions = this.site.partitionsOf(this.options.topics)): Promise<boolean> {
     if (partitions.length === 0) return false;
     await this.init();
-    if (this.identity === null) return false;
     const isWritten = this.transactionalId === null
       ? await this.produce(this.site.sim.pick(partitions))
       : await this.transact(partitions);
@@ -74,10 +70,13 @@ export class Writer {
     return isWritten;
   }
 
-  /** Acquires a producer ID, unless it has a usable one. That aborts an open transaction. */
+  /**
+   * Acquires a producer ID, unless it has a usable one. That aborts an open transaction.
+   * If a transactional ID stays unusable, the history times out.
+   */
   async init(): Promise<void> {
     const { client, transactionalId } = this;
-    for (let attempt = 0; this.identity === null && attempt < INIT_ATTEMPTS_MAX; attempt++) {
+    while (this.identity === null) {
       const [response] = await client.send(await this.coordinator(), InitProducerId, 4, [
         { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
       ]);
