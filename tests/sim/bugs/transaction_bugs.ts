@@ -46,7 +46,8 @@ const UNCOMMITTED_RECORDS_VISIBLE = /consumer read .* but a new consumer reads|r
 
 export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
   "one partition gets no marker": {
-    symptom: /last stable offset of \S+ is stuck/,
+    // The leader aborts the leftover transaction when its producer writes again (ADR 63).
+    symptom: /last stable offset of \S+ is stuck|which has no prepared transaction/,
     plant: overrideMethod(
       MarkerSender.prototype,
       (self) => self.send,

@@ -31,6 +31,8 @@ export class Invariants {
   private readonly progress = new WeakMap<Partition, Progress>();
   /** Topics whose records a scenario checks itself, because it corrupts them. */
   readonly corruptedTopics = new Set<string>();
+  /** Topics whose records a scenario checks itself, because each replica compacts them separately. */
+  readonly compactedTopics = new Set<string>();
 
   constructor(private readonly sim: Simulation, private readonly machines: readonly Machine[]) {}
 
@@ -57,11 +59,11 @@ export class Invariants {
     const { log, leaderEpoch } = partition;
     if (log.isOffline) return;
     const progress = this.progress.get(partition) ?? this.checkOpened(id, partition);
-    // A leader's start offset goes back if it is killed before its checkpoint. A follower that has
-    // adopted it replicates the log again (ADR 40), but only once it cannot be elected.
-    if (log.logStartOffset < progress.startOffset && !isEligible(id, partition)) {
-      progress.highWatermark = log.logStartOffset;
-    }
+    // A follower replicates its log again if its leader starts earlier (ADR 40), or if it may have
+    // missed a tombstone (ADR 62), but only once it cannot be elected.
+    const isCompacted = this.compactedTopics.has(partition.topic);
+    const mayStartOver = isCompacted || log.logStartOffset < progress.startOffset;
+    if (mayStartOver && !isEligible(id, partition)) progress.highWatermark = log.logStartOffset;
     progress.startOffset = log.logStartOffset;
     const { name, highWatermark: checkedOffset } = progress;
     if (partition.isLeader && progress.leaderEpoch !== leaderEpoch) {
@@ -78,6 +80,7 @@ export class Invariants {
       );
     }
     progress.highWatermark = highWatermark;
+    if (isCompacted) return;
     const from = Math.max(checkedOffset, localStartOffset);
     this.compare(id, name, readBatches(log, from, highWatermark));
   }
@@ -140,7 +143,9 @@ export class Invariants {
       const expected = expectedConfigs(machine, loader.image);
       for (const partition of replicas.openPartitions) {
         this.checkConfig(machine.id, partition, expected.of(partition.topic));
-        if (!this.corruptedTopics.has(partition.topic)) this.checkComplete(machine.id, partition);
+        const { topic } = partition;
+        if (this.corruptedTopics.has(topic) || this.compactedTopics.has(topic)) continue;
+        this.checkComplete(machine.id, partition);
       }
     }
   }

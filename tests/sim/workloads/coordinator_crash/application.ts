@@ -35,7 +35,6 @@ const FENCING_ERRORS: ReadonlySet<string> = new Set([
   "PRODUCER_FENCED",
   "INVALID_PRODUCER_EPOCH",
   "INVALID_PRODUCER_ID_MAPPING",
-  "INVALID_TXN_STATE",
   "TRANSACTION_ABORTABLE",
 ]);
 
@@ -198,8 +197,7 @@ export class Application {
 
   /**
    * Returns whether Kafka would also reject this retry of a request that has already succeeded: an
-   * epoch bump after a restart or at the last epoch, or any batch but the last after a graceful
-   * shutdown.
+   * epoch bump after a restart or at the last epoch. docs/reference/limits.md states both.
    */
   private isUnrecognizedRetry(rejection: string, { startedMs, producer }: Instance): boolean {
     const { killedMs, stoppedMs } = this.node;
@@ -208,8 +206,6 @@ export class Application {
         return startedMs <= Math.max(killedMs, stoppedMs);
       case "InitProducerId: UNKNOWN_SERVER_ERROR":
         return isEpochExhausted(producer.producerEpoch + 1);
-      case "Produce: OUT_OF_ORDER_SEQUENCE_NUMBER":
-        return startedMs <= stoppedMs;
       default:
         return false;
     }

@@ -89,7 +89,7 @@ async function createGroup(cluster: SimulatedCluster): Promise<Group> {
     admin.createTopic({ name, numPartitions: 1, replicationFactor: NODE_IDS.length, configs });
   const ledger = new Ledger(sim, sim.between(2, 5));
   const hasDeadLetters = sim.chance(60);
-  cluster.invariants.corruptedTopics.add(COMPACTED.topic);
+  cluster.invariants.compactedTopics.add(COMPACTED.topic);
   await create(COMPACTED, {
     "cleanup.policy": "compact",
     "min.cleanable.dirty.ratio": "0.1",

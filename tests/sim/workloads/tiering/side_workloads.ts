@@ -33,7 +33,7 @@ export class CompactedWorkload implements SideWorkload {
 
   constructor(private readonly cluster: SimulatedCluster) {
     const { name, topicPartition } = this.topic = new TieredTopic(cluster.sim, "compacted");
-    cluster.invariants.corruptedTopics.add(name);
+    cluster.invariants.compactedTopics.add(name);
     const client = cluster.createClient({ thinkTimeMsMax: 80 });
     this.producer = new Producer(client, name, topicPartition, keyedBatchOf);
   }
