@@ -13,6 +13,8 @@ export type FaultKind = typeof FAULT_KINDS[number];
 const ABSENCE_MS_MIN = 2 * DELETE_RETENTION_MS;
 const ABSENCE_MS_MAX = 12 * DELETE_RETENTION_MS;
 const RESTART_MS_MAX = 300;
+const REPEATS_MAX = 4;
+const REPEAT_INTERVAL_MS_MAX = 800;
 
 /** A stall can include a segment roll. */
 const FSYNC_STALL_MS_MAX = 500;
@@ -53,6 +55,12 @@ export class Faults {
     sim.log(`fault: ${kind}`);
     sim.count(`fault: ${kind}`);
     await this[kind](sim.pick(machines));
+    // The next failure can interrupt the recovery, or undo its repairs.
+    for (let n = 0; kind === "powerFailure" && n < REPEATS_MAX && sim.chance(50); n++) {
+      await sim.sleep(sim.between(0, REPEAT_INTERVAL_MS_MAX));
+      sim.count("repeated power failure");
+      await this.powerFailure();
+    }
   }
 
   private async kill(machine: Machine): Promise<void> {

@@ -15,7 +15,7 @@ export class Workload {
 
   constructor(private readonly cluster: AgreementCluster, model: Model) {
     const client = () =>
-      cluster.createClient({ thinkTimeMsMax: cluster.sim.pick([100, 250, 500]) });
+      cluster.createClient({ thinkTimeMsMax: cluster.sim.pick([50, 100, 250, 500]) });
     this.applications = [
       new ProducerApplication(client(), model, "v1", 1),
       new ProducerApplication(client(), model, "v2", 2),
