@@ -20,6 +20,7 @@ import {
 } from "../transactions/add_partitions_to_txn_manager.ts";
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
+import { mayCollide } from "../../cluster/replicas/mirror_guards.ts";
 
 /**
  * The first Produce versions that support TRANSACTION_ABORTABLE, and adding partitions implicitly.
@@ -119,7 +120,12 @@ async function rejectReusedEpochs(
 ): Promise<Map<PartitionRecords, Verification>> {
   const writes = requested.flatMap((each) => {
     const partition = each.isTransactional && replicas.find(each.topic!, each.index);
-    return partition ? { each, partition, batch: new BatchView(each.records) } : [];
+    if (!partition) return [];
+    const batch = new BatchView(each.records);
+    // In a mirror topic, the state may be that of another cluster's producer with the same ID.
+    return partition.mirror !== null && mayCollide(batch.producerId)
+      ? []
+      : { each, partition, batch };
   });
   const errors = await leftovers.checkEpochs(transactionalId, writes, support);
   return new Map(Array.from(errors, ([{ each }, code]) => [each, toRejection(code, support)]));

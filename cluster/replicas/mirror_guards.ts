@@ -8,7 +8,8 @@ import { MIRROR_PRODUCER_ID_MIN } from "../image/mirror_topics.ts";
 import { ReadOnlyTopicError } from "./imported_log.ts";
 import type { EpochEnd } from "./partition_reading.ts";
 
-function mayCollide(producerId: number): boolean {
+/** Whether a producer of the source can have this ID. */
+export function mayCollide(producerId: number): boolean {
   return producerId >= 0 && producerId < MIRROR_PRODUCER_ID_MIN &&
     producerId !== REGISTRY_PRODUCER_ID;
 }
