@@ -206,3 +206,18 @@ Deno.test("Leadership: a late fetch from a replica in an offline directory is ig
   leader.fetch(3, 12);
   assertEquals(leader.expandedIsr(3, 12), [1, 2, 3]);
 });
+
+Deno.test("Leadership: only a live follower that is catching up delays purges", () => {
+  const leader = new TestLeader([1, 2], 100);
+  const limits = () => [40, 60].map((purgedOffset) => leader.leadership.purgeLimit(purgedOffset));
+  leader.fetch(2, 90);
+  assertEquals(limits(), [Infinity, Infinity], "3 has never fetched");
+  leader.fetch(3, 50);
+  assertEquals(limits(), [50, 0]);
+  leader.host.fenced.add(3);
+  assertEquals(limits(), [Infinity, Infinity], "3 is dead");
+  leader.host.fenced.delete(3);
+  leader.nowMs += 2 * 60 * 60 * 1000;
+  leader.fetch(3, 50);
+  assertEquals(limits(), [Infinity, Infinity], "3 is stuck");
+});

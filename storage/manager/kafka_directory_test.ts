@@ -209,8 +209,11 @@ for (const clean of [true, false]) {
     const epochs = `${ROOT}/__consumer_offsets-0/leader-epoch-checkpoint`;
     assertEquals([ORIGINAL.readText(epochs), files.readText(epochs)], ["0\n1\n0 0\n", "0\n0\n"]);
     files.put(epochs, ORIGINAL.readFile(epochs));
-    assertEquals(files.paths, ORIGINAL.paths);
-    for (const path of ORIGINAL.paths) {
+    // Without a recovery point, a gap may be a loss, so the snapshots after it are not trusted.
+    const untrusted = /compacted-0\/0+(2909|6954|8873)\.snapshot$/;
+    const expected = ORIGINAL.paths.filter((path) => clean || !untrusted.test(path));
+    assertEquals(files.paths, expected);
+    for (const path of expected) {
       assertEquals(files.readFile(path), ORIGINAL.readFile(path), path);
     }
     assertEquals(files.openHandles, 0);

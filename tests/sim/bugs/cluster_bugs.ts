@@ -114,7 +114,8 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
   "a replica that lost records in an unclean shutdown stays eligible to lead (KIP-966)": {
     scenario: "transactions",
     kinds: ["leaveOneReplica"],
-    symptom: LOST_RECORDS,
+    // A consumer that has read the lost records may notice first.
+    symptom: new RegExp(`${LOST_RECORDS.source}|Fetch from \\d+: OFFSET_OUT_OF_RANGE`),
     plant: allOf(claimCleanShutdown, keepCleanShutdownClaim),
   },
   "unclean recovery elects a replica that does not have the longest log (KIP-966)": {

@@ -33,9 +33,7 @@ export class Reassigner {
     sim.count("partition reassigned");
     await this.assign(topicPartition, sim.shuffled(this.nodes).slice(0, this.replicasMin));
     await hold();
-    // As in Kafka, a new reassignment still removes the replicas that the previous one was
-    // removing, so cancel that one first.
-    await this.assign(topicPartition, null);
+    if (sim.chance(50)) await this.assign(topicPartition, null);
     await this.assign(topicPartition, sim.shuffled(this.nodes));
     if (sim.chance(50)) await this.electPreferred(topicPartition);
   }

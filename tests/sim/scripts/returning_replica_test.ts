@@ -5,6 +5,12 @@ import { committedKeys, ScriptedProducer, STATE_TOPIC } from "./scripted_produce
 
 const CONFIG = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "100" };
 
+const COMPACTED = {
+  "cleanup.policy": "compact",
+  "min.cleanable.dirty.ratio": "0",
+  "segment.ms": "100",
+};
+
 interface Absence {
   readonly replicas?: readonly number[];
   readonly deleteRetentionMs?: string;
@@ -20,10 +26,8 @@ async function absence(
   await cluster.createTopic(STATE_TOPIC);
   await cluster.createTopic("t", replicas, {
     "min.insync.replicas": String(replicas.length - 1),
-    "cleanup.policy": "compact",
+    ...COMPACTED,
     "delete.retention.ms": deleteRetentionMs,
-    "min.cleanable.dirty.ratio": "0",
-    "segment.ms": "100",
   });
   const producer = new ScriptedProducer(cluster, 1);
   await producer.init();
@@ -35,6 +39,8 @@ async function absence(
   await producer.commit("deleted", null);
   for (let i = 0; i < 25; i++) await producer.commit("other");
   assert(cluster.replicaOn(2, "t")!.log.segments.contiguousFrom > 10, "the log is compacted");
+  const hasPurged = cluster.replicaOn(2, "t")!.log.purges.endOffset > 0;
+  assertEquals(hasPurged, deleteRetentionMs === "200", "a stopped replica delays no purge");
   await meanwhile?.(cluster);
   let restarts = 0;
   cluster.node(1).logListeners.push((_level, message) => {
@@ -73,4 +79,28 @@ Deno.test("returning replica: with one other replica, it keeps its old segments 
     cluster.node(1).logListeners.push(() => hadStray ||= hasStray());
     await absence(cluster, { replicas: [1, 2] });
     assertEquals([hadStray, hasStray()], [true, false]);
+  }));
+
+Deno.test("returning replica: after an unclean election, it gets back what it has compacted away", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic(STATE_TOPIC);
+    await cluster.createTopic("t", [1, 2], {
+      ...COMPACTED,
+      "min.insync.replicas": "1",
+      "unclean.leader.election.enable": "true",
+    });
+    const producer = new ScriptedProducer(cluster, 1);
+    await producer.init();
+    await producer.commit("key");
+    await cluster.stop(2);
+    for (let i = 0; i < 10; i++) await producer.commit("key");
+    cluster.node(1).crash("killed");
+    await cluster.start(2);
+    await producer.init();
+    await producer.commit("other");
+    await cluster.start(1);
+    await cluster.inSync("t", [1, 2]);
+    await cluster.elect("t", [1, 2]);
+    await producer.commit("other");
+    assertEquals(await committedKeys(cluster), ["key", "other"]);
   }));
