@@ -52,6 +52,8 @@ export function admitGaps(
  * compaction has already removed. The leader still serves those.
  */
 export function undoesCompaction(log: PartitionLog, offset: number): boolean {
-  return log.config.compact && !log.isTiered && offset < log.highWatermark &&
-    log.segments.contiguousFrom > log.logStartOffset;
+  const { contiguousFrom } = log.segments;
+  if (!log.config.compact || log.isTiered || contiguousFrom <= log.logStartOffset) return false;
+  // After a crash, the high watermark can be lower than the end of the compacted segments.
+  return offset < Math.max(log.highWatermark, Math.min(contiguousFrom, log.activeSegmentOffset));
 }
