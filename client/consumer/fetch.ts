@@ -154,6 +154,12 @@ export async function fetchBatches(
     const { partitionIndex: partition, errorCode } = data;
     const position = { topic, partition, offset: offsets.get(partition)! };
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      // A former leader that lags returns this error too, unless the request has an epoch (KIP-320).
+      const known = topics.get(topic)!.partitions.find((each) => each.partitionIndex === partition);
+      const fenced = { ...position, currentLeaderEpoch: known?.leaderEpoch };
+      const [again] = await sendFetch(cluster, [fenced], topics, { ...options, maxWaitMs: 0 });
+      const code = again?.partitions[0]?.errorCode ?? errorCode;
+      if (code !== errorCode) requireNoError(code);
       throw offsetOutOfRangeError(position);
     }
     if (errorCode === ErrorCode.CORRUPT_MESSAGE) {
