@@ -21,6 +21,7 @@ import { handshakes } from "./parts/handshakes.ts";
 import { latency } from "./parts/latency.ts";
 import { limit } from "./parts/limit.ts";
 import { memory } from "./parts/memory.ts";
+import { mix } from "./parts/mix.ts";
 import type { Part } from "./parts/part.ts";
 import { produce } from "./parts/produce.ts";
 import { responsiveness } from "./parts/responsiveness.ts";
@@ -98,6 +99,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   throughput: shared("by batch size and connection count", throughput),
   transactions: shared("a transactional producer", transactions),
   codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),
+  mix: part("a fixed ratio of Produce to Fetch requests; CPU", mix, "comparesCheckouts"),
   "slow-reads": part(
     "a lagging consumer on a slow disk (needs root)",
     slowReads,
