@@ -1,5 +1,6 @@
 import type { Caller } from "../host.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
+import { addTopic } from "../../tests/support/topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
 import { LoopDeadline } from "../../lib/testing/wait.ts";
@@ -72,4 +73,18 @@ Deno.test("proxy: every node produces to all partitions, and consumers on differ
   const lag = await third("GET", `/v3/clusters/${clusterId}/consumer-groups/g/lags`);
   assertEquals(JSON.parse(lag).data.map((each: { lag: number }) => each.lag), Array(6).fill(0));
   await Promise.all(proxies.map((proxy) => proxy.close()));
+});
+
+Deno.test("proxy: a produce request reaches the new leader after the previous request's leader has stopped", async () => {
+  await using cluster = await TestCluster.start(3);
+  const [local, leader, next] = cluster.nodes.map(({ broker }) => broker!.serviceHost);
+  using admin = local.internalClient("test");
+  await addTopic(admin, "t", { replicas: [[leader.nodeId, next.nodeId, local.nodeId]] });
+  const proxy = new RestProxy(local);
+  const produce = async () =>
+    JSON.parse(await senderFor(proxy)("POST", "/v3/clusters/-/topics/t/records", {})).offset;
+  assertEquals(await produce(), 0);
+  await cluster.nodes[1].broker![Symbol.asyncDispose]();
+  assertEquals(await produce(), 1);
+  await proxy.close();
 });

@@ -3,9 +3,11 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { Producer, type SendCallback } from "../../../client/producer/producer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { Caller } from "../../host.ts";
 import { notInMetadata } from "../http/errors.ts";
 import type { Services } from "../services.ts";
 import { autoCreatesTopics } from "../../../config/remote_store.ts";
+import type { ClientLease } from "./client_pool.ts";
 
 /** A batch is built and acknowledged in one event loop iteration, which other requests must wait for. */
 const BATCH_RECORDS_MAX = 250;
@@ -16,16 +18,17 @@ function isUnknownTopic(error: unknown): boolean {
 
 export class TopicWriter implements AsyncDisposable {
   private producer: Producer | null = null;
+  private lease: ClientLease | null = null;
 
   constructor(
     private readonly services: Services,
-    private readonly cluster: ClusterClient,
+    private readonly caller: Caller,
     private readonly topic: string,
   ) {}
 
   /** Triggers automatic topic creation, as any producer does, if the cluster allows it. */
-  private async createTopic(): Promise<void> {
-    const { cluster, topic } = this;
+  private async createTopic(cluster: ClusterClient): Promise<void> {
+    const { topic } = this;
     const autoCreates = autoCreatesTopics(this.services.serviceHost.config);
     if (!autoCreates) throw notInMetadata(`Topic ${topic} is`);
     await cluster.metadata([topic], true);
@@ -38,12 +41,16 @@ export class TopicWriter implements AsyncDisposable {
    */
   async open(): Promise<void> {
     if (this.producer !== null) return;
-    const { cluster, topic, services: { identities, serviceHost: { scheduler } } } = this;
+    const { caller, topic, services: { clients, identities, serviceHost: { scheduler } } } = this;
+    // Each attempt takes a new lease, because the topic can change while a stream waits for a record.
+    this.lease?.[Symbol.dispose]();
+    this.lease = clients.lease(caller, topic);
+    const cluster = this.lease.client;
     try {
       await cluster.topic(topic);
     } catch (error) {
       if (!isUnknownTopic(error)) throw error;
-      await this.createTopic();
+      await this.createTopic(cluster);
     }
     const producer = new Producer(cluster, {
       topic,
@@ -84,6 +91,8 @@ export class TopicWriter implements AsyncDisposable {
 
   /** Resolves once every record's callback has been called. */
   async [Symbol.asyncDispose](): Promise<void> {
+    using _lease = this.lease;
+    this.lease = null;
     await this.producer?.[Symbol.asyncDispose]();
   }
 }

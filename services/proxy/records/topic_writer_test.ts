@@ -1,4 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ANONYMOUS } from "../../../security/principal.ts";
+import type { Caller } from "../../host.ts";
 import { Services } from "../services.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { TopicWriter } from "./topic_writer.ts";
@@ -8,10 +10,16 @@ Deno.test("TopicWriter: records queued while a batch is in flight are written in
   await proxy.createTopic("t");
   const { serviceHost } = proxy.node.broker;
   await using services = new Services(serviceHost);
-  using client = serviceHost.internalClient("test");
+  const caller: Caller = {
+    principal: ANONYMOUS,
+    role: "admin",
+    host: "127.0.0.1",
+    port: 1,
+    clientId: "http",
+  };
   const results: number[][] = [];
   {
-    await using writer = new TopicWriter(services, client, "t");
+    await using writer = new TopicWriter(services, caller, "t");
     await writer.open();
     const write = (from: number, to: number) => {
       for (let i = from; i < to; i++) {

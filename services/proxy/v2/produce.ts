@@ -79,7 +79,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
     });
     if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.scheduler.yield();
   }
-  await using writer = new TopicWriter(services, call.client, topic);
+  await using writer = new TopicWriter(services, call.httpContext.caller, topic);
   let outcomes: (RecordMetadata | Error)[];
   try {
     await writer.open();

@@ -131,10 +131,8 @@ async function* readChunks(
 
 async function* responseLines(services: Services, call: Call): AsyncGenerator<Uint8Array> {
   const { httpContext, request } = call;
-  using client = services.serviceHost.clientOf(httpContext.caller);
   await using producer = new RecordProducer({
     services,
-    client,
     caller: httpContext.caller,
     clusterId: call.param("cluster"),
     topic: call.param("topic"),
@@ -209,9 +207,9 @@ async function produceBatch(services: Services, call: Call) {
   }
   if (records.length === 0) throw invalidBatch("Empty batch.");
   if (records.length > ENTRIES_MAX) throw invalidBatch("Too many entries in batch.");
-  const { client, httpContext: { caller } } = call;
+  const { caller } = call.httpContext;
   const [clusterId, topic] = [call.param("cluster"), call.param("topic")];
-  await using producer = new RecordProducer({ services, client, caller, clusterId, topic });
+  await using producer = new RecordProducer({ services, caller, clusterId, topic });
   const outcomes: Promise<object>[] = [];
   for (const { record } of records) {
     const { promise, resolve } = Promise.withResolvers<object>();

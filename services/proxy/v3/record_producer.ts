@@ -1,5 +1,4 @@
 /** Serializes and produces v3 records, and reports the result of each. */
-import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Caller } from "../../host.ts";
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
 import { httpErrorOf, internalError, partitionNotFound } from "../http/errors.ts";
@@ -46,7 +45,6 @@ function withSchemaHeader(
 
 export interface ProducerOptions {
   readonly services: Services;
-  readonly client: ClusterClient;
   readonly caller: Caller;
   /** The cluster ID from the request path. */
   readonly clusterId: string;
@@ -68,7 +66,7 @@ export class RecordProducer implements AsyncDisposable {
 
   constructor(private readonly options: ProducerOptions) {
     this.schemas = new RecordSchemas(options.services.serviceHost, options.caller, options.topic);
-    this.writer = new TopicWriter(options.services, options.client, options.topic);
+    this.writer = new TopicWriter(options.services, options.caller, options.topic);
   }
 
   private serialize(
