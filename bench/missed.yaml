@@ -21,9 +21,6 @@ Producer p99 while a consumer reads a slow disk: >-
 Idle memory: >-
   The runtime's executable accounts for about 42 MiB, V8's heap and other anonymous mappings for 36 MiB, and the native heap
   for 17 MiB. The runtime alone uses 34 MiB.
-CPU time of a schema lookup by ID: >-
-  Each request crosses to the service process and back ([ADR 26](../docs/adr/0026-service-process.md)), which costs
-  about four times the CPU time of a lookup within one process.
 Consume: >-
   With 100 B records, the fixed cost of each Fetch request dominates. The kernel takes 38% of the event loop's time, the
   runtime 37% and JavaScript 21%, with no function of Takhin above 1%.

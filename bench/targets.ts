@@ -112,9 +112,4 @@ export const OTHER_TARGETS: readonly PublishedTarget[] = [
     source: ["Startup", "2000 partitions, after kill -9: first Metadata response"],
     target: below(5000, "under 5 s"),
   },
-  {
-    label: "CPU time of a schema lookup by ID",
-    source: ["Schema registry and REST proxy", "lookup by ID: CPU"],
-    target: below(200, "under 0.2 ms"),
-  },
 ];

@@ -2,10 +2,8 @@
 import type { HttpNode } from "./http_node.ts";
 
 const RECORDS_PER_CHUNK = 100;
-const CHUNK = new TextEncoder().encode(
-  `${JSON.stringify({ value: { type: "JSON", data: { id: 7, text: "x".repeat(80) } } })}\n`
-    .repeat(RECORDS_PER_CHUNK),
-);
+const RECORD = JSON.stringify({ value: { type: "JSON", data: { id: 7, text: "x".repeat(80) } } });
+const CHUNK = new TextEncoder().encode(`${RECORD}\n`.repeat(RECORDS_PER_CHUNK));
 
 export const recordsPath = (topic: string): string =>
   `/proxy/v3/clusters/-/topics/${topic}/records`;
@@ -15,6 +13,13 @@ export function requireWritten(response: string, count: number): void {
   const written = response.split('"error_code":200').length - 1;
   if (written >= count) return;
   throw new Error(`only ${written} of ${count} records were written: ${response.slice(-500)}`);
+}
+
+/** Sends one request per record, one at a time. */
+export async function produceEach(node: HttpNode, topic: string, count: number): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    requireWritten(await node.request(recordsPath(topic), { body: RECORD }), 1);
+  }
 }
 
 /** Streams records in one request as fast as the proxy accepts them, and reads all responses. */
