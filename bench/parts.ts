@@ -12,6 +12,7 @@ import { microResults } from "./micro.ts";
 import { mirror } from "./mirror/mirror.ts";
 import { overloadResults } from "./overload/overload.ts";
 import { wideRequests } from "./overload/wide_requests.ts";
+import { afterBulk } from "./parts/after_bulk.ts";
 import { cluster } from "./parts/cluster.ts";
 import { codecs } from "./parts/codecs.ts";
 import { connections } from "./parts/connections.ts";
@@ -100,6 +101,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   transactions: shared("a transactional producer", transactions),
   codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),
   mix: part("a fixed ratio of Produce to Fetch requests; CPU", mix, "comparesCheckouts"),
+  "after-bulk": part("librdkafka's p99 after bulk writes and reads", afterBulk, "extra"),
   "slow-reads": part(
     "a lagging consumer on a slow disk (needs root)",
     slowReads,

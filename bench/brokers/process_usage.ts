@@ -22,7 +22,7 @@ export interface MemoryUsage {
   readonly residentBytesMax: number;
 }
 
-const isExited = (error: unknown) =>
+export const isExited = (error: unknown): boolean =>
   error instanceof Deno.errors.NotFound || /os error 3\b/.test(String(error));
 
 /** Returns an empty string if the thread or process has exited in the meantime. */

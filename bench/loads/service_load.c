@@ -1,10 +1,10 @@
 /*
- * Idempotent producers send keyed, lz4-compressed JSON records at a fixed total rate, and each
- * consumer tails all partitions of the topic, which must be empty. Prints "measuring" after the
- * warm-up, and "measured N records" once every consumer has received every record. That line ends
- * with the median and p99 time from the produce call to the first consumer, in milliseconds.
+ * Producers send keyed JSON records at a fixed total rate, and each consumer tails all partitions
+ * of the topic, which must end at OFFSET. Prints "measuring" after the warm-up, and one line of JSON
+ * once every consumer has received every record. service_load.ts describes its fields.
  */
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -14,19 +14,30 @@
 
 #define TIMEOUT_MS 30000
 #define CLIENTS_MAX 16
+#define FIXED_ARGUMENTS 10
+#define SLOW_SECONDS 0.010
+#define API_PRODUCE 0
+#define API_FETCH 1
 
 static const char *brokers, *topic;
 static int partitions;
-static long total;
+static long total, start_offset;
+/* Alternating names and values, followed by NULL. */
+static char **producer_configs;
+static atomic_long produces, fetches;
 /* By record ID: when it was produced, and how many seconds later it was consumed. */
 static double *produced_at, *latencies;
 
 #define ID_PREFIX "{\"order\":"
 
-static double now_seconds(void) {
+static double seconds_of(clockid_t clock) {
   struct timespec now;
-  clock_gettime(CLOCK_MONOTONIC, &now);
+  clock_gettime(clock, &now);
   return now.tv_sec + now.tv_nsec / 1e9;
+}
+
+static double now_seconds(void) {
+  return seconds_of(CLOCK_MONOTONIC);
 }
 
 static void fail(const char *reason) {
@@ -43,14 +54,27 @@ static void set(rd_kafka_conf_t *conf, const char *name, const char *value) {
   if (rd_kafka_conf_set(conf, name, value, reason, sizeof(reason)) != RD_KAFKA_CONF_OK) fail(reason);
 }
 
+static rd_kafka_resp_err_t count_request(
+  rd_kafka_t *client, int socket, const char *broker, int32_t broker_id, int16_t api_key,
+  int16_t version, int32_t correlation_id, size_t size, void *opaque) {
+  if (api_key == API_PRODUCE) produces++;
+  if (api_key == API_FETCH) fetches++;
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t intercept(
+  rd_kafka_t *client, const rd_kafka_conf_t *conf, void *opaque, char *reason, size_t size) {
+  return rd_kafka_interceptor_add_on_request_sent(client, "count", count_request, NULL);
+}
+
 static rd_kafka_t *create(rd_kafka_type_t type) {
   char reason[512];
   rd_kafka_conf_t *conf = rd_kafka_conf_new();
   set(conf, "bootstrap.servers", brokers);
   if (type == RD_KAFKA_PRODUCER) {
-    set(conf, "enable.idempotence", "true");
-    set(conf, "compression.type", "lz4");
+    for (char **each = producer_configs; *each != NULL; each += 2) set(conf, each[0], each[1]);
   }
+  check(rd_kafka_conf_interceptor_add_on_new(conf, "count", intercept, NULL));
   rd_kafka_t *client = rd_kafka_new(type, conf, reason, sizeof(reason));
   if (client == NULL) fail(reason);
   return client;
@@ -61,7 +85,7 @@ static void *consume(void *results) {
   rd_kafka_topic_t *handle = rd_kafka_topic_new(consumer, topic, NULL);
   rd_kafka_queue_t *queue = rd_kafka_queue_new(consumer);
   for (int i = 0; i < partitions; i++) {
-    if (rd_kafka_consume_start_queue(handle, i, 0, queue) != 0) check(rd_kafka_last_error());
+    if (rd_kafka_consume_start_queue(handle, i, start_offset, queue) != 0) check(rd_kafka_last_error());
   }
   for (long received = 0; received < total; received++) {
     rd_kafka_message_t *message = rd_kafka_consume_queue(queue, TIMEOUT_MS);
@@ -94,9 +118,39 @@ static int ascending(const void *a, const void *b) {
   return (difference > 0) - (difference < 0);
 }
 
+/* Prints the periods during which a slow record was in flight. */
+static void print_stalls(long first) {
+  const double to_unix = seconds_of(CLOCK_REALTIME) - now_seconds();
+  const char *separator = "";
+  for (long id = first; id < total;) {
+    const double start = produced_at[id];
+    double end = start;
+    long records = 0;
+    for (; id < total && produced_at[id] <= end; id++) {
+      if (latencies[id] <= SLOW_SECONDS) continue;
+      records++;
+      if (produced_at[id] + latencies[id] > end) end = produced_at[id] + latencies[id];
+    }
+    if (records == 0) continue;
+    printf("%s{\"startMs\":%.0f,\"endMs\":%.0f,\"records\":%ld}",
+      separator, (start + to_unix) * 1e3, (end + to_unix) * 1e3, records);
+    separator = ",";
+  }
+}
+
+static void print_results(long first) {
+  const long count = total - first;
+  printf("{\"records\":%ld,\"produces\":%ld,\"fetches\":%ld,\"stalls\":[", count, produces, fetches);
+  print_stalls(first);
+  double *measured = latencies + first;
+  qsort(measured, count, sizeof(double), ascending);
+  printf("],\"p50\":%.2f,\"p99\":%.2f}\n", measured[count / 2] * 1e3, measured[count * 99 / 100] * 1e3);
+}
+
 int main(int argc, char **argv) {
-  if (argc != 9) {
-    fail("usage: service_load BROKERS TOPIC PARTITIONS PRODUCERS CONSUMERS RATE WARMUP_SECONDS SECONDS");
+  if (argc < FIXED_ARGUMENTS || (argc - FIXED_ARGUMENTS) % 2 != 0) {
+    fail("usage: service_load BROKERS TOPIC PARTITIONS PRODUCERS CONSUMERS RATE WARMUP_SECONDS "
+      "SECONDS OFFSET [PRODUCER_CONFIG VALUE]...");
   }
   brokers = argv[1];
   topic = argv[2];
@@ -106,6 +160,8 @@ int main(int argc, char **argv) {
   const double rate = atof(argv[6]);
   const long warmup = rate * atof(argv[7]);
   total = warmup + rate * atof(argv[8]);
+  start_offset = atol(argv[9]);
+  producer_configs = argv + FIXED_ARGUMENTS;
   produced_at = calloc(total, sizeof(double));
   latencies = calloc(total, sizeof(double));
   if (produced_at == NULL || latencies == NULL) fail("out of memory");
@@ -121,14 +177,14 @@ int main(int argc, char **argv) {
   const double start = now_seconds();
   for (long sent = 0; sent < total; sent++) {
     while (sent > (now_seconds() - start) * rate) usleep(1000);
-    if (sent == warmup) puts("measuring");
+    if (sent == warmup) {
+      produces = fetches = 0;
+      puts("measuring");
+    }
     produce(producers[sent % producer_count], sent);
   }
   for (int i = 0; i < producer_count; i++) check(rd_kafka_flush(producers[i], TIMEOUT_MS));
   for (int i = 0; i < consumer_count; i++) pthread_join(consumers[i], NULL);
-  const long count = total - warmup;
-  double *measured = latencies + warmup;
-  qsort(measured, count, sizeof(double), ascending);
-  printf("measured %ld records %.2f %.2f\n", count, measured[count / 2] * 1e3, measured[count * 99 / 100] * 1e3);
+  print_results(warmup);
   return 0;
 }

@@ -1,22 +1,27 @@
 /**
  * Benchmarks three nodes on one machine with replication factor 3: throughput, latency, memory,
- * startup and idle CPU.
+ * startup, and CPU when idle and per request.
  */
+import { joinPath } from "../../lib/fs/files.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { BrokerCluster } from "../brokers/cluster.ts";
 import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
-import { atLeastOfKafka, atMostOfKafka, type Figure, Results } from "../results.ts";
+import { atLeastOfKafka, atMost, atMostOfKafka, type Figure, Results } from "../results.ts";
 import {
   createEmptyDirectory,
   inRounds,
+  MB,
   MIB,
   type Part,
   type PartContext,
   scaled,
   scaledTime,
+  selectedLoads,
+  withoutWarmup,
 } from "./part.ts";
+import { warmUpWith } from "./warm_up.ts";
 
 const PARTITIONS = 6;
 const RECORD_BYTES = 1024;
@@ -25,6 +30,9 @@ const RECORD_COUNT = 150_000;
 const MEGABYTES_PER_SECOND = 5;
 const LATENCY_RECORDS = { recordBytes: 100, recordsPerBatch: 100 };
 const LATENCY_TIME = { warmupSeconds: 1, seconds: 4 };
+
+/** Until the followers fetch a new partition, its requests queue up and cost less CPU time. */
+const FOLLOWER_START_MS = 1_000;
 
 /** The delay before idle CPU is measured, and the duration of that measurement. */
 const SETTLE_MS = 5_000;
@@ -59,27 +67,103 @@ const latencyFigure = (percentile: string): Figure => ({
   target: percentile === "p99" ? atMostOfKafka(0.5) : undefined,
 });
 
-/** Runs the workloads of one round on new topics. */
-async function measureRound(context: PartContext, nodes: BrokerCluster, round: number) {
-  const [topic, timed] = [`produced-${round}`, `timed-${round}`];
-  await nodes.createTopic(topic, PARTITIONS);
-  const recordCount = scaled(context, RECORD_COUNT);
-  const load = { topic, recordCount, recordBytes: RECORD_BYTES, acks: "all" } as const;
-  const megabytesPerSecond = await producerPerformance(context.kafka, nodes, load);
-  await nodes.createTopic(timed, 1);
+const ALTERNATING = "alternating";
+const REQUEST_CPU: Figure = {
+  name: `${ALTERNATING}: CPU of all nodes per acks=all request`,
+  unit: "µs",
+  digits: 0,
+  change: atMost(1.05),
+};
+
+const sumOver = ({ brokers }: BrokerCluster, usage: (pid: number) => number): number =>
+  brokers.reduce((total, { pid }) => total + usage(pid), 0);
+
+/** Produces to a new topic at a fixed request rate. All results are in microseconds. */
+async function measureRequests(
+  context: PartContext,
+  nodes: BrokerCluster,
+  topic: string,
+): Promise<{ p50: number; p99: number; cpu: number }> {
+  await nodes.createTopic(topic, 1);
+  const { port } = await nodes.leaderOf(topic);
+  await sleep(FOLLOWER_START_MS);
   const time = scaledTime(context, LATENCY_TIME);
+  const before = sumOver(nodes, cpuSeconds);
   const { p50, p99 } = await endToEnd({
     ...LATENCY_RECORDS,
     ...time,
-    port: (await nodes.leaderOf(timed)).port,
-    topics: [timed],
+    port,
+    topics: [topic],
     partitions: 1,
     acks: -1,
     megabytesPerSecond: MEGABYTES_PER_SECOND,
     periodSeconds: time.seconds,
   });
-  return { megabytesPerSecond, p50, p99 };
+  const bytes = MEGABYTES_PER_SECOND * MB * (time.warmupSeconds + time.seconds);
+  const requests = bytes / (LATENCY_RECORDS.recordBytes * LATENCY_RECORDS.recordsPerBatch);
+  return { p50, p99, cpu: (sumOver(nodes, cpuSeconds) - before) * 1e6 / requests };
 }
+
+/** Runs the workloads of one round on new topics. */
+async function measureRound(context: PartContext, nodes: BrokerCluster, round: number) {
+  const topic = `produced-${round}`;
+  await nodes.createTopic(topic, PARTITIONS);
+  const recordCount = scaled(context, RECORD_COUNT);
+  const load = { topic, recordCount, recordBytes: RECORD_BYTES, acks: "all" } as const;
+  const megabytesPerSecond = await producerPerformance(context.kafka, nodes, load);
+  return { megabytesPerSecond, ...await measureRequests(context, nodes, `timed-${round}`) };
+}
+
+async function measureOneAtATime(context: PartContext, results: Results): Promise<void> {
+  for (const kind of context.brokers) {
+    const directory = await createEmptyDirectory(context, kind);
+    await using nodes = await BrokerCluster.start(kind, directory);
+    const { name } = nodes;
+    results.record(FIRST_WRITE, name, nodes.firstWriteMs);
+    await inRounds(context, [nodes], async (_nodes, round, isMeasured) => {
+      const { megabytesPerSecond, p50, p99 } = await measureRound(context, nodes, round);
+      if (!isMeasured) return;
+      results.record(PRODUCE, name, megabytesPerSecond);
+      results.record(latencyFigure("p50"), name, p50);
+      results.record(latencyFigure("p99"), name, p99);
+    });
+    results.record(MEMORY, name, sumOver(nodes, (pid) => memoryUsage(pid).residentBytes) / MIB);
+    await sleep(scaled(context, SETTLE_MS));
+    const before = sumOver(nodes, cpuSeconds);
+    const idleMs = scaled(context, IDLE_MS);
+    await sleep(idleMs);
+    results.record(IDLE_CPU, name, (sumOver(nodes, cpuSeconds) - before) / (idleMs / 1000) * 100);
+  }
+}
+
+async function measureAlternating(context: PartContext, results: Results): Promise<void> {
+  await using running = new AsyncDisposableStack();
+  const clusters: BrokerCluster[] = [];
+  for (const kind of context.brokers) {
+    const directory = joinPath(context.directory, `${ALTERNATING}-${kind.name}`);
+    await Deno.mkdir(directory);
+    clusters.push(running.use(await BrokerCluster.start(kind, directory)));
+  }
+  const run = async (nodes: BrokerCluster, topic: string) => {
+    const measured = await measureRequests(context, nodes, topic);
+    await nodes.brokers[0].deleteTopic(topic);
+    return measured;
+  };
+  await warmUpWith(context, clusters, async (nodes, topic) => (await run(nodes, topic)).cpu);
+  await inRounds(withoutWarmup(context), clusters, async (nodes, round) => {
+    const { cpu, ...latencies } = await run(nodes, `timed-${round}`);
+    results.record(REQUEST_CPU, nodes.name, cpu);
+    for (const [percentile, value] of Object.entries(latencies)) {
+      const figure = latencyFigure(percentile);
+      results.record({ ...figure, name: `${ALTERNATING}: ${figure.name}` }, nodes.name, value);
+    }
+  });
+}
+
+const LOADS = [
+  { name: "one at a time", measure: measureOneAtATime },
+  { name: ALTERNATING, measure: measureAlternating },
+];
 
 export const cluster: Part = async (context) => {
   const results = new Results(
@@ -89,28 +173,10 @@ export const cluster: Part = async (context) => {
       `${scaled(context, RECORD_COUNT)} records, then the built-in load generator runs for ` +
       `${scaledTime(context, LATENCY_TIME).seconds} s at ${MEGABYTES_PER_SECOND} MB/s. Startup, ` +
       "idle CPU and memory are measured once. Three JVMs that share a few cores take minutes to " +
-      "finish compiling, so these figures understate Kafka on separate machines.",
+      "finish compiling, so these figures understate Kafka on separate machines. " +
+      `For the rows marked "${ALTERNATING}", all clusters stay up and are warmed up, and the ` +
+      "load generator alternates between them.",
   );
-  for (const kind of context.brokers) {
-    const directory = await createEmptyDirectory(context, kind);
-    await using nodes = await BrokerCluster.start(kind, directory);
-    const { name, brokers } = nodes;
-    const sum = (usage: (pid: number) => number) =>
-      brokers.reduce((total, { pid }) => total + usage(pid), 0);
-    results.record(FIRST_WRITE, name, nodes.firstWriteMs);
-    await inRounds(context, [nodes], async (_nodes, round, isMeasured) => {
-      const { megabytesPerSecond, p50, p99 } = await measureRound(context, nodes, round);
-      if (!isMeasured) return;
-      results.record(PRODUCE, name, megabytesPerSecond);
-      results.record(latencyFigure("p50"), name, p50);
-      results.record(latencyFigure("p99"), name, p99);
-    });
-    results.record(MEMORY, name, sum((pid) => memoryUsage(pid).residentBytes) / MIB);
-    await sleep(scaled(context, SETTLE_MS));
-    const before = sum(cpuSeconds);
-    const idleMs = scaled(context, IDLE_MS);
-    await sleep(idleMs);
-    results.record(IDLE_CPU, name, (sum(cpuSeconds) - before) / (idleMs / 1000) * 100);
-  }
+  for (const { measure } of selectedLoads(context, LOADS)) await measure(context, results);
   return results;
 };

@@ -1,11 +1,8 @@
 /** Measures the CPU time per record of a typical service: small batches on many partitions. */
-import { joinPath } from "../../lib/fs/files.ts";
-import { RunningProgram } from "../../tests/support/processes/running_program.ts";
-import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { cpuSeconds, mainThreadSeconds } from "../brokers/process_usage.ts";
-import { compileWithRdkafka } from "../loads/rdkafka.ts";
-import { atMostOfKafka, KAFKA, Results } from "../results.ts";
+import { compileServiceLoad, ServiceLoad, type ServiceResult } from "../loads/service_load.ts";
+import { atMostOfKafka, type Figure, KAFKA, Results } from "../results.ts";
 import {
   inRounds,
   type Part,
@@ -26,6 +23,12 @@ const WARMUP_SECONDS_MIN = 2;
 
 const CPU = { name: "CPU per record", unit: "µs", digits: 0, target: atMostOfKafka(0.4) };
 const EVENT_LOOP = { name: "event loop CPU per record", unit: "µs", digits: 0 };
+const requests = (api: string): Figure => ({
+  name: `${api} requests per record`,
+  unit: "requests",
+  digits: 3,
+  better: "neither",
+});
 const P50 = { name: "end-to-end latency, p50", unit: "ms" };
 const P99 = { name: "end-to-end latency, p99", unit: "ms" };
 
@@ -35,23 +38,30 @@ async function measure(
   { address, pid }: Broker,
   topic: string,
   { warmupSeconds, seconds }: Time,
-): Promise<{ total: number; eventLoop: number; p50: number; p99: number }> {
-  const warmup = Math.max(WARMUP_SECONDS_MIN, warmupSeconds);
-  const sizes = [PARTITIONS, PRODUCERS, CONSUMERS, RECORDS_PER_SECOND, warmup, seconds].map(String);
-  await using load = new RunningProgram("service_load", [program, address, topic, ...sizes]);
-  await load.waitForLine(/^measuring/);
+): Promise<ServiceResult & { total: number; eventLoop: number }> {
+  await using load = new ServiceLoad(program, address, topic, {
+    partitions: PARTITIONS,
+    producers: PRODUCERS,
+    consumers: CONSUMERS,
+    recordsPerSecond: RECORDS_PER_SECOND,
+    warmupSeconds: Math.max(WARMUP_SECONDS_MIN, warmupSeconds),
+    seconds,
+    endOffset: 0,
+    producerConfigs: { "enable.idempotence": "true", "compression.type": "lz4" },
+  });
+  await load.warmedUp();
   const [total, eventLoop] = [cpuSeconds(pid), mainThreadSeconds(pid)];
-  const [, records, , p50, p99] = (await load.waitForLine(/^measured/)).split(" ").map(Number);
+  const result = await load.result();
+  const { records } = result;
   return {
-    p50,
-    p99,
+    ...result,
     total: (cpuSeconds(pid) - total) * 1e6 / records,
     eventLoop: (mainThreadSeconds(pid) - eventLoop) * 1e6 / records,
   };
 }
 
 export const service: Part = async (context) => {
-  const program = await compileWithRdkafka(joinPath(PROJECT, "bench/loads/service_load.c"));
+  const program = await compileServiceLoad();
   const time = scaledTime(context, { warmupSeconds: 2, seconds: 10 });
   const results = new Results(
     "Service workload",
@@ -69,9 +79,12 @@ export const service: Part = async (context) => {
   await withWarmBrokers(context, async (brokers) => {
     await warmUpWith(context, brokers, async (broker, topic) => (await run(broker, topic)).total);
     await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
-      const { total, eventLoop, p50, p99 } = await run(broker, `service-${round}`);
+      const measured = await run(broker, `service-${round}`);
+      const { total, eventLoop, records, produces, fetches, p50, p99 } = measured;
       results.record(CPU, broker.name, total);
       if (broker.name !== KAFKA) results.record(EVENT_LOOP, broker.name, eventLoop);
+      results.record(requests("Produce"), broker.name, produces / records);
+      results.record(requests("Fetch"), broker.name, fetches / records);
       results.record(P50, broker.name, p50);
       results.record(P99, broker.name, p99);
     });

@@ -21,10 +21,10 @@ const CONSUME_SECONDS = 1;
  * Repeats `pass` on each broker until the CPU cost that it returns stops falling. A scaled-down run
  * does one pass.
  */
-export async function warmUpWith(
+export async function warmUpWith<B extends { readonly name: string }>(
   { scale }: PartContext,
-  brokers: readonly Broker[],
-  pass: (broker: Broker, topic: string) => Promise<number>,
+  brokers: readonly B[],
+  pass: (broker: B, topic: string) => Promise<number>,
 ): Promise<void> {
   for (const broker of brokers) {
     const run = () => pass(broker, `warm-up-${crypto.randomUUID()}`);
