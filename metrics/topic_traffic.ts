@@ -56,8 +56,8 @@ export class TopicTraffic {
     this.add(TRAFFIC.bytesRejected, bytes);
   }
 
-  recordFetchRequest(): void {
-    this.add(TRAFFIC.fetched, 1);
+  recordFetchRequest(partitions = 1): void {
+    this.add(TRAFFIC.fetched, partitions);
   }
 
   recordFetchFailure(): void {

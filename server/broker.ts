@@ -307,7 +307,7 @@ export class Broker {
       clock,
       logger: areas.of("network"),
       rates: this.quotas.connections,
-      mayPipeline: () => !this.quotas.managers.areEnabled,
+      mayPipeline: ({ sensors }) => !this.quotas.managers.areEnabled || sensors?.request === null,
       noResponseTimes: this.monitoring.counts.requests.produce,
       descriptors,
       process: this.nodeDisks.withStalenessCheck(process),

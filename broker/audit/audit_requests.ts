@@ -14,6 +14,7 @@ import { Access } from "../authorization/access.ts";
 import type { AuditLog } from "./audit_log.ts";
 import { CHANGE_APIS, type Struct } from "./change_apis.ts";
 import { describeChange, NAME_BYTES_MAX } from "./change_event.ts";
+import { undefer } from "../../lib/async/maybe_promise.ts";
 
 /** Correlation ids inside an Envelope, which indicate where a broker records the change. */
 const IN_NODE_LOG = -0x7a0d_0001;
@@ -137,7 +138,7 @@ export function audited(handler: ApiHandler): ApiHandler {
   return {
     ...handler,
     handle: (request, context) =>
-      auditChange(name, request, context, (inner) => logDenials(request, inner)),
+      auditChange(name, request, context, (inner) => undefer(logDenials(request, inner))),
   };
 }
 

@@ -43,8 +43,8 @@ export class Access {
 
   /** Whether the operation is authorized. A denial is logged. */
   permits(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
+    if (this.permitsQuietly(operation, type, name)) return true;
     const codes = [AclOperation[operation], ResourceType[type]] as const;
-    if (this.permissions.permits(...codes, name)) return true;
     const action = { api: this.api, operation: codes[0], resourceType: codes[1], name };
     const { services: { denialLog }, client } = this.context;
     denialLog.recordDenial(client, action, () => this.permissions.explain(...codes, name));

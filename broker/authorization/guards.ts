@@ -65,6 +65,7 @@ import { SHARE_SESSION_GUARDS } from "./share_session_guards.ts";
 import { STREAMS_GROUP_GUARDS } from "./streams_group_guards.ts";
 import { TOPIC_GUARDS } from "./topic_guards.ts";
 import { TRANSACTION_GUARDS } from "./transaction_guards.ts";
+import { andThen, undefer } from "../../lib/async/maybe_promise.ts";
 
 /** The key types of FindCoordinator. */
 const GROUP_KEY = 0;
@@ -209,9 +210,11 @@ function authorizeAndHandle(
     context,
     verdict,
     (resolvedVerdict) =>
-      context.services.image !== image && access.hasMissedTopic()
-        ? authorizeAndHandle(handler, check, request, access)
-        : applyVerdict(handler, resolvedVerdict, access),
+      undefer(
+        context.services.image !== image && access.hasMissedTopic()
+          ? authorizeAndHandle(handler, check, request, access)
+          : applyVerdict(handler, resolvedVerdict, access),
+      ),
   );
 }
 
@@ -229,7 +232,7 @@ function applyVerdict(
     const completed = complete(response);
     return isSteps(completed) ? inSteps(context, completed) : completed;
   };
-  return handled instanceof Promise ? handled.then(finish) : finish(handled);
+  return andThen(undefer(handled), finish);
 }
 
 /** Wraps a handler with its guard, which is skipped if there is no authorizer. */

@@ -9,7 +9,7 @@ import {
   ShareAcknowledge,
   type ShareAcknowledgeResponse,
 } from "../../protocol/messages/79_share_acknowledge.ts";
-import { NO_RECORDS } from "../fetch/fetch_authorization.ts";
+import { NO_RECORDS } from "../fetch/partition_data.ts";
 import type { Access } from "./access.ts";
 import { type Guard, guard, withDenied } from "./guard.ts";
 

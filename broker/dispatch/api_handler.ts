@@ -3,6 +3,8 @@
  * `api_table.ts`.
  */
 import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
+import type { Eventual } from "../../lib/async/maybe_promise.ts";
+import type { Reader } from "../../protocol/codec/reader.ts";
 import type { LazyModule } from "../../lib/os/lazy_module.ts";
 import type {
   Api,
@@ -48,8 +50,6 @@ export interface Failure {
   readonly message: string | null;
 }
 
-type MaybePromise<T> = T | Promise<T>;
-
 /**
  * Validates, authorizes and handles the requests of one API. `handle` returns null to send no
  * response. It may throw a `KafkaError`, which `failed` converts to the API's error response.
@@ -71,10 +71,17 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
    * Only needed if more than the request time quota applies. `response` is null if none is sent.
    */
   throttleMs?(throttle: RequestThrottle, response: Draft<Message<S>> | null): number;
+  /** Decodes the body of an ordinary request at less cost than the codec. Returns null to leave it to the codec. */
+  decode?(
+    reader: Reader,
+    version: number,
+    client: Client,
+    services: Services,
+  ): Decoded<Message<Q>> | null;
   handle(
     request: Decoded<Message<Q>>,
     context: RequestContext,
-  ): MaybePromise<Draft<Message<S>> | null>;
+  ): Eventual<Draft<Message<S>> | null>;
   failed(
     failure: Failure,
     request: Decoded<Message<Q>>,

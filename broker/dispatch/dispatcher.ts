@@ -31,6 +31,12 @@ import {
   requestReader,
 } from "./request_decoding.ts";
 import type { Services } from "./services.ts";
+import {
+  Deferred,
+  type Eventual,
+  type MaybePromise,
+  undefer,
+} from "../../lib/async/maybe_promise.ts";
 
 /** The size of the API key, version and correlation ID that start every request, in bytes. */
 const HEADER_BYTES_MIN = 8;
@@ -82,7 +88,7 @@ function processRequest(
   client: Client,
   services: Services,
   queues: DecodingQueues,
-): Outcome | Promise<Outcome> {
+): Eventual<Outcome> {
   if (reader.remaining < HEADER_BYTES_MIN) {
     throw new CloseConnectionError(
       `request too short: got ${reader.remaining} bytes, need at least ${HEADER_BYTES_MIN}`,
@@ -100,7 +106,9 @@ function processRequest(
     }
     throw new CloseConnectionError(`unsupported version ${version} of ${api.name}`);
   }
-  const decoded = decodeOrdinary(api, version, reader);
+  const { decode } = entry.handler;
+  const decodeBody = decode && (() => decode(reader, version, client, services));
+  const decoded = decodeOrdinary(api, version, reader, decodeBody);
   if (decoded !== null) return dispatch(entry, decoded, requestBytes, client, services, null);
   const { scheduler, clock } = services;
   const steps = decodeLarge(api, version, reader.bytes.subarray(pos, reader.end));
@@ -115,7 +123,7 @@ function processRequest(
     enqueue(queues, client, () => scheduler.runLater(steps, "request", measure)).catch(
       rethrowDecodeError,
     ),
-    (large) => dispatch(entry, large, requestBytes, client, services, decodingMs),
+    (large) => undefer(dispatch(entry, large, requestBytes, client, services, decodingMs)),
   );
 }
 
@@ -127,7 +135,7 @@ function dispatch(
   client: Client,
   services: Services,
   decodingMs: number | null,
-): Outcome | Promise<Outcome> {
+): Eventual<Outcome> {
   const { api, handler } = entry;
   const { correlationId, clientId, requestApiVersion: version } = header;
   const isLarge = decodingMs !== null;
@@ -161,12 +169,15 @@ function dispatch(
     const result = inStepsIfLarge(context, failedInSteps(handler, error, request, context));
     return result instanceof Promise ? result.then(respond) : respond(result);
   };
+  const whenHandled = (result: MaybePromise<Draft<Message> | null>) =>
+    result instanceof Promise ? result.then(respond, respondWithError) : respond(result);
   try {
     const result = handler.forwards === "all"
       ? handleOrForward(handler, request, context)
       : handler.handle(request, context);
     throttle?.markHandled();
-    return result instanceof Promise ? result.then(respond, respondWithError) : respond(result);
+    if (result instanceof Deferred) return new Deferred(() => whenHandled(result.evaluate()));
+    return whenHandled(result);
   } catch (error) {
     return respondWithError(error);
   }

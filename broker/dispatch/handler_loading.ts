@@ -3,11 +3,16 @@ import type { RequestProcessor } from "../network/connection.ts";
 import type { HandlerModule } from "./api_handler.ts";
 import { apiEntry } from "./api_table.ts";
 import { holdingFrame } from "./incremental.ts";
+import { undefer } from "../../lib/async/maybe_promise.ts";
 
 /** The connection's later requests wait too, so they keep their order. */
 export function withHandlerLoading(process: RequestProcessor): RequestProcessor {
   const processLater: RequestProcessor = (frame, start, end, client) =>
-    holdingFrame(client, moduleAt(frame, start)!.load(), () => process(frame, start, end, client));
+    holdingFrame(
+      client,
+      moduleAt(frame, start)!.load(),
+      () => undefer(process(frame, start, end, client)),
+    );
   return (frame, start, end, client) =>
     moduleAt(frame, start)?.isLoaded === false
       ? processLater(frame, start, end, client)

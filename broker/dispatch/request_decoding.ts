@@ -25,18 +25,33 @@ export interface DecodedRequest {
   readonly request: Decoded<Message>;
 }
 
-/** Creates the reader for `decodeOrdinary`. */
+/** The requests in one receive buffer share a reader, whose `DataView` costs as much as decoding a small request. */
+const readers = new WeakMap<Uint8Array, Reader>();
+
+/** Returns the reader for `decodeOrdinary`, which is valid until the next call. */
 export function requestReader(bytes: Uint8Array, start: number, end: number): Reader {
-  return new Reader(bytes, start, end, REQUEST_ELEMENTS_MAX, ORDINARY);
+  const known = readers.get(bytes);
+  if (known !== undefined) return known.within(start, end);
+  const reader = new Reader(bytes, start, end, REQUEST_ELEMENTS_MAX, ORDINARY);
+  readers.set(bytes, reader);
+  return reader;
 }
 
 const headerVersionOf = (api: Api, version: number) => isFlexible(api.request, version) ? 2 : 1;
 
-/** Returns null if the request is large. Throws `DecodeError`. */
-export function decodeOrdinary(api: Api, version: number, reader: Reader): DecodedRequest | null {
+/** Returns null if the request is large. Throws `DecodeError`. For `decodeBody`, see `ApiHandler.decode`. */
+export function decodeOrdinary(
+  api: Api,
+  version: number,
+  reader: Reader,
+  decodeBody?: () => Decoded<Message> | null,
+): DecodedRequest | null {
   try {
     const header = decode(RequestHeader, headerVersionOf(api, version), reader);
-    return { header, request: decode(api.request, version, reader) };
+    const { pos, end } = reader;
+    const request = decodeBody?.();
+    if (request === null) reader.within(pos, end);
+    return { header, request: request ?? decode(api.request, version, reader) };
   } catch (error) {
     if (error instanceof WorkLimitError) return null;
     throw error;

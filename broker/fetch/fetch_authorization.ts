@@ -6,17 +6,12 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { TOPIC_NAME_LENGTH_MAX } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { Access } from "../authorization/access.ts";
-import type { FetchPartition, PartitionData } from "./fetch_partition.ts";
+import type { FetchPartition } from "./fetch_partition.ts";
 import type { FetchResult } from "./fetch_sessions.ts";
+import { failedPartition } from "./partition_data.ts";
 
 /** The maximum number of denied or unknown partitions in a consumer's session. */
 const SESSION_FAILED_PARTITIONS_MAX = 1000;
-
-export const NO_RECORDS = new Uint8Array(0);
-
-export function failedPartition(index: number, errorCode: number): PartitionData {
-  return { partitionIndex: index, errorCode, highWatermark: -1, records: NO_RECORDS };
-}
 
 export interface ClassifiedPartitions {
   readonly readable: readonly FetchPartition[];

@@ -1,11 +1,12 @@
-/** The state of one partition in a fetch, which a session caches between requests (KIP-227). */
+/** The state of one partition in a fetch. A session or a connection retains it as a cursor (`cursors.ts`). */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
-import type { CachedRead } from "./read_cache.ts";
+import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
+import type { Follower } from "../../cluster/replication/follower.ts";
 
 type FetchTopic = FetchRequest["topics"][number];
-type RequestedPartition = FetchTopic["partitions"][number];
+export type RequestedPartition = FetchTopic["partitions"][number];
 export type PartitionData = NonNullable<
   NonNullable<FetchResponse["responses"]>[number]["partitions"]
 >[number];
@@ -22,7 +23,7 @@ function epochOf(epoch: number): number {
   return epoch < 0 ? NO_EPOCH : epoch;
 }
 
-export class FetchPartition {
+export class FetchPartition implements PartitionWatcher {
   fetchOffset = 0;
   bytesMax = 0;
   currentLeaderEpoch = NO_EPOCH;
@@ -36,9 +37,11 @@ export class FetchPartition {
   followerStartOffset = -1;
   /** Partitions of a session are read in ascending order of rank. */
   rank = 0;
-  /** In a `ReadCache`: the last read if it was empty, and the number of the last request that named the partition. */
-  cached: CachedRead | null = null;
-  lastRequest = 0;
+  /** Set while the cursor is idle. */
+  idleIn: { activate(partition: FetchPartition): void } | null = null;
+  /** The follower for which each request counts as a fetch while the cursor is idle. */
+  follower: Follower | undefined = undefined;
+  private watched: Partition | null = null;
   /** The offsets in the last response. The partition is included again if either changes. */
   private highWatermark = -1;
   private logStartOffset = -1;
@@ -67,13 +70,20 @@ export class FetchPartition {
     this.knownWatermark = request.highWatermark;
   }
 
-  /** Whether `update` would change nothing that a consumer's read depends on. */
-  matches(request: RequestedPartition): boolean {
-    return this.fetchOffset === request.fetchOffset &&
-      this.bytesMax === request.partitionMaxBytes &&
-      this.currentLeaderEpoch === epochOf(request.currentLeaderEpoch) &&
-      this.lastFetchedEpoch === epochOf(request.lastFetchedEpoch) &&
-      this.knownWatermark === request.highWatermark;
+  get isIdle(): boolean {
+    return this.idleIn !== null;
+  }
+
+  /** The cursor keeps watching while it is active, because a busy partition alternates with every request. */
+  watch(source: Partition | null): void {
+    if (source === this.watched) return;
+    this.watched?.unwatch(this);
+    this.watched = source;
+    source?.watch(this);
+  }
+
+  partitionChanged(): void {
+    this.idleIn?.activate(this);
   }
 
   /** Forces the next response to include this partition. */

@@ -9,7 +9,8 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import type { Principal } from "../../security/principal.ts";
 import { fetchKey, FetchPartition, type PartitionData, recordBytes } from "./fetch_partition.ts";
-import { IdlePartitions, SessionPartitions } from "./session_partitions.ts";
+import { IdlePartitions } from "./cursors.ts";
+import { SessionPartitions } from "./session_partitions.ts";
 
 const NO_SESSION = 0;
 const FIRST_EPOCH = 0;
@@ -46,8 +47,8 @@ export interface FetchContext {
 }
 
 /** Whether a request neither opens, uses nor closes a session. */
-export function isSessionless({ sessionId, sessionEpoch }: FetchRequest): boolean {
-  return sessionId === NO_SESSION && sessionEpoch === LAST_EPOCH;
+export function isSessionless(request: Pick<FetchRequest, "sessionId" | "sessionEpoch">): boolean {
+  return request.sessionId === NO_SESSION && request.sessionEpoch === LAST_EPOCH;
 }
 
 function nextEpoch(epoch: number): number {
@@ -80,8 +81,6 @@ class FetchSession {
   epoch = nextEpoch(FIRST_EPOCH);
   lastUsedMs: number;
   readonly partitions = new SessionPartitions();
-  /** The read conditions of the last request: see `FetchSessions.newContext`. */
-  conditions: readonly unknown[] = [];
 
   constructor(
     readonly id: number,
@@ -121,11 +120,7 @@ export class FetchSessions {
     return this.sessions.size;
   }
 
-  /**
-   * Creates the context for a fetch. `topicNameOf` resolves topic IDs. `conditions` are the values
-   * that apply to the reads of all partitions, such as the client's permissions: if one differs
-   * from the previous request's, idle partitions are read again.
-   */
+  /** Creates the context for a fetch. `topicNameOf` resolves topic IDs. For `conditions`, see `Cursors.startRequest`. */
   *newContext(
     request: FetchRequest,
     version: number,
@@ -151,11 +146,7 @@ export class FetchSessions {
     if (session.usesTopicIds !== usesTopicIds) {
       return failedContext(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
     }
-    session.partitions.listen(null);
-    if (conditions.some((each, i) => each !== session.conditions[i])) {
-      session.partitions.activateAll();
-    }
-    session.conditions = conditions;
+    session.partitions.startRequest(conditions);
     const epoch = session.epoch = nextEpoch(session.epoch);
     yield* updateSession(session, request, nameOf);
     // Another request may have closed or advanced the session while this one yielded.
@@ -317,7 +308,7 @@ function sessionlessResponse(results: readonly FetchResult[]): FetchResponse {
   return fetchResponse(ErrorCode.NONE, NO_SESSION, results);
 }
 
-export function sessionlessContext(partitions: Iterable<FetchPartition>): FetchContext {
+function sessionlessContext(partitions: Iterable<FetchPartition>): FetchContext {
   const respond = sessionlessResponse;
   return {
     partitions,

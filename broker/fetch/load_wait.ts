@@ -5,7 +5,7 @@
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { FetchParams, FetchReads } from "./read_partitions.ts";
-import type { IdlePartitions } from "./session_partitions.ts";
+import type { IdlePartitions } from "./cursors.ts";
 
 /**
  * How long after its start a load may delay a response that has other results. Its partition gets

@@ -17,9 +17,8 @@ import type { ReplicationThrottle } from "../../cluster/replication/replication_
 import type { DiskClient } from "../../storage/segment/disk_loads.ts";
 import { type FetchLoads, LoadBudget, type LoadPass } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
-import type { ReadCache } from "./read_cache.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
-import type { IdlePartitions } from "./session_partitions.ts";
+import type { IdlePartitions } from "./cursors.ts";
 
 /** The read limits for a client that is redirected to another replica or is throttled. */
 const EMPTY_READ_LIMITS = { bytesMax: 0, minOneBatch: false };
@@ -40,8 +39,6 @@ export interface FetchParams {
   readonly throttle: ReplicationThrottle | null;
   /** Returns a consumer's preferred read replica, or -1. Null if no replica selector applies. */
   readonly preferredReplica: ((partition: Partition, offset: number) => number) | null;
-  /** Set if the partitions are those of this cache. */
-  readonly cache?: ReadCache | null;
 }
 
 /** The result of reading one partition. */
@@ -79,7 +76,7 @@ export type ReportError = (error: unknown, topic: string) => void;
 export interface ReadContext {
   /** Whether this is the request's first read. Only then are a follower's fetch offsets current. */
   readonly isFirstRead?: boolean;
-  /** Null unless the fetch is incremental. */
+  /** Null if the fetch has no cursors. */
   readonly idle?: IdlePartitions | null;
   /** Whether reading has taken so long that the response must be sent without further records. */
   readonly isOverdue?: () => boolean;
@@ -108,16 +105,11 @@ export function* readPartitions(
   const pass: ReadPass = { report, isFirstRead, budget, client: params.client, isProbe: false };
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i];
-    if (partition.cached?.isCurrent) {
-      reads.push(partition.cached.read);
-      continue;
-    }
-    partition.cached?.drop();
     if (reads.length > 0) {
       yield;
       if (isOverdue?.()) {
         if (idle !== null) {
-          for (const read of reads) idle.moveToEnd(read.partition);
+          for (const read of reads) idle.cursors.moveToEnd(read.partition);
           return { reads, bytes, urgent: true, budget, isRemotePending };
         }
         // A full response must list every partition, but reading no records is cheap.
@@ -132,9 +124,7 @@ export function* readPartitions(
     remainingBytes = Math.max(0, remainingBytes - length);
     if (read.info?.isRemotePending) isRemotePending = true;
     if (isUrgent(read)) urgent = true;
-    else if (isFirstRead && idle !== null && isUpToDate(read, params)) {
-      idle.add(partition, read.source!, read.source!.follower(params.replicaId));
-    } else if (params.cache && isAtEnd(read, params)) params.cache.add(read);
+    else if (isFirstRead && idle !== null && isAtEnd(read, params)) idle.add(read, params);
     reads.push(read);
   }
   return { reads, bytes, urgent, budget, isRemotePending };
@@ -164,11 +154,6 @@ function isAtEnd(
 ): boolean {
   return params.preferredReplica === null && source!.changeCount === changeCount &&
     !info!.isRemotePending && partition.fetchOffset >= source!.upperOffset(params.isolation);
-}
-
-/** Whether a session has nothing to report about the partition until it changes. */
-function isUpToDate(read: PartitionRead, params: FetchParams): boolean {
-  return isAtEnd(read, params) && read.partition.hasCachedOffsets(read.info!);
 }
 
 /** Whether to respond immediately, even without records. */
@@ -206,7 +191,9 @@ function readPartition(
       leaderOnly: params.leaderOnly,
     };
     const loadBytes = Math.min(requested.bytesMax, params.maxBytes);
-    const info = options.bytesMax === 0 && !options.minOneBatch
+    const readsNoFile = (bytesMax === 0 && !minOneBatch) ||
+      fetchOffset >= partition.upperOffset(params.isolation);
+    const info = readsNoFile
       ? partition.read(options)
       : params.loads.read(partition, options, loadBytes, pass);
     if (isFirstRead && info.slice !== null && needsVerifying(partition, fetchOffset, params)) {

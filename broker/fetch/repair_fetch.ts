@@ -5,7 +5,7 @@ import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fet
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { VERIFIED_BYTES_MAX } from "../../storage/segment/read_checks.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
-import { NO_RECORDS } from "./fetch_authorization.ts";
+import { NO_RECORDS } from "./partition_data.ts";
 import type { PartitionData } from "./fetch_partition.ts";
 
 /** The client must be authorized as a follower. Throws `KafkaError`. */

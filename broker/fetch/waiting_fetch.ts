@@ -8,9 +8,9 @@ import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Client, DelayedOperation } from "../network/client.ts";
 import { FetchLoads, type LoadBudget } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
-import { type CacheWaiter, ReadCaches } from "./read_cache.ts";
+import { CursorBudget } from "./connection_cursors.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
-import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
+import type { ActivationListener, IdlePartitions } from "./cursors.ts";
 
 /** Tracks all waiting fetches, so that they can be completed at shutdown. */
 export class WaitingFetches {
@@ -18,12 +18,10 @@ export class WaitingFetches {
   private stopped = false;
   /** The disk reads that fetches wait for. */
   readonly loads: FetchLoads;
-  /** These watch partitions for consumers without a session. */
-  readonly caches: ReadCaches;
+  readonly cursorBudget = new CursorBudget();
 
   constructor(private readonly clock: Clock, private readonly replicas: ReplicaManager) {
     this.loads = new FetchLoads(clock);
-    this.caches = new ReadCaches(clock);
   }
 
   /** Whether a wait of this client would end immediately. */
@@ -41,7 +39,7 @@ export class WaitingFetches {
 
   /**
    * Starts a wait. The deadline, a disconnect and the client's next request end it from now on, even if the first
-   * read is still in progress. `idle` is null for a fetch without a session.
+   * read is still in progress. `idle` is null for a fetch without cursors.
    */
   start(params: FetchParams, idle: IdlePartitions | null, client: Client): FetchWait {
     const { promise: completed, resolve } = Promise.withResolvers<void>();
@@ -77,9 +75,8 @@ interface WatchedPartition {
   bytes: number;
 }
 
-/** Watches only the active partitions; the session or the cache watches the idle ones and reports when they change. */
-class WaitingFetch
-  implements FetchWait, PartitionWatcher, ActivationListener, CacheWaiter, DelayedOperation {
+/** Watches only the active partitions; the cursors of the idle ones report when they change. */
+class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, DelayedOperation {
   private readonly watched = new Map<Partition, WatchedPartition>();
   private bytes = 0;
   private done = false;
@@ -102,14 +99,15 @@ class WaitingFetch
   }
 
   watch({ reads, budget }: FetchReads): void {
-    const { idle, params: { cache } } = this;
-    if (cache && !this.done) cache.waiter = this;
+    const { idle } = this;
     this.budget = budget;
     if (idle?.isSuperseded) this.complete();
     for (const { partition, source, changeCount, info } of reads) {
       if (this.done) return;
-      if (partition.cached !== null || idle?.has(partition)) continue;
-      this.add(source!, partition, info?.slice?.byteLength ?? 0);
+      if (partition.isIdle) continue;
+      const bytes = info?.slice?.byteLength ?? 0;
+      this.bytes += bytes;
+      this.add(source!, partition, bytes);
       if (source!.changeCount !== changeCount) this.partitionChanged(source!);
     }
     if (idle === null || this.done) return;
@@ -121,13 +119,9 @@ class WaitingFetch
     if (this.done) return;
     const source = this.replicas.find(partition.topic!, partition.index);
     if (source === undefined) return this.complete();
-    if (!this.watched.has(source)) this.add(source, partition, 0);
-    this.partitionChanged(source);
-  }
-
-  cachedReadChanged(partition: FetchPartition, source: Partition): void {
-    if (!this.watched.has(source)) this.add(source, partition, 0);
-    this.partitionChanged(source);
+    if (this.watched.has(source)) return this.partitionChanged(source);
+    const bytes = this.probe(partition, 0);
+    if (!this.done) this.add(source, partition, bytes);
   }
 
   superseded(): void {
@@ -136,26 +130,28 @@ class WaitingFetch
 
   private add(source: Partition, partition: FetchPartition, bytes: number): void {
     this.watched.set(source, { partition, bytes });
-    this.bytes += bytes;
     source.watch(this);
   }
 
-  /** Checks only the changed partition; the byte counts of the others still apply. */
   partitionChanged(source: Partition): void {
     const watched = this.watched.get(source);
     if (watched === undefined || this.done) return;
+    watched.bytes = this.probe(watched.partition, watched.bytes);
+  }
+
+  /** Returns the bytes that a changed partition has now. The byte counts of the others still apply. */
+  private probe(partition: FetchPartition, previousBytes: number): number {
     const { replicas, params, budget } = this;
-    const { bytes, urgent } = probePartition(replicas, watched.partition, params, budget!);
-    this.bytes += bytes - watched.bytes;
-    watched.bytes = bytes;
-    if (urgent || this.bytes >= this.params.minBytes) this.complete();
+    const { bytes, urgent } = probePartition(replicas, partition, params, budget!);
+    this.bytes += bytes - previousBytes;
+    if (urgent || this.bytes >= params.minBytes) this.complete();
+    return bytes;
   }
 
   complete(): void {
     if (this.done) return;
     this.done = true;
     if (this.idle !== null) this.idle.waiter = null;
-    if (this.params.cache?.waiter === this) this.params.cache.waiter = null;
     for (const source of this.watched.keys()) source.unwatch(this);
     this.onComplete();
   }

@@ -11,7 +11,7 @@ import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
 import { LeaderHints } from "./shared/leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { waitForAcks } from "../produce/acknowledgment.ts";
+import { isAcknowledged, waitForAcks } from "../produce/acknowledgment.ts";
 import { appendInOrder } from "../produce/append_in_order.ts";
 import {
   checkWholeRequest,
@@ -23,8 +23,16 @@ import {
 } from "../produce/append_request.ts";
 import { appendWithBackpressure } from "../produce/backpressure.ts";
 import type { PartitionRecords } from "../produce/partition_records.ts";
+import {
+  Deferred,
+  type Eventual,
+  type MaybePromise,
+  undefer,
+} from "../../lib/async/maybe_promise.ts";
 
 const LEADER_HINTS_VERSION = 10;
+
+type Result = Eventual<ProduceResponse | null>;
 
 interface TopicResponse {
   readonly name: string;
@@ -94,9 +102,12 @@ function respondAfterAcks(
   acks: number,
   timeoutMs: number,
   context: RequestContext,
-): Promise<ProduceResponse> {
+): MaybePromise<ProduceResponse> {
+  const isDone = appends.every(({ appended }) =>
+    appended === null || isAcknowledged(appended, acks)
+  );
+  if (isDone) return buildResponse(appends, context);
   const writes = appends.map(({ appended }) => appended).filter((write) => write !== null);
-  if (writes.length === 0) return Promise.resolve(buildResponse(appends, context));
   const { logs, clock, counts } = context.services;
   counts.unacknowledged++;
   return waitForAcks(writes, acks, timeoutMs, logs, clock).then((codes) => {
@@ -125,22 +136,18 @@ function withAckErrors(
   });
 }
 
+/** The logs are written once, after all requests that have arrived together are appended. The response follows that. */
 function append(
   requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
-): Promise<ProduceResponse | null> | null {
+): Result {
+  const { acks, timeoutMs } = request;
+  const respond = (appended: readonly PartitionAppend[]) =>
+    acks === 0 ? null : respondAfterAcks(appended, acks, timeoutMs, context);
   const appends = appendInOrder(requested, request, context);
-  if (!(appends instanceof Promise)) return finish(appends, request, context);
-  return appends.then((appended) => finish(appended, request, context));
-}
-
-function finish(
-  appends: readonly PartitionAppend[],
-  { acks, timeoutMs }: ProduceRequest,
-  context: RequestContext,
-): Promise<ProduceResponse> | null {
-  return acks === 0 ? null : respondAfterAcks(appends, acks, timeoutMs, context);
+  if (appends instanceof Promise) return appends.then(respond);
+  return acks === 0 ? null : new Deferred(() => respond(appends));
 }
 
 /** Appends, and slows the producer down if it writes to a disk that cannot keep up. */
@@ -148,7 +155,7 @@ function admit(
   requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
-): Promise<ProduceResponse | null> | null {
+): Result {
   return context.services.logs.io.isCongested
     ? appendWithBackpressure(requested, request, context, append)
     : append(requested, request, context);
@@ -160,12 +167,13 @@ export const produce = apiHandler({
   // advertised.
   advertisedMin: 0,
   handle(request, context) {
+    context.throttle?.recordProducedBytes();
     checkWholeRequest(request);
     return context.isLarge
       ? inStepsThen(
         context,
         validatePartitionsInSteps(request, context),
-        (requested) => admit(requested, request, context),
+        (requested) => undefer(admit(requested, request, context)),
       )
       : admit(validatePartitions(request, context), request, context);
   },

@@ -10,7 +10,7 @@ import {
 import type { RecordsSource } from "../../protocol/schema/schema.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSharedSteps } from "../dispatch/incremental.ts";
-import { NO_RECORDS } from "../fetch/fetch_authorization.ts";
+import { NO_RECORDS } from "../fetch/partition_data.ts";
 import { acknowledge, type AcknowledgeResult } from "../share/leader/acknowledge.ts";
 import { PartitionChecks, requireMember } from "../share/leader/request_checks.ts";
 import { ShareResponse } from "../share/leader/responses.ts";

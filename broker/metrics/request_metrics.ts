@@ -6,6 +6,7 @@ import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import type { Api, Decoded, Draft, Message, Struct } from "../../protocol/schema/schema.ts";
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
+import { EncodedBody } from "../network/response.ts";
 
 /** The locations of the error codes in a struct. */
 interface ErrorLayout {
@@ -29,8 +30,8 @@ export class RequestCounts {
   private readonly versions: number;
   private readonly errors: number;
   private readonly codes: (CountCodes | undefined)[] = [];
-  private readonly countError = (code: number) => {
-    this.store.values[this.errors + code - ERROR_CODE_MIN]++;
+  private readonly countError = (code: number, times = 1) => {
+    this.store.values[this.errors + code - ERROR_CODE_MIN] += times;
   };
 
   constructor(
@@ -53,6 +54,7 @@ export class RequestCounts {
   /** Counts every error code in a response. */
   recordResponse(version: number, body: Draft<Message>): void {
     if (this.parent !== null) return this.parent.recordResponse(version, body);
+    if (body instanceof EncodedBody) return body.countErrorCodes(this.countError);
     const count = this.codes[version] ??= createErrorCodeVisitor(this.response, version);
     count(body, this.countError);
   }

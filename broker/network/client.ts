@@ -96,6 +96,12 @@ export class Client {
   /** The share sessions that this connection has opened, which end with it. Null if there never was one. */
   shareSessions: Set<{ close(): void }> | null = null;
 
+  /** Whether a `Connection` serves this client, and so sends each Fetch response before it starts the next request. */
+  hasConnection = false;
+
+  /** The positions of a consumer without a fetch session, which end with the connection. */
+  fetchCursors: { close(): void } | null = null;
+
   constructor(
     readonly host: string,
     readonly port: number,
@@ -160,6 +166,7 @@ export class Client {
     this.delayedOperation?.complete();
     this.onDisconnected?.();
     this.onDisconnected = null;
+    this.fetchCursors?.close();
     this.shareSessions?.forEach((session) => session.close());
     this.deadline?.cancel();
   }

@@ -22,6 +22,7 @@ import {
 } from "./response_writer.ts";
 import { Traffic } from "./traffic.ts";
 import type { Transport } from "./transport.ts";
+import type { Eventual } from "../../lib/async/maybe_promise.ts";
 
 /** The maximum number of pipelined requests per connection. */
 const PIPELINED_REQUESTS_MAX = 64;
@@ -39,16 +40,13 @@ export type RequestProcessor = (
   start: number,
   end: number,
   client: Client,
-) => Outcome | Promise<Outcome>;
+) => Eventual<Outcome>;
 
 export interface ConnectionOptions extends ResponseWriterOptions {
   readonly process: RequestProcessor;
   readonly inputPool: RequestBuffers;
-  /**
-   * Whether Produce requests may be pipelined. They may not if a response could mute the
-   * connection.
-   */
-  readonly mayPipeline: () => boolean;
+  /** Whether Produce requests may be pipelined. They may not if only a response shows that the client must be muted. */
+  readonly mayPipeline: (client: Client) => boolean;
   /** Called when the client has closed its side. Null if the connection may be cleaned up now. */
   readonly paceClosing?: () => Promise<void> | null;
   readonly logger: LogOutput;
@@ -69,6 +67,7 @@ export class Connection implements ResponseWriterOwner {
 
   constructor(private readonly options: ConnectionOptions) {
     const { client, inputPool, clock } = options;
+    client.hasConnection = true;
     this.traffic = new Traffic(clock.monotonic());
     this.writer = new ResponseWriter(options, this.traffic, this);
     this.frames = new FrameReader(inputPool, client);
@@ -220,7 +219,7 @@ export class Connection implements ResponseWriterOwner {
     const key = this.pendingApiKey;
     if (key !== this.apiKey() || this.writer.pendingCount >= PIPELINED_REQUESTS_MAX) return false;
     // Pipelined Produce requests are still appended in order.
-    if (key === Produce.key) return this.options.mayPipeline();
+    if (key === Produce.key) return this.options.mayPipeline(this.client);
     // A share state request covers one group, so a broker sends many, but never two for the same
     // share-partition. One at a time, all groups together would get one write per replication round.
     return key >= InitializeShareGroupState.key && key <= ReadShareGroupStateSummary.key;

@@ -27,6 +27,14 @@ interface Encoded {
   readonly slots: readonly RecordsSlot[];
 }
 
+/** The body of a response that its handler has encoded. */
+export abstract class EncodedBody {
+  /** Lets it stand in for any message. */
+  declare readonly unknownTaggedFields?: undefined;
+  abstract readonly writer: Writer;
+  abstract countErrorCodes(count: (code: number, times: number) => void): void;
+}
+
 /** A response, which is encoded when it is about to be sent. */
 export interface OutgoingResponse {
   readonly message: Message;
@@ -67,7 +75,8 @@ const WRITER_BYTES_MAX = 1024 * 1024;
 
 function encodeMessage({ message, version, headerVersion, correlationId, body }: OutgoingResponse) {
   encode(ResponseHeader, headerVersion, { correlationId }, writer);
-  encode(message as Message<Fields>, version, body, writer);
+  if (body instanceof EncodedBody) writer.takeFrom(body.writer);
+  else encode(message as Message<Fields>, version, body, writer);
 }
 
 /** Fills in the size prefix and returns the encoded response. */
@@ -131,6 +140,7 @@ export function* encodedInSteps(
 
 /** Returns the encoded size of a message, including the size prefix but not the header. */
 export function messageBytes(message: Message, version: number, body: Draft<Message>): number {
+  if (body instanceof EncodedBody) return LENGTH_BYTES + body.writer.pos + body.writer.slotBytes;
   writer.reset(WRITER_BYTES_MAX);
   writer.int32(0);
   encode(message as Message<Fields>, version, body, writer);

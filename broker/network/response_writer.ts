@@ -13,9 +13,12 @@ import {
 } from "./response.ts";
 import type { Traffic } from "./traffic.ts";
 import type { Transport } from "./transport.ts";
+import { Deferred, type Eventual, type MaybePromise } from "../../lib/async/maybe_promise.ts";
 
 /** A fast consumer gets this many file chunks before other sockets are polled. */
 const FILE_CHUNKS_PER_ITERATION = 8;
+
+const RESOLVED = Promise.resolve();
 
 /** The result of a request: its response, or null if none is sent (Produce with acks=0). */
 export type Outcome = OutgoingResponse | null;
@@ -23,6 +26,7 @@ export type Outcome = OutgoingResponse | null;
 interface PendingRequest {
   /** Undefined while the request is being handled. */
   outcome: Outcome | undefined;
+  deferred: Deferred<Outcome> | null;
   /** When the request was received, on the monotonic clock. */
   readonly receivedMs: number;
 }
@@ -53,6 +57,8 @@ export class ResponseWriter {
   private readonly pending: PendingRequest[] = [];
   /** Requests that have left `pending`, but whose total time is not recorded yet, in order. */
   private readonly sending: PendingRequest[] = [];
+  /** The pending requests whose outcomes the next microtask evaluates. */
+  private readonly deferred: PendingRequest[] = [];
   private writing = false;
 
   constructor(
@@ -77,9 +83,27 @@ export class ResponseWriter {
   }
 
   /** Queues the outcome of the next request. It is sent after those of all earlier requests. */
-  add(outcome: Outcome | Promise<Outcome>, receivedMs: number): void {
-    const request: PendingRequest = { outcome: undefined, receivedMs };
+  add(outcome: Eventual<Outcome>, receivedMs: number): void {
+    const request: PendingRequest = { outcome: undefined, deferred: null, receivedMs };
     this.pending.push(request);
+    if (!(outcome instanceof Deferred)) return this.settle(request, outcome);
+    request.deferred = outcome;
+    if (this.deferred.push(request) === 1) RESOLVED.then(() => this.evaluateDeferred());
+  }
+
+  private evaluateDeferred(): void {
+    try {
+      for (const request of this.deferred.splice(0)) {
+        const { evaluate } = request.deferred!;
+        request.deferred = null;
+        this.settle(request, evaluate());
+      }
+    } catch (error) {
+      this.owner.abort(error);
+    }
+  }
+
+  private settle(request: PendingRequest, outcome: MaybePromise<Outcome>): void {
     if (!(outcome instanceof Promise)) return this.complete(request, outcome);
     outcome.then((resolvedOutcome) => {
       this.complete(request, resolvedOutcome);
@@ -112,7 +136,7 @@ export class ResponseWriter {
   /** Sends responses in order, until it reaches a request that is still being handled. */
   private async write(): Promise<void> {
     // Responses that complete in the same event loop iteration share one write.
-    await Promise.resolve();
+    await RESOLVED;
     const { outputPool, clock, transport } = this.options;
     let yieldAtMs: number | null = null;
     const next = () => this.nextResponse();

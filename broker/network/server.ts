@@ -78,7 +78,7 @@ export interface ServerOptions {
   readonly process: RequestProcessor;
   readonly rates: ConnectionRates;
   /** Whether Produce requests may be pipelined. */
-  readonly mayPipeline: () => boolean;
+  readonly mayPipeline: (client: Client) => boolean;
   /** Records the total time of requests that have no response. */
   readonly noResponseTimes?: RequestTimes;
   /** The number of file descriptors available for connections. */

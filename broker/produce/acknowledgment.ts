@@ -19,6 +19,11 @@ export interface Write {
   readonly leaderEpoch?: number;
 }
 
+/** Whether the write has already succeeded, so that there is nothing to wait for. */
+export function isAcknowledged(write: Write, acks: number): boolean {
+  return (acks === ACKS_ALL ? acksAllResult : acksOneResult)(write) === ErrorCode.NONE;
+}
+
 /** Resolves with one error code per write, in order. */
 export function waitForAcks(
   writes: readonly Write[],
@@ -29,11 +34,7 @@ export function waitForAcks(
 ): Promise<number[]> {
   const resultOf = acks === ACKS_ALL ? acksAllResult : acksOneResult;
   return new Promise((resolve) => {
-    logs.whenFlushed(() => {
-      const code = writes.length === 1 ? resultOf(writes[0]) : null;
-      if (code !== null) resolve([code]);
-      else new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs);
-    });
+    logs.whenFlushed(() => new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs));
   });
 }
 

@@ -13,6 +13,7 @@ import type { DirectoryWriteback } from "../../storage/writeback/directory_write
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { PartitionRecords } from "./partition_records.ts";
+import type { Eventual } from "../../lib/async/maybe_promise.ts";
 
 /** A paused connection is not read, so this also limits how long a disconnect goes unnoticed. */
 export const PAUSE_MS_MAX = 30_000;
@@ -24,7 +25,7 @@ type Append = (
   requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
-) => Promise<ProduceResponse | null> | null;
+) => Eventual<ProduceResponse | null>;
 
 /** Calls `append`, and applies backpressure if the request writes to a congested directory. */
 export function appendWithBackpressure(

@@ -23,6 +23,7 @@ export class RequestThrottle {
   private readonly sensors: ClientSensors;
   private readonly startMs: number;
   private requestTimeMs: number | null = null;
+  private produceThrottleMs: number | null = null;
   private fetchThrottleMs: number | null = null;
   private mutations: ControllerMutationQuota = UNBOUNDED_MUTATIONS;
 
@@ -106,12 +107,22 @@ export class RequestThrottle {
   }
 
   /**
+   * Records the request's size once, and returns the throttle time. A client over its quota is muted immediately, so
+   * that its pipelined requests wait.
+   */
+  recordProducedBytes(): number {
+    if (this.produceThrottleMs !== null) return this.produceThrottleMs;
+    const throttleMs = this.sensors.produce?.record(this.requestBytes, this.nowMs) ?? 0;
+    if (throttleMs > 0) this.mute(throttleMs);
+    return this.produceThrottleMs = throttleMs;
+  }
+
+  /**
    * Records the produced bytes, and the request time if there is a response. Returns the throttle
    * time.
    */
   recordProduce(hasResponse: boolean): number {
-    const producedMs = this.sensors.produce?.record(this.requestBytes, this.nowMs) ?? 0;
-    return Math.max(producedMs, hasResponse ? this.recordRequestTime() : 0);
+    return Math.max(this.recordProducedBytes(), hasResponse ? this.recordRequestTime() : 0);
   }
 
   /**

@@ -99,7 +99,6 @@ export class PromptRetention {
     const logStartOffset = this.outlived.endOffsetOf(partition);
     if (logStartOffset <= log.logStartOffset) return;
     log.raiseLogStart(logStartOffset);
-    log.onRetention?.();
     const fields = { log: log.name, because: "retention.ms", logStartOffset };
     this.options.logger.info("old records deleted", fields);
   }

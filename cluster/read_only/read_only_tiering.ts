@@ -55,6 +55,7 @@ export class ReadOnlyTiering implements ReplicaTiering, TieringView {
     if (partition.log.config.remote === null || this.imported.has(partition)) return;
     const imported = partition.imported = new ImportedPartition(this.context, partition);
     this.imported.set(partition, imported);
+    partition.notifySoon();
   }
 
   /** A topic is imported from its creation to its deletion, whatever else changes. */

@@ -98,7 +98,6 @@ export class Partition extends Watchable {
     this.flushedOffset = currentLog.flushRecovered();
     this.initialEndOffset = currentLog.logEndOffset;
     currentLog.replica = this;
-    currentLog.onRetention = () => this.notify();
   }
 
   get log(): PartitionLog {
@@ -110,7 +109,6 @@ export class Partition extends Watchable {
     log.isFollower = this.currentLog.isFollower;
     this.currentLog = log;
     log.replica = this;
-    log.onRetention = () => this.notify();
     this.notify();
   }
 
@@ -197,6 +195,7 @@ export class Partition extends Watchable {
 
   /** An owner has at most one hold, however often it calls this. */
   hold(owner: HoldOwner): void {
+    if (!this.isHeld) this.notifySoon();
     this.holds |= HOLD_BITS[owner];
   }
 

@@ -99,7 +99,7 @@ export function readLog(
     options.isolation !== "logEnd" && offset >= logStartOffset &&
     offset < Math.min(log.localStartOffset, upperOffset);
   if (isRemote) return readRemote(log, options, tier);
-  if (log.integrity?.isMixed && offset < log.activeSegmentOffset) {
+  if (offset < upperOffset && log.integrity?.isMixed && offset < log.activeSegmentOffset) {
     throw new KafkaError("KAFKA_STORAGE_ERROR", `${log.name} is being repaired`);
   }
   const slice = divergingEpoch === null

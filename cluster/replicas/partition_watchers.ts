@@ -5,7 +5,7 @@ export interface Watcher<T> {
 }
 
 /**
- * Fetch sessions do not read idle partitions, so every change that can alter the result of a read, or the effect
+ * Fetches do not read idle partitions, so every change that can alter the result of a read, or the effect
  * of a follower's fetch, must call `notify`.
  */
 export class Watchable {
@@ -21,6 +21,12 @@ export class Watchable {
 
   unwatch(watcher: Watcher<this>): void {
     this.watchers?.delete(watcher);
+  }
+
+  /** For a change in the middle of an operation, whose intermediate state watchers must not read. */
+  notifySoon(): void {
+    if (this.watchers?.size) queueMicrotask(() => this.notify());
+    else this.changeCount++;
   }
 
   notify(): void {

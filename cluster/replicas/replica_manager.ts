@@ -340,6 +340,7 @@ export class ReplicaManager {
     const config = this.logConfigs.of(topic);
     const mirror = mirrorTopicOf(this.image, topic);
     for (const replica of open) {
+      if (replica.mirror !== mirror) replica.notifySoon();
       replica.mirror = mirror;
       replica.log.config = config;
       const future = this.options.logs.futures.of(replica.log.partition);
@@ -382,6 +383,11 @@ export class ReplicaManager {
    */
   isIsolatedLeader(topic: string, index: number): boolean {
     return this.replication.isOutOfSession && this.find(topic, index)?.isIsolated === true;
+  }
+
+  /** False if no partition is isolated. */
+  get mayBeIsolated(): boolean {
+    return this.replication.isOutOfSession;
   }
 
   /** The leader-side replication throttle. */

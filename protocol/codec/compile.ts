@@ -197,9 +197,9 @@ class Emitter {
         ? this.decodeCall(element.struct!)
         : this.decodeScalar(element, label, false, compact);
       const whenNull = nullable ? `${into} = null;` : `r.fail(${label} + " must not be null");`;
-      return `{ const n = r.${length}(${
-        allocates(element)
-      }); if (n < 0) { ${whenNull} } else { ${into} = []; ` +
+      return `{ const n = r.${length}(${allocates(element)}); if (n < 0) { ${whenNull} } ` +
+        // The first `push` would reserve 17 slots.
+        (this.inSteps ? "" : `else if (n === 1) ${into} = [${item}]; `) + `else { ${into} = []; ` +
         `for (let i = 0; i < n; i++) { ${into}.push(${item});${
           this.inSteps ? " yield;" : ""
         } } } }`;

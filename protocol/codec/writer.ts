@@ -221,6 +221,15 @@ export class Writer {
     copyRange(source, start, end, this.bytes, at);
   }
 
+  /** Appends the bytes of another writer, and takes over its slots. */
+  takeFrom(other: Writer): void {
+    for (const { at, source } of other.slots) this.slots.push({ at: this.pos + at, source });
+    this.slotBytes += other.slotBytes;
+    other.slots = [];
+    other.slotBytes = 0;
+    this.range(other.bytes, 0, other.pos);
+  }
+
   private writeLength(length: number, compact: boolean): void {
     if (compact) this.uvarint(length + 1);
     else this.int32(length);

@@ -63,12 +63,14 @@ export class PartitionLog {
   private truncation: LogTruncation | null = null;
   /** `TOPIC-N`. */
   readonly name: string;
-  /** Called after retention has deleted segments, which advances the log start offset. */
-  onRetention: (() => void) | null = null;
   /** If true, retention does not advance the log start offset, because the leader does. */
   isFollower = false;
-  /** Compaction retains the tombstones and markers from this replica's `purgeLimit` on. */
-  replica: { readonly purgeLimit: number } | null = null;
+  replica: {
+    /** Compaction retains the tombstones and markers from this offset on. */
+    readonly purgeLimit: number;
+    /** Called if the log start offset moves, or another offset moves back. */
+    notifySoon?(): void;
+  } | null = null;
 
   constructor(
     private readonly environment: LogEnvironment,
@@ -88,6 +90,7 @@ export class PartitionLog {
     this.producerState = state.producerState;
     this.syncs = this.parts.syncs;
     this.offsets = this.parts.offsets;
+    this.offsets.onBoundsMoved = () => this.replica?.notifySoon?.();
     const { repairs } = environment;
     if (repairs === undefined) return;
     const integrity = new LogIntegrity(this.parts, topicId, state, () => repairs.check(this));
@@ -481,9 +484,7 @@ export class PartitionLog {
    * repeatedly until the result is empty. With `read`, throws `UncachedError` instead of blocking.
    */
   enforceRetention(read: NonblockingRead | null = null): readonly ExpiredSegments[] {
-    const expired = this.health.guard(() => deleteExpired(this.parts, read, this.isFollower));
-    if (expired.length > 0) this.onRetention?.();
-    return expired;
+    return this.health.guard(() => deleteExpired(this.parts, read, this.isFollower));
   }
 
   /**

@@ -21,6 +21,8 @@ export class LogOffsets {
   private start: number;
   private committed: number;
   private end: number;
+  /** Called for every change that is not an append or a commit. */
+  onBoundsMoved: (() => void) | null = null;
 
   constructor(loaded: LoadedOffsets, private readonly transactions: Transactions) {
     this.start = loaded.logStartOffset;
@@ -63,12 +65,15 @@ export class LogOffsets {
       offset,
       this.committed,
     );
-    this.start = Math.max(this.start, offset);
+    if (offset <= this.start) return;
+    this.start = offset;
+    this.onBoundsMoved?.();
   }
 
   /** Moves the log start offset back, to include records that only the object store has. */
   extendStart(offset: number): void {
     this.start = Math.min(this.start, offset);
+    this.onBoundsMoved?.();
   }
 
   /** Advances the high watermark, at most to the log end offset. Returns whether it moved. */
@@ -82,11 +87,13 @@ export class LogOffsets {
   /** Sets the high watermark to that of the log that this one replaces, even if it is lower. */
   adoptHighWatermark(offset: number): void {
     this.committed = this.clamp(offset);
+    this.onBoundsMoved?.();
   }
 
   /** Moves the log end offset after an append or a truncation. No other offset stays above it. */
   setEnd(offset: number): void {
     invariant(offset >= 0, "the log end offset is not negative", offset);
+    if (offset < this.end) this.onBoundsMoved?.();
     this.end = offset;
     if (this.committed > offset) this.committed = offset;
     if (this.start > offset) this.start = offset;
@@ -97,6 +104,7 @@ export class LogOffsets {
     this.start = offset;
     this.committed = offset;
     this.end = offset;
+    this.onBoundsMoved?.();
   }
 
   private clamp(offset: number): number {

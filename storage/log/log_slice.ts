@@ -29,9 +29,8 @@ export class LogSlice implements RecordsSource {
    */
   copyTo(target: Uint8Array, from: number): number {
     const length = Math.min(target.length, this.byteLength - from);
-    return this.guard(() =>
-      this.segment.readInto(target.subarray(0, length), this.position + from)
-    );
+    const part = length === target.length ? target : target.subarray(0, length);
+    return this.guard(() => this.segment.readInto(part, this.position + from));
   }
 
   /** Returns `length` bytes from position `from` of this slice. */

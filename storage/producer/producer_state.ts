@@ -83,6 +83,7 @@ export class ProducerState {
 
   /** The first offset of the oldest open transaction, or undefined if there is none. */
   get firstOpenOffset(): number | undefined {
+    if (this.openTransactions.all.size === 0) return undefined;
     // The map is in offset order.
     for (const firstOffset of this.openTransactions.all.values()) return firstOffset;
     return undefined;

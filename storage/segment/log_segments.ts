@@ -276,10 +276,19 @@ export class LogSegments {
     const at = this.floor(slice.segment.baseOffset);
     // The segment has since been deleted, so the slice returns no records either.
     if (this.segments[at] !== slice.segment) return [];
+    if (slice.segment === this.active && this.hasNoAborts(slice.segment)) return [];
     const upperOffset = slice.segment.indexes.upperBoundOffset(
       slice.position + slice.byteLength,
     ) ?? this.segments[at + 1]?.baseOffset ?? logEndOffset;
     return this.abortedBetween(offset, upperOffset, at);
+  }
+
+  private hasNoAborts(segment: Segment): boolean {
+    try {
+      return !segment.integrity.needsTransactions && segment.transactionIndex.count === 0;
+    } catch (error) {
+      throw this.transactionIndexError(segment, error);
+    }
   }
 
   /** Returns the aborted transactions that overlap the range from `offset` to `upperOffset`. */

@@ -41,7 +41,8 @@ export class OpenFiles {
   use(owner: FileOwner, path: string): FileHandle {
     const cached = this.open.get(owner);
     if (cached === undefined) return this.openFile(owner, path).handle;
-    if (this.latest !== owner) {
+    // The order matters only near the limit.
+    if (this.latest !== owner && this.open.size * 2 >= this.filesMax) {
       this.open.delete(owner);
       this.open.set(owner, cached);
       this.latest = owner;

@@ -1,0 +1,55 @@
+/** Converts the read of a partition to its entry in a Fetch response. */
+import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import type { LeaderHints } from "../handlers/shared/leader_hints.ts";
+import type { PartitionData } from "./fetch_partition.ts";
+import type { PartitionRead } from "./read_partitions.ts";
+
+/** The first version whose clients understand KAFKA_STORAGE_ERROR. */
+const STORAGE_ERROR_VERSION = 6;
+const LEADER_HINTS_VERSION = 16;
+const SNAPSHOT_ID_VERSION = 12;
+
+export const NO_RECORDS = new Uint8Array(0);
+
+export function failedPartition(index: number, errorCode: number): PartitionData {
+  return { partitionIndex: index, errorCode, highWatermark: -1, records: NO_RECORDS };
+}
+
+export function successfulData(
+  read: PartitionRead,
+  isolation: Isolation,
+  version: number,
+): PartitionData {
+  const info = read.info!;
+  const withAborted = isolation === "committed" && !info.tooLarge && info.divergingEpoch === null;
+  return {
+    partitionIndex: read.partition.index,
+    highWatermark: info.highWatermark,
+    lastStableOffset: info.lastStableOffset,
+    logStartOffset: info.logStartOffset,
+    divergingEpoch: info.divergingEpoch ?? undefined,
+    snapshotId: version >= SNAPSHOT_ID_VERSION ? read.purgeNotice : undefined,
+    abortedTransactions: withAborted ? info.abortedTransactions : null,
+    preferredReadReplica: read.preferredReplica,
+    records: info.slice ?? NO_RECORDS,
+  };
+}
+
+export function failedData(
+  { partition, errorCode }: PartitionRead,
+  hints: LeaderHints,
+  version: number,
+): PartitionData {
+  const { index } = partition;
+  const responseCode =
+    errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version < STORAGE_ERROR_VERSION
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : errorCode;
+  const hasLeaderChanged = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
+    errorCode === ErrorCode.FENCED_LEADER_EPOCH;
+  const currentLeader = hasLeaderChanged && version >= LEADER_HINTS_VERSION
+    ? hints.leaderOf(partition.topic!, index)
+    : undefined;
+  return { ...failedPartition(index, responseCode), abortedTransactions: null, currentLeader };
+}
