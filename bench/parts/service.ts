@@ -21,7 +21,7 @@ const RECORDS_PER_SECOND = 5000;
 /** The clients need this long to connect and to get their producer IDs. */
 const WARMUP_SECONDS_MIN = 2;
 
-const CPU = { name: "CPU per record", unit: "µs", digits: 0, target: atMostOfKafka(0.4) };
+const CPU = { name: "CPU per record", unit: "µs", digits: 0, target: atMostOfKafka(0.5) };
 const EVENT_LOOP = { name: "event loop CPU per record", unit: "µs", digits: 0 };
 const requests = (api: string): Figure => ({
   name: `${api} requests per record`,

@@ -71,7 +71,7 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
    * Only needed if more than the request time quota applies. `response` is null if none is sent.
    */
   throttleMs?(throttle: RequestThrottle, response: Draft<Message<S>> | null): number;
-  /** Decodes the body of an ordinary request at less cost than the codec. Returns null to leave it to the codec. */
+  /** Decodes an ordinary request with the state of its connection. Returns null to leave it to the codec. */
   decode?(
     reader: Reader,
     version: number,

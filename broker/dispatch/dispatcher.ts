@@ -106,7 +106,7 @@ function processRequest(
     }
     throw new CloseConnectionError(`unsupported version ${version} of ${api.name}`);
   }
-  const { decode } = entry.handler;
+  const decode = client.hasConnection ? entry.handler.decode : undefined;
   const decodeBody = decode && (() => decode(reader, version, client, services));
   const decoded = decodeOrdinary(api, version, reader, decodeBody);
   if (decoded !== null) return dispatch(entry, decoded, requestBytes, client, services, null);

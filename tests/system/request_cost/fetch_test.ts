@@ -7,11 +7,11 @@ import { costOfBurst, CountingFiles } from "./measure.ts";
 
 const PARTITIONS = 200;
 const REQUEST_BYTES_MAX = 16_000;
-const PROMISES_MAX = 21;
-/** The decoded entry of the request, slots in the arrays of the response, and iterator results. */
-const PARTITION_BYTES_MAX = 650;
+const PROMISES_MAX = 11;
+/** Less than the smallest object. */
+const PARTITION_BYTES_MAX = 4;
 
-Deno.test("fetch cost: an unchanged partition adds no call, no promise and few bytes", async () => {
+Deno.test("fetch cost: an unchanged partition adds no call, no promise and no allocation", async () => {
   const files = new CountingFiles();
   await using node = await TestBroker.start({}, { files });
   const client = await node.connect();

@@ -22,8 +22,8 @@ function requestOf(client: WireClient, i: number): Uint8Array {
 }
 
 const BUDGETS = [
-  { count: 1, bytesMax: 21_500, promisesMax: 16 },
-  { count: 16, bytesMax: 15_000, promisesMax: 5 },
+  { count: 1, bytesMax: 21_500, promisesMax: 12 },
+  { count: 16, bytesMax: 15_000, promisesMax: 1 },
 ];
 
 for (const { count, bytesMax, promisesMax } of BUDGETS) {
