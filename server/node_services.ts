@@ -11,7 +11,7 @@ import { advertisedApis } from "../broker/dispatch/api_table.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
-import { LazyShareLeader } from "../broker/share/leader/lazy_share_leader.ts";
+import { deadLettersModule, LazyShareLeader } from "../broker/share/leader/lazy_share_leader.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
@@ -33,7 +33,7 @@ import type { NodeServiceHost } from "./service_host.ts";
 import type { ServiceRunner } from "./service_process/service_runner.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
 import type { PeerConnections } from "../peers/peer_connections.ts";
-import { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
+import type { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
 import { deadLetterProducer } from "./dead_letter_producer.ts";
 import type { Environment } from "./environment.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
@@ -42,6 +42,7 @@ export const shareAdminModule = new LazyModule(() => import("../client/admin/sha
 
 export interface NodeServices extends Services {
   readonly lazyShareLeader: LazyShareLeader;
+  readonly lazyDeadLetters: () => DeadLetterWriter;
 }
 
 export interface NodeComponents {
@@ -103,6 +104,9 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     groups,
     transactions,
     ...createShareServices(parts, batchPool, () => services),
+    get deadLetters() {
+      return this.lazyDeadLetters();
+    },
     get shareLeader() {
       return this.lazyShareLeader.get();
     },
@@ -159,7 +163,10 @@ function createShareServices(
   parts: NodeComponents,
   batchPool: BatchPool,
   services: () => Services,
-): Pick<NodeServices, "shareCoordinator" | "sharePersister" | "lazyShareLeader" | "deadLetters"> {
+): Pick<
+  NodeServices,
+  "shareCoordinator" | "sharePersister" | "lazyShareLeader" | "lazyDeadLetters"
+> {
   const {
     config,
     scheduler,
@@ -176,8 +183,16 @@ function createShareServices(
     using client = parts.serviceHost().internalClient("share-dead-letters");
     return await shareGroupTopics(client, groupId);
   };
-  const deadLetters = new DeadLetterWriter({ clock, logger, services, produce, groupTopics });
-  const lazyShareLeader = new LazyShareLeader({
+  let writer: DeadLetterWriter | undefined;
+  const lazyDeadLetters = () =>
+    writer ??= new (deadLettersModule.get().DeadLetterWriter)({
+      clock,
+      logger,
+      services,
+      produce,
+      groupTopics,
+    });
+  const lazyShareLeader = new LazyShareLeader(() => ({
     config,
     clock,
     scheduler,
@@ -186,11 +201,11 @@ function createShareServices(
     replicas,
     cipher,
     persister: sharePersister,
-    deadLetters,
+    deadLetters: lazyDeadLetters(),
     newSearch: () => nonblockingSearch({ batchPool, scheduler }),
-  });
+  }));
   loader.onImage((image, changes) => lazyShareLeader.onImage(image, changes));
-  return { shareCoordinator, sharePersister, lazyShareLeader, deadLetters };
+  return { shareCoordinator, sharePersister, lazyShareLeader, lazyDeadLetters };
 }
 
 /** A node on a test file system uses no threads, so that it stays deterministic. */

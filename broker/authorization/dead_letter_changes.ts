@@ -11,6 +11,7 @@ import type { RequestContext } from "../dispatch/api_handler.ts";
 import { deadLetterTopicOf } from "../share/dead_letters/destination.ts";
 import { ownerText } from "../share/dead_letters/owner.ts";
 import { Access } from "./access.ts";
+import { deadLettersModule } from "../share/leader/lazy_share_leader.ts";
 
 export const DEAD_LETTER_KEYS: readonly string[] = [
   DEAD_LETTER_TOPIC,
@@ -36,7 +37,7 @@ export function authorizeDeadLetterChange(
   context: RequestContext,
 ): (() => Promise<void>) | null {
   if (!changesDeadLetters(change)) return null;
-  const { services: { image, deadLetters }, client } = context;
+  const { services: { image }, client } = context;
   const groupId = change.resource.name;
   const access = Access.of(replacesAll ? "AlterConfigs" : "IncrementalAlterConfigs", context);
   const topic = requestedTopic(change) ?? (replacesAll ? "" : deadLetterTopicOf(groupId, image));
@@ -44,7 +45,8 @@ export function authorizeDeadLetterChange(
   access.require("WRITE", "TOPIC", topic);
   if (client.role === "controller") return null;
   return async () => {
-    for (const source of await deadLetters.sourcesOf(groupId)) {
+    await deadLettersModule.load();
+    for (const source of await context.services.deadLetters.sourcesOf(groupId)) {
       if (access.permits("READ", "TOPIC", source)) continue;
       // The client may not be allowed to know the topic's name.
       throw new KafkaError(

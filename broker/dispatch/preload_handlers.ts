@@ -2,7 +2,8 @@
 import { groupShardModule } from "../../coordinator/group/group_coordinator.ts";
 import * as groupShard from "../../coordinator/group/shard_module.ts";
 import * as guards from "../authorization/guards.ts";
-import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
+import * as deadLetters from "../share/dead_letters/dead_letter_writer.ts";
+import { deadLettersModule, shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
 import * as shareLeader from "../share/leader/share_leader.ts";
 import { subscriptionsModule } from "../telemetry/client_telemetry.ts";
 import * as subscriptions from "../telemetry/subscriptions.ts";
@@ -21,6 +22,7 @@ import * as share from "./share_handlers.ts";
 import * as telemetry from "./telemetry_handlers.ts";
 
 adminHandlers.provide(admin);
+deadLettersModule.provide(deadLetters);
 groupHandlers.provide(group);
 groupShardModule.provide(groupShard);
 guardsModule.provide(guards);

@@ -75,6 +75,7 @@ export interface Services {
   /** The share sessions, and the share-partitions of the partitions that this broker leads. */
   /** Only code that depends on `shareLeaderModule` may read this. */
   readonly shareLeader: ShareLeader;
+  /** Throws unless `deadLettersModule` is loaded. */
   readonly deadLetters: DeadLetterWriter;
   /** Writes transaction markers to partitions that this broker leads. */
   readonly writeMarker: WriteMarker;

@@ -12,6 +12,7 @@ import type { NodeView } from "./node_view.ts";
 import { repairHealthInput } from "./repair_health.ts";
 import { tieringHealthInput, tieringWithoutNames } from "./tiering_health.ts";
 import { transactionHealthInput } from "./transaction_health.ts";
+import { deadLettersModule } from "../../broker/share/leader/lazy_share_leader.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
@@ -66,7 +67,7 @@ function activeController({ services: { raft, clock, config } }: NodeView) {
 
 /** Returns null unless dead letters cannot be written. */
 function deadLetterHealthInput({ services }: NodeView) {
-  const failures = services.deadLetters.failures.list();
+  const failures = deadLettersModule.isLoaded ? services.deadLetters.failures.list() : [];
   if (failures.length === 0) return null;
   const { groupId, error } = failures.at(-1)!;
   return { blockedPartitions: failures.length, cause: `group ${groupId}: ${error}` };

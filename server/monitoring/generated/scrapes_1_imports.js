@@ -10,6 +10,7 @@ import "../../../coordinator/group/streams/task_owners.ts";
 import "../../../coordinator/group/streams/tasks.ts";
 import "../../../metrics/family.ts";
 import "../../../metrics/series_limiter.ts";
+import "../../../protocol/dead_letter_headers.ts";
 import "../../../protocol/group_records/00_legacy_offset_commit.ts";
 import "../../../protocol/group_records/01_offset_commit.ts";
 import "../../../protocol/group_records/02_group_metadata.ts";

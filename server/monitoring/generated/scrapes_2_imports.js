@@ -22,3 +22,4 @@ import "../families/partitions.ts";
 import "../families/security.ts";
 import "../families/service_process.ts";
 import "../families/telemetry.ts";
+import "../families/transactions.ts";

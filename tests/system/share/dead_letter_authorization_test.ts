@@ -13,6 +13,7 @@ import { SECURED, SecuredBroker } from "../../support/secured_broker.ts";
 import { type Configs, createTopic } from "../../support/test_broker.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { CONSENT, readLetters, RESOURCE, setConfigs } from "./dead_letter_support.ts";
+import "../../../broker/dispatch/preload_handlers.ts";
 
 const COPYING = { [DEAD_LETTER_TOPIC]: "dlq.t", [DEAD_LETTER_COPY]: "true" };
 const FORGED = { "takhin.deadletterqueue.owner": "User:admin 127.0.0.1 external" };

@@ -17,6 +17,7 @@ import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { CONSENT, readLetters, RESOURCE, setConfigs } from "./dead_letter_support.ts";
+import "../../../broker/dispatch/preload_handlers.ts";
 
 const COPYING = { [DEAD_LETTER_TOPIC]: "dlq.jobs", [DEAD_LETTER_COPY]: "true" };
 const KEYS = { "takhin.encryption.keys": `a=${new Uint8Array(32).toBase64()}` };
