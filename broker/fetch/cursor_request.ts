@@ -59,6 +59,8 @@ export function decodeWithCursors(
   const start = reader.pos;
   const head = decode(FetchRequestHead, version, reader);
   if (!isSessionless(head) || head.replicaId !== CONSUMER_REPLICA_ID) return null;
+  // A negative limit applies only to the first partition that is read, so none may be skipped.
+  if (head.maxBytes < 0) return null;
   let cursors = client.fetchCursors as ConnectionCursors | null;
   if (cursors === null || cursors.isClosed || cursors.isOversized || cursors.version !== version) {
     cursors?.close();

@@ -4,6 +4,7 @@
  * A cursor becomes idle when a read finds that the client is up to date. Fetches skip it until the partition
  * notifies or a request moves it, so a fetch costs in proportion to the partitions that changed.
  */
+import { deliverPendingNotifications } from "../../cluster/replicas/partition_watchers.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import type { FetchParams, PartitionRead } from "./read_partitions.ts";
 
@@ -49,6 +50,7 @@ export abstract class Cursors {
    */
   startRequest(conditions: readonly unknown[]): void {
     this.listen(null);
+    deliverPendingNotifications();
     if (conditions.some((each, i) => each !== this.conditions[i])) this.activateAll();
     this.conditions = conditions;
   }

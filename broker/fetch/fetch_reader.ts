@@ -1,4 +1,5 @@
 /** Reads the partitions of one fetch. If they have too little, waits and reads them again. */
+import { deliverPendingNotifications } from "../../cluster/replicas/partition_watchers.ts";
 import { andThen, type MaybePromise } from "../../lib/async/maybe_promise.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
@@ -103,6 +104,7 @@ export class FetchReader {
   private activePartitions({ cursors, activated }: IdlePartitions): FetchPartition[] {
     const { partitions: { readable, failed }, params, context } = this;
     const isReplica = params.replicaId >= 0;
+    deliverPendingNotifications();
     if (!isReplica && context.services.replicas.mayBeIsolated) cursors.activateAll();
     const active = readable.filter((each) => !each.isIdle && !activated.has(each));
     let added: Iterable<FetchPartition> = activated;

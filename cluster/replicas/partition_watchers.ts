@@ -4,6 +4,17 @@ export interface Watcher<T> {
   partitionChanged(partition: T): void;
 }
 
+/** The partitions that have called `notifySoon`. A microtask empties the set. */
+const pending = new Set<Watchable>();
+
+/** A fetch calls this before it skips idle partitions, because it can run before that microtask. */
+export function deliverPendingNotifications(): void {
+  if (pending.size === 0) return;
+  const changed = [...pending];
+  pending.clear();
+  for (const each of changed) each.notify();
+}
+
 /**
  * Fetches do not read idle partitions, so every change that can alter the result of a read, or the effect
  * of a follower's fetch, must call `notify`.
@@ -25,8 +36,10 @@ export class Watchable {
 
   /** For a change in the middle of an operation, whose intermediate state watchers must not read. */
   notifySoon(): void {
-    if (this.watchers?.size) queueMicrotask(() => this.notify());
-    else this.changeCount++;
+    this.changeCount++;
+    if (!this.watchers?.size) return;
+    if (pending.size === 0) queueMicrotask(deliverPendingNotifications);
+    pending.add(this);
   }
 
   notify(): void {

@@ -61,7 +61,7 @@ export class ReplicaNode {
   /** Rejects when the node is killed. */
   readonly killed: Promise<never>;
   private readonly termination = Promise.withResolvers<never>();
-  private readonly services: Services;
+  readonly services: Services;
   private readonly clients = new Map<number, { client: Client; last: Promise<unknown> }>();
   private deferred: (() => void)[] = [];
   private isStarted = false;
@@ -78,6 +78,7 @@ export class ReplicaNode {
     const { manager: logs } = this.logs;
     const defer = (run: () => void) => void this.deferred.push(run);
     const scheduler = new Scheduler(clock, defer);
+    const counts = new NodeCounters();
     this.replicas = new ReplicaManager({
       nodeId: id,
       brokerEpoch: () => brokerEpoch,
@@ -86,6 +87,7 @@ export class ReplicaNode {
       clock,
       logger,
       scheduler,
+      traffic: counts.topics,
       assign: () => Promise.resolve(),
       brokers: { request: links.request },
       isInSession: links.isInSession,
@@ -100,7 +102,7 @@ export class ReplicaNode {
       logger,
       logs,
       replicas: this.replicas,
-      counts: new NodeCounters(),
+      counts,
       authorizer: null,
       fetchSessions: new FetchSessions({
         clock,
