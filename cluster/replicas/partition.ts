@@ -294,6 +294,8 @@ export class Partition extends Watchable {
       this.notify();
     });
     this.truncation = truncation.catch(() => {});
+    // A truncation can remove a leader epoch without moving an offset.
+    this.notifySoon();
     return truncation;
   }
 
