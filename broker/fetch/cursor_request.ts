@@ -11,6 +11,9 @@ import { isSessionless } from "./fetch_sessions.ts";
 
 const CONSUMER_REPLICA_ID = -1;
 
+/** After this many consecutive requests that could not keep their cursors, only one in as many builds them. */
+const FAILURES_MAX = 16;
+
 /** A request whose topics are decoded only on demand. It is valid until the connection's next request. */
 export class CursorRequest implements FetchRequest {
   clusterId: string | null;
@@ -61,6 +64,8 @@ export function decodeWithCursors(
   if (!isSessionless(head) || head.replicaId !== CONSUMER_REPLICA_ID) return null;
   // A negative limit applies only to the first partition that is read, so none may be skipped.
   if (head.maxBytes < 0) return null;
+  const failures = client.fetchesWithoutCursors++;
+  if (failures > FAILURES_MAX && failures % FAILURES_MAX !== 0) return null;
   let cursors = client.fetchCursors as ConnectionCursors | null;
   if (cursors === null || cursors.isClosed || cursors.isOversized || cursors.version !== version) {
     cursors?.close();

@@ -66,6 +66,11 @@ export class CursorResponse extends EncodedBody {
     encode(FetchResponseTail, version, { nodeEndpoints }, writer);
   }
 
+  /** For a response that is not sent. The next one can still copy its entries. */
+  dropRecords(): void {
+    this.writer.slots = [];
+  }
+
   countErrorCodes(count: (code: number, times: number) => void): void {
     const codes = this.entryCount + (this.version >= ERROR_CODE_VERSION ? 1 : 0);
     count(ErrorCode.NONE, codes - this.errorCodes.length);

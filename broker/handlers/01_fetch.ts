@@ -98,10 +98,14 @@ function fetchWithCursors(
     const { classified, reads, results, nodeEndpoints } = fetched;
     const response = cursors.respond(results, classified.failed, nodeEndpoints);
     if (cursors.isClosed) context.client.fetchCursors = null;
+    else context.client.fetchesWithoutCursors = 0;
     return andThen(
       context.throttle !== null && exceedsQuota(response, context),
       (isThrottled): FetchResponse => {
-        if (isThrottled) return { nodeEndpoints };
+        if (isThrottled) {
+          response.dropRecords();
+          return { nodeEndpoints };
+        }
         countSent(reads, context.client, false);
         return response;
       },

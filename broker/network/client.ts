@@ -101,6 +101,8 @@ export class Client {
 
   /** The positions of a consumer without a fetch session, which end with the connection. */
   fetchCursors: { close(): void } | null = null;
+  /** The number of such fetches since the last one that kept its cursors. */
+  fetchesWithoutCursors = 0;
 
   constructor(
     readonly host: string,
