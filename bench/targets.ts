@@ -112,4 +112,9 @@ export const OTHER_TARGETS: readonly PublishedTarget[] = [
     source: ["Startup", "2000 partitions, after kill -9: first Metadata response"],
     target: below(5000, "under 5 s"),
   },
+  {
+    label: "CPU time of a REST produce request",
+    source: ["Schema registry and REST proxy", "produce request with one record: CPU"],
+    target: below(5000, "under 5 ms"),
+  },
 ];
