@@ -86,7 +86,10 @@ export async function checkGroups(
   }));
   allowed.delete(PROBE);
   const lacksWildcard = denied.delete(PROBE);
-  const remedy = "grant the mirror's principal Describe on all groups";
+  const remedy = lacksWildcard
+    ? "grant the mirror's principal Describe on the groups that you migrate"
+    : "grant the mirror's principal Describe on each by name, because a wildcard or prefixed ACL " +
+      "would lock clients out of the groups that have no ACL";
   if (denied.size > 0) {
     const names = namesText([...denied]);
     findings.block("groups", `the source denies access to the offsets of ${names}; ${remedy}`);
