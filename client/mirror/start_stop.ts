@@ -1,4 +1,5 @@
 /** `mirror start` and `mirror stop`. Both wait for the brokers, so that the next command sees the change. */
+import { MIRROR_FILTERS } from "../../config/mirror/keys.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { type RequestSender, viaBroker } from "../admin/requests.ts";
@@ -42,6 +43,9 @@ function removedOptions(before: MirrorRequest | null, after: MirrorRequest): Fin
   const removed = (["include", "exclude"] as const)
     .filter((option) => before[option] !== null && after[option] === null)
     .map((option) => `--${option} '${before[option]}'`);
+  for (const [field, , option] of MIRROR_FILTERS) {
+    if (before[field] && !after[field]) removed.push(`${option} '${before[field]}'`);
+  }
   if (before.throttleBytesPerSecond !== null && after.throttleBytesPerSecond === null) {
     removed.push(`--throttle ${before.throttleBytesPerSecond}`);
   }

@@ -2,6 +2,7 @@
 import {
   MIRROR_CHANGE,
   MIRROR_CREDENTIALS,
+  MIRROR_FILTER_KEYS,
   MIRROR_SETTING_KEYS,
   MIRROR_STATE,
 } from "../../config/mirror/keys.ts";
@@ -53,7 +54,10 @@ export async function writeMirrorSettings(
 
 /** Also deletes the credentials. Throws POLICY_VIOLATION while a topic is mirroring, failed or sealed. */
 export async function deleteMirrorSettings(client: RequestSender): Promise<void> {
-  const keys = [...MIRROR_SETTING_KEYS, MIRROR_CREDENTIALS];
+  // An older controller rejects the keys of the filters, and a current one deletes them regardless.
+  const keys = [...MIRROR_SETTING_KEYS, MIRROR_CREDENTIALS].filter((key) =>
+    !MIRROR_FILTER_KEYS.includes(key)
+  );
   await writeConfigs(client, brokerResource(), keys.map((key): ConfigEdit => [key, null]));
 }
 

@@ -2,13 +2,18 @@
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import {
   MIRROR_CREDENTIALS,
+  MIRROR_FILTER_KEYS,
   MIRROR_SETTING_KEYS,
   MIRROR_SOURCE,
   MIRROR_SOURCE_CLUSTER_ID,
 } from "../../config/mirror/keys.ts";
 import type { MirrorSettings } from "../../config/mirror/model.ts";
 import { chunksOf, decodeMirrorSettings, isChunkOf } from "../../config/mirror/stored_values.ts";
-import { topicSelector } from "../../config/mirror/topic_selection.ts";
+import {
+  groupSelector,
+  principalSelector,
+  topicSelector,
+} from "../../config/mirror/topic_selection.ts";
 import { canonicalValue } from "../../config/parse.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { PatternError } from "../../lib/text/re2.ts";
@@ -61,6 +66,8 @@ function valuesAfter(stored: ReadonlyMap<string, string>, edits: Edits): Map<str
   const values = new Map([...stored].filter(([name]) => keepsCredentials || !isCredential(name)));
   // The problems describe the previous settings, and the next poll reports those that remain.
   values.delete(MIRROR_PROBLEMS);
+  // `start` and `stop` replace all settings, but name only the filters that they set.
+  if (edits.has(MIRROR_SOURCE_CLUSTER_ID)) MIRROR_FILTER_KEYS.forEach((key) => values.delete(key));
   for (const [name, value] of edits) {
     if (!isCredential(name) && !MIRROR_SETTING_KEYS.includes(name)) {
       throw new KafkaError("INVALID_CONFIG", `Unknown mirror config: ${name}`);
@@ -109,11 +116,14 @@ function checkSettings(settings: MirrorSettings | null, image: MetadataImage): v
 }
 
 function checkPatterns(settings: MirrorSettings): void {
-  try {
-    topicSelector(settings);
-  } catch (error) {
-    if (!(error instanceof PatternError)) throw error;
-    throw new KafkaError("INVALID_CONFIG", `Invalid topic pattern: ${error.message}`);
+  const selectors = { topic: topicSelector, group: groupSelector, principal: principalSelector };
+  for (const [kind, selector] of Object.entries(selectors)) {
+    try {
+      selector(settings);
+    } catch (error) {
+      if (!(error instanceof PatternError)) throw error;
+      throw new KafkaError("INVALID_CONFIG", `Invalid ${kind} pattern: ${error.message}`);
+    }
   }
 }
 

@@ -21,6 +21,22 @@ export const MIRROR_CONFIGS = {
     doc: "RE2 pattern for the topics not to mirror, as set by `takhin mirror start --exclude`.",
     ...STORED,
   }),
+  "takhin.mirror.groups.include": string(null, {
+    doc: "RE2 pattern for the groups whose offsets are copied (`--include-groups`).",
+    ...STORED,
+  }),
+  "takhin.mirror.groups.exclude": string(null, {
+    doc: "RE2 pattern for the groups whose offsets are not copied (`--exclude-groups`).",
+    ...STORED,
+  }),
+  "takhin.mirror.principals.include": string(null, {
+    doc: "RE2 pattern for the principals whose ACLs are copied (`--include-principals`).",
+    ...STORED,
+  }),
+  "takhin.mirror.principals.exclude": string(null, {
+    doc: "RE2 pattern for the principals whose ACLs are not copied (`--exclude-principals`).",
+    ...STORED,
+  }),
   "takhin.mirror.acls.enable": boolean(true, {
     doc: "Whether the mirror copies ACLs. `takhin mirror start --without-acls` disables it.",
     ...STORED,

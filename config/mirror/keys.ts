@@ -8,6 +8,16 @@ export const MIRROR_ACLS = "takhin.mirror.acls.enable";
 export const MIRROR_RATE = "takhin.mirror.throttled.rate";
 export const MIRROR_CREDENTIALS = "takhin.mirror.credentials";
 
+/** The optional patterns of `MirrorSettings`, with their keys and the options of `mirror start`. */
+export const MIRROR_FILTERS = [
+  ["includeGroups", "takhin.mirror.groups.include", "--include-groups"],
+  ["excludeGroups", "takhin.mirror.groups.exclude", "--exclude-groups"],
+  ["includePrincipals", "takhin.mirror.principals.include", "--include-principals"],
+  ["excludePrincipals", "takhin.mirror.principals.exclude", "--exclude-principals"],
+] as const;
+
+export const MIRROR_FILTER_KEYS: readonly string[] = MIRROR_FILTERS.map(([, key]) => key);
+
 /** The cluster-wide keys other than the credentials. */
 export const MIRROR_SETTING_KEYS: readonly string[] = [
   MIRROR_SOURCE,
@@ -16,6 +26,7 @@ export const MIRROR_SETTING_KEYS: readonly string[] = [
   MIRROR_EXCLUDE,
   MIRROR_ACLS,
   MIRROR_RATE,
+  ...MIRROR_FILTER_KEYS,
 ];
 
 /** A topic's `MirrorTopic` as JSON. It is described only on request, so tools that copy configs never see it. */

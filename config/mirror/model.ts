@@ -7,6 +7,12 @@ export interface MirrorSettings {
   /** RE2 patterns that match whole topic names, or null for the defaults. */
   readonly include: string | null;
   readonly exclude: string | null;
+  /** RE2 patterns that match whole group IDs. Without them, all groups are selected. */
+  readonly includeGroups?: string | null;
+  readonly excludeGroups?: string | null;
+  /** RE2 patterns that select ACLs by their principal, with or without `User:`. */
+  readonly includePrincipals?: string | null;
+  readonly excludePrincipals?: string | null;
   readonly copiesAcls: boolean;
   readonly throttleBytesPerSecond: number | null;
 }

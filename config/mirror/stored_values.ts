@@ -5,6 +5,7 @@
 import {
   MIRROR_ACLS,
   MIRROR_EXCLUDE,
+  MIRROR_FILTERS,
   MIRROR_INCLUDE,
   MIRROR_RATE,
   MIRROR_SOURCE,
@@ -53,16 +54,19 @@ export function decodeMirrorSettings(values: Values): MirrorSettings | null {
   const source = values.get(MIRROR_SOURCE);
   const sourceClusterId = values.get(MIRROR_SOURCE_CLUSTER_ID);
   if (!source || !sourceClusterId) return null;
+  const filters = MIRROR_FILTERS.filter(([, key]) => values.has(key));
   return {
     source,
     sourceClusterId,
     include: values.get(MIRROR_INCLUDE) ?? null,
     exclude: values.get(MIRROR_EXCLUDE) ?? null,
+    ...Object.fromEntries(filters.map(([field, key]) => [field, values.get(key)])),
     copiesAcls: values.get(MIRROR_ACLS) !== "false",
     throttleBytesPerSecond: values.has(MIRROR_RATE) ? Number(values.get(MIRROR_RATE)) : null,
   };
 }
 
+/** Unset filters are omitted, because an older controller rejects their keys. */
 export function encodeMirrorSettings(settings: MirrorSettings): [string, string | null][] {
   return [
     [MIRROR_SOURCE, settings.source],
@@ -71,5 +75,7 @@ export function encodeMirrorSettings(settings: MirrorSettings): [string, string 
     [MIRROR_EXCLUDE, settings.exclude],
     [MIRROR_ACLS, String(settings.copiesAcls)],
     [MIRROR_RATE, settings.throttleBytesPerSecond?.toFixed(0) ?? null],
+    ...MIRROR_FILTERS.map(([field, key]): [string, string | null] => [key, settings[field] ?? null])
+      .filter(([, pattern]) => pattern !== null),
   ];
 }

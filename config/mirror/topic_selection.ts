@@ -1,4 +1,4 @@
-/** Decides which of the source's topics get a mirror topic. An existing mirror topic is copied regardless. */
+/** Decides which of the source's topics, groups and ACLs are selected. An existing mirror topic is copied regardless. */
 import { compilePattern } from "../../lib/text/re2.ts";
 import { isSystemTopic, SCHEMAS_TOPIC } from "../internal_topics.ts";
 import type { MirrorSettings } from "./model.ts";
@@ -22,4 +22,30 @@ export function topicSelector(
   return (name) =>
     !isClusterState(name) && !reserved.some((prefix) => name.startsWith(prefix)) &&
     (included?.matches(name) ?? true) && !excluded?.matches(name);
+}
+
+function matcher(pattern: string | null | undefined, fallback: boolean): (name: string) => boolean {
+  const compiled = typeof pattern === "string" ? compilePattern(pattern) : null;
+  return (name) => compiled?.matches(name) ?? fallback;
+}
+
+/** Throws `PatternError`. */
+export function groupSelector(
+  { includeGroups, excludeGroups }: Pick<MirrorSettings, "includeGroups" | "excludeGroups">,
+): (groupId: string) => boolean {
+  const [isIncluded, isExcluded] = [matcher(includeGroups, true), matcher(excludeGroups, false)];
+  return (groupId) => isIncluded(groupId) && !isExcluded(groupId);
+}
+
+/** A DENY for `User:*` restricts the included principals too, so only an exclusion omits it. Throws `PatternError`. */
+export function principalSelector(
+  settings: Pick<MirrorSettings, "includePrincipals" | "excludePrincipals">,
+): (principal: string, isDeny: boolean) => boolean {
+  const isIncluded = matcher(settings.includePrincipals, true);
+  const isExcluded = matcher(settings.excludePrincipals, false);
+  return (principal, isDeny) => {
+    const forms = [principal, principal.replace(/^User:/, "")];
+    return (forms.some(isIncluded) || (isDeny && principal === "User:*")) &&
+      !forms.some(isExcluded);
+  };
 }
