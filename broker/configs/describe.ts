@@ -20,6 +20,7 @@ import {
 } from "../../config/group_config.ts";
 import {
   MIRROR_CREDENTIALS,
+  MIRROR_FILTER_KEYS,
   MIRROR_SETTING_KEYS,
   MIRROR_SOURCE,
 } from "../../config/mirror/keys.ts";
@@ -160,7 +161,7 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
     () => brokerKeys(config).map((key) => describe(key, config.value(key), config.synonyms(key))),
   );
   // Clients name these keys to detect whether the broker supports them (ADR 32).
-  const probes = [REASSIGNMENT_RATE, MIRROR_SOURCE].filter((key) =>
+  const probes = [REASSIGNMENT_RATE, MIRROR_SOURCE, ...MIRROR_FILTER_KEYS].filter((key) =>
     options.hasKeys && !all.has(key)
   );
   return [...all.values(), ...probes.map((key) => describe(key, null, []))];

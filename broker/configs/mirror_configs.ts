@@ -4,8 +4,10 @@ import {
   configsOf,
   type MetadataImage,
 } from "../../cluster/image/metadata_image.ts";
+import { ownershipOf } from "../../cluster/image/mirror_ownership.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
-import { isMirrorKey } from "../../config/mirror/keys.ts";
+import { isMirrorKey, MIRROR_OWNERSHIP } from "../../config/mirror/keys.ts";
+import { splitValue } from "../../config/mirror/stored_values.ts";
 import type { ConfigEntry } from "./describe.ts";
 
 type MirrorRules = typeof import("../../cluster/mirror/alter_mirror.ts");
@@ -23,4 +25,14 @@ export function mirrorStateEntries(image: MetadataImage, topic: string): ConfigE
   return [...configsOf(image, ConfigResourceType.TOPIC, topic)]
     .filter(([name]) => isMirrorKey(name))
     .map(([name, value]) => ({ name, value, readOnly: true, configSource }));
+}
+
+/** Returns the chunks of `takhin.mirror.ownership`. */
+export function ownershipEntries(image: MetadataImage): ConfigEntry[] {
+  const text = JSON.stringify(ownershipOf(image), ["isCutOver", "promoted", "deleted"]);
+  return splitValue(MIRROR_OWNERSHIP, text).map(([name, value]) => ({
+    name,
+    value,
+    readOnly: true,
+  }));
 }

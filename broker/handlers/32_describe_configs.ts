@@ -1,7 +1,7 @@
 /** API 32, DescribeConfigs: returns config values with their sources and documentation. */
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
-import { MIRROR_STATE } from "../../config/mirror/keys.ts";
+import { MIRROR_OWNERSHIP, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
@@ -10,7 +10,7 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
-import { mirrorStateEntries } from "../configs/mirror_configs.ts";
+import { mirrorStateEntries, ownershipEntries } from "../configs/mirror_configs.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { type DescribeOptions, describeResource, SharedEntries } from "../configs/describe.ts";
 import { inSteps } from "../dispatch/incremental.ts";
@@ -26,7 +26,8 @@ const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
 /** Every group and subscription name has configs, so the cluster's state does not bound their number. */
 const NON_TOPIC_RESOURCES_MAX = 10_000;
 
-const hasLargeValue = (key: string): boolean => key === USED_SCHEMA_IDS || key === MIRROR_STATE;
+const hasLargeValue = (key: string): boolean =>
+  key === USED_SCHEMA_IDS || key === MIRROR_STATE || key === MIRROR_OWNERSHIP;
 
 type Resource = DescribeConfigsRequest["resources"][number];
 
@@ -48,6 +49,9 @@ function describe(
     }
     if (keys.has(MIRROR_STATE) && resourceType === ConfigResourceType.TOPIC) {
       configs.push(...mirrorStateEntries(services.image, resourceName));
+    }
+    if (keys.has(MIRROR_OWNERSHIP) && resourceType === ConfigResourceType.BROKER && !resourceName) {
+      configs.push(...ownershipEntries(services.image));
     }
     return { errorCode: ErrorCode.NONE, errorMessage: "", resourceType, resourceName, configs };
   } catch (error) {

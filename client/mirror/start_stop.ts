@@ -1,5 +1,6 @@
 /** `mirror start` and `mirror stop`. Both wait for the brokers, so that the next command sees the change. */
 import { MIRROR_FILTERS } from "../../config/mirror/keys.ts";
+import { recopySelector } from "../../config/mirror/topic_selection.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { type RequestSender, viaBroker } from "../admin/requests.ts";
@@ -8,11 +9,22 @@ import { type ClusterClient, isRetriableError } from "../cluster.ts";
 import { checkMirror, type CheckResult } from "./check/check_mirror.ts";
 import type { Finding, MirrorRequest } from "./check/findings.ts";
 import { encodeCredentials } from "./source_credentials.ts";
-import { deleteMirrorSettings, readMirrorSettings, writeMirrorSettings } from "./state.ts";
+import {
+  deleteMirrorSettings,
+  readMirrorSettings,
+  readOwnership,
+  writeMirrorSettings,
+} from "./state.ts";
 
 const APPLY_TIMEOUT_MS = 15_000;
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 500;
+
+const RECOPIED =
+  "the topic was promoted and deleted here, and is now copied again; if you do not " +
+  "need it, repeat the command with --exclude, and delete it";
+const NOT_RECOPIED = "the topic was promoted and deleted here, so it is not copied; to copy it " +
+  "again, repeat the command once with --exclude for it, and once without";
 
 /** Returns false on a timeout. */
 async function awaitBrokers(
@@ -68,6 +80,15 @@ export async function startMirror(
   const previous = await mirror.withRetries(() => readMirrorSettings(mirror));
   const warnings = [...result.warnings, ...removedOptions(previous, request)];
   const settings = { ...request, sourceClusterId: result.sourceClusterId! };
+  const ownership = await mirror.withRetries(() => readOwnership(mirror));
+  const isRecopied = recopySelector(ownership, previous, settings);
+  const local = await mirror.withRetries(() => topicMetadata(mirror, null));
+  const expected = new Set(result.topics);
+  const deleted = new Set(ownership.promoted).difference(new Set(local.map(({ name }) => name)));
+  for (const resource of deleted.intersection(expected)) {
+    if (!isRecopied(resource)) expected.delete(resource);
+    warnings.push({ resource, message: isRecopied(resource) ? RECOPIED : NOT_RECOPIED });
+  }
   // The brokers must connect as the check did, so a plaintext source replaces stored credentials too.
   await mirror.withRetries(() =>
     writeMirrorSettings(mirror, settings, credentials ?? encodeCredentials({}))
@@ -76,7 +97,7 @@ export async function startMirror(
     mirror,
     async (broker) =>
       (await readMirrorSettings(broker))?.source === request.source &&
-      (await topicMetadata(broker, result.topics))
+      (await topicMetadata(broker, [...expected]))
         .every(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
   );
   if (isApplied) return { ...result, warnings };

@@ -3,14 +3,21 @@ import {
   MIRROR_CHANGE,
   MIRROR_CREDENTIALS,
   MIRROR_FILTER_KEYS,
+  MIRROR_OWNERSHIP,
   MIRROR_SETTING_KEYS,
   MIRROR_STATE,
 } from "../../config/mirror/keys.ts";
-import type { MirrorChange, MirrorSettings, MirrorTopic } from "../../config/mirror/model.ts";
+import type {
+  MirrorChange,
+  MirrorSettings,
+  MirrorTopic,
+  TopicOwnership,
+} from "../../config/mirror/model.ts";
 import {
   decodeMirrorSettings,
   decodeMirrorTopic,
   encodeMirrorSettings,
+  joinValue,
   splitValue,
 } from "../../config/mirror/stored_values.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -37,6 +44,13 @@ function valuesOf(configs: readonly ConfigEntry[]): Map<string, string> {
 export async function readMirrorSettings(client: RequestSender): Promise<MirrorSettings | null> {
   const configs = await readConfigs(client, brokerResource(), { keys: MIRROR_SETTING_KEYS });
   return decodeMirrorSettings(valuesOf(configs));
+}
+
+/** An older broker reports none, so the source then owns every name. */
+export async function readOwnership(client: RequestSender): Promise<TopicOwnership> {
+  const configs = await readConfigs(client, brokerResource(), { keys: [MIRROR_OWNERSHIP] });
+  return JSON.parse(joinValue(MIRROR_OWNERSHIP, valuesOf(configs)) ?? "null") ??
+    { isCutOver: false, promoted: [], deleted: [] };
 }
 
 /** If `credentials` is null, the stored ones are retained, unless the address changes. */

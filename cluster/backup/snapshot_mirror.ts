@@ -12,10 +12,12 @@ import {
 } from "../image/metadata_image.ts";
 import {
   awaitsPromotion,
+  MIRROR_OWNERSHIP_RESOURCE,
   MIRROR_RESOURCE,
   mirrorConfigRecords,
   mirrorConfigsOf,
   mirrorTopicOf,
+  ownershipConfigsOf,
 } from "../image/mirror_topics.ts";
 import { restoredMirrorTopic } from "./restored_mirror.ts";
 
@@ -43,11 +45,14 @@ export function mirrorSettingsRecords(
   topics: readonly SnapshotTopic[],
   saved: MetadataImage,
 ): MetadataRecord[] {
-  if (!topics.some(isUnpromoted)) return [];
+  const recordsOf = (resource: string, values: ReadonlyMap<string, string>) =>
+    mirrorConfigRecords(EMPTY_IMAGE, ConfigResourceType.BROKER, resource, values);
+  const ownership = recordsOf(MIRROR_OWNERSHIP_RESOURCE, ownershipConfigsOf(saved));
+  if (!topics.some(isUnpromoted)) return ownership;
   const names = new Set(topics.map(({ name }) => name));
   const isPartial = [...saved.configs.keys()].map(configResourceOf)
     .some(({ type, name }) => type === ConfigResourceType.TOPIC && !names.has(name));
   const settings = new Map(mirrorConfigsOf(saved));
   if (isPartial) settings.set(MIRROR_EXCLUDE, ".*");
-  return mirrorConfigRecords(EMPTY_IMAGE, ConfigResourceType.BROKER, MIRROR_RESOURCE, settings);
+  return ownership.concat(recordsOf(MIRROR_RESOURCE, settings));
 }

@@ -16,7 +16,7 @@ import type { SourceSettings } from "../../storage/backup/create.ts";
 import { SETTINGS_FILE, type SnapshotManifest } from "../../storage/backup/manifest.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
-import { MIRROR_RESOURCE } from "../image/mirror_topics.ts";
+import { MIRROR_OWNERSHIP_RESOURCE, MIRROR_RESOURCE } from "../image/mirror_topics.ts";
 
 /** These configs describe the source's object store or replicas, and the restored node has neither. */
 const SOURCE_ONLY_CONFIG =
@@ -40,6 +40,7 @@ function isSetting({ type, data }: MetadataRecord): boolean {
     case "ConfigRecord":
       if (isMirrorKey(data.name)) {
         return data.resourceType === ConfigResourceType.TOPIC ||
+          data.resourceName === MIRROR_OWNERSHIP_RESOURCE ||
           (data.resourceName === MIRROR_RESOURCE &&
             [...MIRROR_SETTING_KEYS, MIRROR_CREDENTIALS].includes(data.name));
       }
@@ -58,6 +59,7 @@ function omissionOf(record: MetadataRecord, includesCredentials: boolean): strin
   if (credentials !== null) return includesCredentials ? null : credentials;
   if (type === "DelegationTokenRecord") return "delegation tokens";
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return null;
+  if (data.resourceName === MIRROR_OWNERSHIP_RESOURCE) return null;
   if (data.resourceName === MIRROR_RESOURCE) {
     return MIRROR_SETTING_KEYS.includes(data.name) ? null : "the mirror's credentials";
   }

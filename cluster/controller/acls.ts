@@ -21,6 +21,7 @@ import {
 } from "../../security/acl.ts";
 import { matchesAcl } from "../../security/acl_filter.ts";
 import { aclHostProblem } from "../../security/acl_host.ts";
+import { AclOwners } from "../image/mirror_acl_owners.ts";
 import {
   type ApiError,
   apiError,
@@ -79,7 +80,7 @@ const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 
 /**
  * Handles CreateAcls. Each ACL succeeds or fails independently. An existing ACL produces no record,
- * and succeeds even if its host would now be rejected.
+ * and succeeds even if its host would now be rejected. A mirror's copy becomes a local ACL.
  */
 export function* createAcls(
   { creations }: CreateAclsRequest,
@@ -87,12 +88,16 @@ export function* createAcls(
 ): Steps<ControllerResult<CreateAclsResponse>> {
   const records: MetadataRecord[] = [];
   const existing = yield* setInSteps(yield* mapInSteps(image.acls.values(), bindingKey));
+  const owners = AclOwners.of(image);
+  const copies = new Set<Acl>();
   const results = yield* mapInSteps(creations, (creation): ApiError => {
     const problem = validateAcl(creation);
     if (problem !== null) return apiError("INVALID_REQUEST", problem);
     const { resourcePatternType: patternType, ...rest } = creation;
     const acl = { ...rest, patternType };
     const content = bindingKey(acl);
+    const copy = owners && image.acls.get(owners.copyId(acl));
+    if (copy) copies.add(copy);
     if (!existing.has(content)) {
       const hostProblem = aclHostProblem(acl.host);
       if (hostProblem !== null) return apiError("INVALID_REQUEST", hostProblem);
@@ -112,7 +117,15 @@ export function* createAcls(
     return CREATED;
   });
   checkRecordLimit(records);
-  return { records, response: { results } };
+  for (const copy of copies) {
+    yield;
+    owners!.claim(copy);
+    records.push(
+      metadataRecord("RemoveAccessControlEntryRecord", 0, { id: copy.id }),
+      metadataRecord("AccessControlEntryRecord", 0, { ...copy, id: randomUuid(random) }),
+    );
+  }
+  return { records: records.concat(owners?.claimRecords() ?? []), response: { results } };
 }
 
 /** Returns an error message if the filter contains an unknown code, otherwise null. */
@@ -133,12 +146,13 @@ function validateFilter(filter: DeleteAclsRequest["filters"][number]): string | 
 /** The response lists an ACL once for every filter that matches it. */
 const MATCHES_PER_REQUEST_MAX = 200_000;
 
-/** Handles DeleteAcls: deletes every ACL that matches any filter. */
+/** Handles DeleteAcls: deletes every ACL that matches any filter. A filter fails if a mirror's source owns a match. */
 export function* deleteAcls(
   { filters }: DeleteAclsRequest,
   { image }: ControllerContext,
 ): Steps<ControllerResult<DeleteAclsResponse>> {
   const deleted = new Set<string>();
+  const owners = AclOwners.of(image);
   const filterResults = [];
   let matches = 0;
   for (const filter of filters) {
@@ -156,8 +170,15 @@ export function* deleteAcls(
           "matches; send fewer filters",
       );
     }
+    const problems = yield* mapInSteps(matching, (acl) => owners?.deletionProblem(acl));
+    const violation = problems.find(Boolean);
+    if (violation) {
+      filterResults.push(apiError("POLICY_VIOLATION", violation));
+      continue;
+    }
     const matchingAcls = yield* mapInSteps(matching, ({ id, ...acl }) => {
       deleted.add(id);
+      owners?.claim({ id, ...acl });
       return { ...acl, errorMessage: null };
     });
     filterResults.push({ ...NO_ERROR, matchingAcls });
@@ -167,5 +188,5 @@ export function* deleteAcls(
     (id) => metadataRecord("RemoveAccessControlEntryRecord", 0, { id }),
   );
   checkRecordLimit(records);
-  return { records, response: { filterResults } };
+  return { records: [...records, ...owners?.claimRecords() ?? []], response: { filterResults } };
 }

@@ -8,8 +8,8 @@ import type {
 } from "../../protocol/messages/20_delete_topics.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicPrefix } from "../../storage/remote/layout.ts";
-import { mirrorDeletionRecords } from "../image/deleted_mirror_topics.ts";
 import { incarnationOf } from "../image/incarnation.ts";
+import { mirrorDeletionRecords } from "../image/mirror_ownership.ts";
 import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { tombstoneRecords } from "../image/topic_tombstones.ts";
 import {

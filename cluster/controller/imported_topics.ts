@@ -1,9 +1,9 @@
 /** The controller's rules for read-only clusters and mirror topics. All of them throw POLICY_VIOLATION. */
 import type { ConfigValues } from "../../config/broker_config.ts";
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import { isRetainedConfig } from "../../config/mirror/copied_configs.ts";
+import { isLocalConfig } from "../../config/mirror/copied_configs.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import type { MetadataImage } from "../image/metadata_image.ts";
+import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { isImportedTopic, isReadOnlyCluster } from "../image/read_only_mode.ts";
 import { ReadOnlyTopicError } from "../replicas/imported_log.ts";
@@ -41,7 +41,8 @@ export function checkMirrorPartitions(topic: string, image: MetadataImage): void
 
 /** Rejects a change that the next copy of the source's configs would undo. */
 export function checkMirrorConfig(topic: string, key: string, image: MetadataImage): void {
-  if (!awaitsPromotion(mirrorTopicOf(image, topic)) || isRetainedConfig(key)) return;
+  if (!awaitsPromotion(mirrorTopicOf(image, topic))) return;
+  if (isLocalConfig(key, configsOf(image, ConfigResourceType.TOPIC, topic).get(key))) return;
   throw new KafkaError(
     "POLICY_VIOLATION",
     `Cannot change ${key} of the mirror topic ${topic}, because it follows the source. ` +

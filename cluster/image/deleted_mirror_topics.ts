@@ -1,16 +1,11 @@
 /**
  * Deleting a mirror topic restarts its copy. A running client would auto-create a local topic with that
- * name first, so the names are stored in a hidden config until the mirror stops.
+ * name first, so the names are stored in a hidden config until the copy, the cutover or `mirror stop`.
  */
 import { joinValue, splitValue } from "../../config/mirror/stored_values.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
-import {
-  awaitsPromotion,
-  cachedByConfigs,
-  mirrorConfigRecords,
-  mirrorTopicOf,
-} from "./mirror_topics.ts";
+import { cachedByConfigs, mirrorConfigRecords } from "./mirror_topics.ts";
 
 export const DELETED_MIRROR_TOPICS_RESOURCE = "-5";
 const KEY = "takhin.mirror.deleted.topics";
@@ -34,15 +29,4 @@ export function deletedNamesRecords(
     DELETED_MIRROR_TOPICS_RESOURCE,
     wanted,
   );
-}
-
-/** Must be in the batch that deletes the topics. */
-export function mirrorDeletionRecords(
-  image: MetadataImage,
-  deleted: readonly string[],
-): MetadataRecord[] {
-  const added = deleted.filter((name) => awaitsPromotion(mirrorTopicOf(image, name)));
-  if (added.length === 0) return [];
-  const missing = [...deletedMirrorTopicsOf(image)].filter((name) => !image.topicsByName.has(name));
-  return deletedNamesRecords(image, missing.concat(added));
 }

@@ -19,6 +19,8 @@ import {
 } from "./metadata_image.ts";
 
 export const MIRROR_RESOURCE = "-4";
+/** It outlives the settings, and an older controller leaves it alone. */
+export const MIRROR_OWNERSHIP_RESOURCE = "-6";
 
 /** A cluster that has had a mirror issues no producer ID below this one. */
 export const MIRROR_PRODUCER_ID_MIN = 2 ** 48;
@@ -58,6 +60,10 @@ export function awaitsPromotion(topic: MirrorTopic | null): boolean {
 
 export function mirrorConfigsOf(image: MetadataImage): ConfigsOfResource {
   return configsOf(image, ConfigResourceType.BROKER, MIRROR_RESOURCE);
+}
+
+export function ownershipConfigsOf(image: MetadataImage): ConfigsOfResource {
+  return configsOf(image, ConfigResourceType.BROKER, MIRROR_OWNERSHIP_RESOURCE);
 }
 
 export function mirrorSettingsOf(image: MetadataImage): MirrorSettings | null {

@@ -15,7 +15,9 @@ import {
   NO_ERROR,
   RECORDS_PER_REQUEST_MAX,
 } from "../controller/operation.ts";
-import { ConfigResourceType } from "../image/metadata_image.ts";
+import { applyRecords } from "../image/apply.ts";
+import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
+import { ownershipRecords } from "../image/mirror_ownership.ts";
 import { parseMirrorChange } from "./parse_change.ts";
 import { settingsChangeRecords } from "./settings_change.ts";
 import { mirrorChangeRecords } from "./transitions.ts";
@@ -47,9 +49,19 @@ export function* alterWithMirror(
   const ordinary = yield* incrementalAlterConfigs(others, context);
   others.forEach((change, index) => results.set(change, ordinary.response[index]));
   return {
-    records: records.concat(ordinary.records),
+    records: records.concat(transferRecords(context.image, records), ordinary.records),
     response: changes.map((change) => results.get(change)!),
   };
+}
+
+/** Ownership changes in the same batch as the topics' states. Each change of state bumps the leader epochs. */
+function transferRecords(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+): MetadataRecord[] {
+  if (!records.some(({ type }) => type === "PartitionChangeRecord")) return [];
+  const configs = records.filter(({ type }) => type === "ConfigRecord");
+  return ownershipRecords(applyRecords(image, configs, image.offset, image.epoch).image);
 }
 
 function recordsOf(

@@ -37,6 +37,7 @@ Deno.test("mirror settings: invalid, per-broker, legacy and static changes are r
   const invalid: Edits = [
     [keys.MIRROR_SOURCE, null],
     [keys.MIRROR_INCLUDE, "("],
+    ...keys.MIRROR_FILTER_KEYS.map((key) => [key, "("] as const),
     [keys.MIRROR_RATE, "0"],
     [`${keys.MIRROR_CREDENTIALS}.1`, "a part"],
     [keys.MIRROR_STATE, "{}"],
@@ -107,5 +108,16 @@ Deno.test("mirror topics: an unpromoted _schemas can be deleted, and its name is
   assertEquals([...deletedMirrorTopicsOf(controller.image)], ["_schemas"]);
   assertEquals(usedSchemaIdsOf(controller.image).isUnknown, false);
   assertEquals(controller.alter(CLUSTER_WIDE, STOP), "NONE");
+  assertEquals(controller.image.configs.size, 0);
+});
+
+Deno.test("mirror settings: start and stop remove the filters without naming them", () => {
+  const controller = new MirrorController();
+  const filtered = { ...MIRROR_SETTINGS, includeGroups: "a", excludePrincipals: "b" };
+  for (const settings of [filtered, MIRROR_SETTINGS, filtered]) {
+    controller.alter(CLUSTER_WIDE, encodeMirrorSettings(settings));
+    assertEquals(mirrorSettingsOf(controller.image), settings);
+  }
+  controller.alter(CLUSTER_WIDE, STOP.filter(([key]) => !keys.MIRROR_FILTER_KEYS.includes(key)));
   assertEquals(controller.image.configs.size, 0);
 });

@@ -1,35 +1,43 @@
-/** Builds the records that make the copied ACLs match a complete listing of the source's. */
-import { createHash } from "node:crypto";
+/** Builds the records that make the ACLs that the source owns match a complete listing of its ACLs. */
 import type { Steps } from "../../lib/async/steps.ts";
-import { uuidText } from "../../protocol/codec/uuid.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { PatternType, ResourceType } from "../../security/acl.ts";
 import {
-  isCopiedAcl,
+  type Acl,
+  AclOperation,
+  ANY_USER,
+  PatternType,
+  ResourceType,
+  WILDCARD,
+} from "../../security/acl.ts";
+import {
   isDeny,
   type SourceAcl,
+  TopicNames,
   unsupportedAclProblem,
 } from "../../security/mirrored_acls.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
+import { AclOwners } from "../image/mirror_acl_owners.ts";
 import { revisionOf } from "./copy_topics.ts";
 
+const NARROWED_MAX = 100_000;
+const TOO_MANY_NARROWED =
+  "the wildcard and prefixed ACLs that the source added after a promotion " +
+  'cover too many topics; create them here with "takhin acl add", or use --exclude-principals';
+
 export interface SourceAcls {
-  readonly sourceClusterId: string;
   readonly acls: readonly SourceAcl[];
+  /** The mirror topics that this poll creates. */
+  readonly newTopics: readonly string[];
   /** Whether a name belongs to an unrelated local topic, to which the source must not grant access. */
   readonly isLocalTopic: (name: string) => boolean;
 }
 
-/** Record IDs are derived from this text, so its format must never change. */
-function identityOf(acl: SourceAcl): string {
-  const { resourceType, resourceName, patternType, principal, host } = acl;
-  const entry = [principal, host, acl.operation, acl.permissionType];
-  return JSON.stringify([resourceType, resourceName, patternType, ...entry]);
-}
-
-/** With the cluster ID in it, a later mirror of another source does not revoke this one's ACLs. */
-function copiedAclId(sourceClusterId: string, identity: string): string {
-  return uuidText(createHash("sha256").update(sourceClusterId + identity).digest());
+export interface AclChanges {
+  /** DENY ACLs are added first and removed last, so the records can be split into batches. */
+  readonly records: MetadataRecord[];
+  readonly problem: string | null;
+  /** The ACLs that only one cluster has, and that apply to both promoted and unpromoted topics, or their clients. */
+  readonly differing: readonly SourceAcl[];
 }
 
 function opensTopic(acl: SourceAcl, matches: (name: string) => boolean): boolean {
@@ -37,43 +45,106 @@ function opensTopic(acl: SourceAcl, matches: (name: string) => boolean): boolean
     acl.patternType === PatternType.LITERAL && matches(acl.resourceName);
 }
 
-/** DENY ACLs are added first and removed last, so the records can be split into batches. */
-export function* aclRecords(
-  source: SourceAcls,
-  image: MetadataImage,
-): Steps<{ records: MetadataRecord[]; problem: string | null }> {
-  const wanted = new Map<string, SourceAcl>();
-  let problem: string | null = null;
-  let lacksDeny = false;
-  for (const acl of source.acls) {
-    yield;
-    if (!isCopiedAcl(acl) || opensTopic(acl, source.isLocalTopic)) continue;
-    const unsupported = unsupportedAclProblem(acl);
-    if (unsupported === null) wanted.set(identityOf(acl), acl);
-    else lacksDeny ||= isDeny(acl);
-    problem ??= unsupported;
+/** Whether the ACL closes the source to all producers, as operators do after a promotion. */
+function isFence(acl: SourceAcl): boolean {
+  return isDeny(acl) && acl.principal === ANY_USER && acl.host === WILDCARD &&
+    acl.operation === AclOperation.WRITE;
+}
+
+export class AclCopy {
+  private readonly owners: AclOwners;
+  private readonly unpromoted: TopicNames;
+  private readonly unpromotedPrincipals: ReadonlySet<string>;
+  /** Both are keyed by the copy ID. */
+  private readonly existing = new Map<string, Acl>();
+  private readonly wanted = new Map<string, SourceAcl>();
+  private readonly differing: SourceAcl[] = [];
+  private problem: string | null = null;
+  private lacksDeny = false;
+
+  constructor(private readonly source: SourceAcls, private readonly image: MetadataImage) {
+    this.owners = AclOwners.of(image)!;
+    this.unpromoted = new TopicNames(this.owners.ownership.following.concat(source.newTopics));
+    this.unpromotedPrincipals = this.unpromoted.principalsIn(source.acls);
   }
-  const [addDeny, addAllow, removeAllow, removeDeny]: MetadataRecord[][] = [[], [], [], []];
-  const existing = new Set<string>();
-  for (const acl of image.acls.values()) {
-    yield;
-    const identity = identityOf(acl);
-    existing.add(identity);
-    if (wanted.has(identity) || acl.id !== copiedAclId(source.sourceClusterId, identity)) continue;
-    const record = metadataRecord("RemoveAccessControlEntryRecord", 0, { id: acl.id });
-    (isDeny(acl) ? removeDeny : removeAllow).push(record);
+
+  /** Whether an ACL that has moved also applies to an unpromoted topic, or to one of its clients. */
+  private isShared(acl: SourceAcl): boolean {
+    if (acl.resourceType === ResourceType.TOPIC) return this.unpromoted.isCovered(acl);
+    return !this.owners.ownership.isCutOver &&
+      (acl.principal === ANY_USER || this.unpromotedPrincipals.has(acl.principal));
   }
-  // A topic that exists only here retains the ACLs that were copied before its creation, but gets no further ALLOW.
-  const isUnmirrored = (name: string): boolean =>
-    image.topicsByName.has(name) && revisionOf(image, name) === null;
-  for (const [identity, acl] of wanted) {
-    yield;
-    if (existing.has(identity) || opensTopic(acl, isUnmirrored)) continue;
-    const id = copiedAclId(source.sourceClusterId, identity);
-    const record = metadataRecord("AccessControlEntryRecord", 0, { ...acl, id });
-    (isDeny(acl) ? addDeny : addAllow).push(record);
+
+  private *readSource(): Steps<void> {
+    const { owners, source } = this;
+    const shared: SourceAcl[] = [];
+    for (const acl of source.acls) {
+      yield;
+      const id = owners.copyId(acl);
+      if (!owners.isInScope(acl, id) || opensTopic(acl, source.isLocalTopic)) continue;
+      const hasMoved = owners.hasMoved(acl);
+      if (hasMoved && !this.isShared(acl)) continue;
+      const unsupported = unsupportedAclProblem(acl);
+      this.problem ??= unsupported;
+      if (unsupported !== null) this.lacksDeny ||= isDeny(acl);
+      else if (hasMoved && !this.existing.has(id)) shared.push(acl);
+      else this.wanted.set(id, acl);
+    }
+    yield* this.narrow(shared);
   }
-  // While a DENY cannot be copied, access may only be narrowed.
-  const ordered = lacksDeny ? [addDeny, removeAllow] : [addDeny, addAllow, removeAllow, removeDeny];
-  return { records: ordered.flat(), problem };
+
+  /** Selects the part of each new shared ACL that neither opens a promoted topic nor denies its clients. */
+  private *narrow(shared: readonly SourceAcl[]): Steps<void> {
+    const { owners, wanted } = this;
+    const subjectOf = (acl: SourceAcl): string => `${acl.resourceType} ${acl.principal}`;
+    const denied = new Set(shared.filter(isDeny).map(subjectOf));
+    let narrowed = 0;
+    for (const acl of shared) {
+      yield;
+      const isTopic = acl.resourceType === ResourceType.TOPIC;
+      if (isTopic || denied.has(subjectOf(acl))) this.differing.push(acl);
+      else wanted.set(owners.copyId(acl), acl);
+      for (const resourceName of isFence(acl) ? [] : this.unpromoted.coveredBy(acl)) {
+        yield;
+        if (++narrowed > NARROWED_MAX) {
+          [this.problem, this.lacksDeny] = [TOO_MANY_NARROWED, true];
+          return;
+        }
+        const literal = { ...acl, resourceName, patternType: PatternType.LITERAL };
+        const id = owners.copyId(literal);
+        if (owners.isInScope(literal, id) && !owners.hasMoved(literal)) wanted.set(id, literal);
+      }
+    }
+  }
+
+  *changes(): Steps<AclChanges> {
+    const { owners, image, existing, wanted, differing } = this;
+    for (const acl of image.acls.values()) {
+      yield;
+      existing.set(owners.copyId(acl), acl);
+    }
+    yield* this.readSource();
+    const [addDeny, addAllow, removeAllow, removeDeny]: MetadataRecord[][] = [[], [], [], []];
+    for (const [id, acl] of existing) {
+      yield;
+      if (wanted.has(id) || acl.id !== id || !owners.isInScope(acl, id)) continue;
+      const record = metadataRecord("RemoveAccessControlEntryRecord", 0, { id });
+      if (!owners.hasMoved(acl)) (isDeny(acl) ? removeDeny : removeAllow).push(record);
+      else if (this.isShared(acl)) differing.push(acl);
+    }
+    // A topic that exists only here retains the ACLs that were copied before its creation, but gets no further ALLOW.
+    const isUnmirrored = (name: string): boolean =>
+      image.topicsByName.has(name) && revisionOf(image, name) === null;
+    for (const [id, acl] of wanted) {
+      yield;
+      if (existing.has(id) || opensTopic(acl, isUnmirrored)) continue;
+      const record = metadataRecord("AccessControlEntryRecord", 0, { ...acl, id });
+      (isDeny(acl) ? addDeny : addAllow).push(record);
+    }
+    // While a DENY cannot be copied, access may only be narrowed.
+    const ordered = this.lacksDeny
+      ? [addDeny, removeAllow]
+      : [addDeny, addAllow, removeAllow, removeDeny];
+    return { records: ordered.flat(), problem: this.problem, differing };
+  }
 }

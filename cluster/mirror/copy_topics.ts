@@ -4,6 +4,7 @@ import { isRetainedConfig } from "../../config/mirror/copied_configs.ts";
 import { withoutMirrorKeys } from "../../config/mirror/keys.ts";
 import type { MirrorChange } from "../../config/mirror/model.ts";
 import { NameConflicts } from "../../config/mirror/name_conflicts.ts";
+import { sourceOwnedSelector } from "../../config/mirror/topic_selection.ts";
 import { checkTopicConfigs } from "../../config/topic/topic_config.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -21,6 +22,7 @@ import { ENCRYPTION, encryptionProblem } from "../controller/topic_encryption.ts
 import { isTieredByDefault, REMOTE_STORAGE } from "../controller/topic_tiering.ts";
 import { partitionRecord } from "../controller/topics.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+import { ownershipOf } from "../image/mirror_ownership.ts";
 import { mirrorSettingsOf, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { configRecords } from "../read_only/import_topics.ts";
 import { finalMetadataRecords, mirrorTopicRecords, newMirrorTopic } from "./state_records.ts";
@@ -65,6 +67,9 @@ export function* copyTopics(
   const conflicts = new NameConflicts([], config.string("takhin.audit.topic"), ignoresCase);
   if (topics.some(({ revision }) => revision === null)) {
     yield* forEachInSteps(image.topicsByName.keys(), (name) => conflicts.add(name));
+    // The cutover may have happened while the source was read.
+    const isSourceOwned = sourceOwnedSelector(ownershipOf(image)!);
+    topics = topics.filter(({ name, revision }) => revision !== null || isSourceOwned(name));
   }
   const records: MetadataRecord[] = [];
   const problems = new Map<string, string>();

@@ -20,8 +20,8 @@ import { PatternError } from "../../lib/text/re2.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { ControllerContext } from "../controller/operation.ts";
-import { deletedNamesRecords } from "../image/deleted_mirror_topics.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
+import { startRecords, stopRecords } from "../image/mirror_ownership.ts";
 import {
   awaitsPromotion,
   MIRROR_PRODUCER_ID_MIN,
@@ -48,14 +48,19 @@ export function settingsChangeRecords(edits: Edits, context: ControllerContext):
   const { image } = context;
   const values = valuesAfter(mirrorConfigsOf(image), edits);
   const records = mirrorConfigRecords(image, ConfigResourceType.BROKER, MIRROR_RESOURCE, values);
-  if (records.length === 0) return [];
+  const isStart = values.size > 0 && edits.has(MIRROR_SOURCE_CLUSTER_ID);
+  if (records.length === 0 && !isStart) return [];
   if (values.size === 0) {
     requireAllPromoted(image);
-    return records.concat(deletedNamesRecords(image, []));
+    return records.concat(stopRecords(image));
   }
-  checkSettings(decodeMirrorSettings(values), image);
+  const settings = decodeMirrorSettings(values);
+  checkSettings(settings, image);
   checkCredentials(values);
-  return records.concat(producerIdJumpRecords(context));
+  return records.concat(
+    producerIdJumpRecords(context),
+    isStart ? startRecords(image, settings!) : [],
+  );
 }
 
 function valuesAfter(stored: ReadonlyMap<string, string>, edits: Edits): Map<string, string> {

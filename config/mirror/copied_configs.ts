@@ -50,6 +50,11 @@ export function isRetainedConfig(name: string): boolean {
   return LOCAL_KEYS.test(name) || PROTECTIONS.includes(name);
 }
 
+/** Whether a mirror topic's config can be changed from `current` without the next copy undoing that. */
+export function isLocalConfig(name: string, current: string | null | undefined): boolean {
+  return LOCAL_KEYS.test(name) || (name === ENCRYPTION && current?.trim().toLowerCase() !== "true");
+}
+
 function isValid(name: string, value: string): boolean {
   const key = topicConfigKey(name);
   if (key === undefined) return false;

@@ -31,6 +31,8 @@ export const MIRROR_SETTING_KEYS: readonly string[] = [
 
 /** A topic's `MirrorTopic` as JSON. It is described only on request, so tools that copy configs never see it. */
 export const MIRROR_STATE = "takhin.mirror.state";
+/** The cluster's `TopicOwnership` as JSON, which is also described only on request. */
+export const MIRROR_OWNERSHIP = "takhin.mirror.ownership";
 /** Carries a `MirrorChange` as JSON in IncrementalAlterConfigs, and is never stored. */
 export const MIRROR_CHANGE = "takhin.mirror.change";
 

@@ -17,6 +17,18 @@ export interface MirrorSettings {
   readonly throttleBytesPerSecond: number | null;
 }
 
+export interface TopicOwnership {
+  /** Set from the last promotion until `mirror start`, or the rollback of all topics. */
+  readonly isCutOver: boolean;
+  /** The promoted topics, including those that have been deleted since. */
+  readonly promoted: readonly string[];
+  /** The topics that were deleted here while the source owned them, and await another copy. */
+  readonly deleted: readonly string[];
+}
+
+/** The resource of a controller's report that is a note, not a problem. No topic can have this name. */
+export const SHARED_ACLS = "shared ACLs";
+
 export const MIRROR_STATES = ["mirroring", "failed", "sealed", "promoted", "rolled-back"] as const;
 
 export type MirrorState = typeof MIRROR_STATES[number];

@@ -1,7 +1,7 @@
 /** Decides which of the source's topics, groups and ACLs are selected. An existing mirror topic is copied regardless. */
 import { compilePattern } from "../../lib/text/re2.ts";
 import { isSystemTopic, SCHEMAS_TOPIC } from "../internal_topics.ts";
-import type { MirrorSettings } from "./model.ts";
+import type { MirrorSettings, TopicOwnership } from "./model.ts";
 
 /** These are selected only if the include pattern spells out the prefix, so that `.*` equals the default. */
 const RESERVED_PREFIXES: readonly string[] = ["__", "_confluent", "_redpanda"];
@@ -22,6 +22,23 @@ export function topicSelector(
   return (name) =>
     !isClusterState(name) && !reserved.some((prefix) => name.startsWith(prefix)) &&
     (included?.matches(name) ?? true) && !excluded?.matches(name);
+}
+
+/** A selected topic gets a mirror topic only if the source owns its name. */
+export function sourceOwnedSelector(ownership: TopicOwnership): (name: string) => boolean {
+  const [promoted, deleted] = [new Set(ownership.promoted), new Set(ownership.deleted)];
+  return (name) => !promoted.has(name) && (!ownership.isCutOver || deleted.has(name));
+}
+
+/** `start` copies a deleted promoted topic again if it selects it, unless a running copy already did. */
+export function recopySelector(
+  { isCutOver }: TopicOwnership,
+  before: MirrorSettings | null,
+  after: MirrorSettings,
+): (name: string) => boolean {
+  const wasSelected = before === null || isCutOver ? null : topicSelector(before);
+  const isSelected = topicSelector(after);
+  return (name) => isSelected(name) && !wasSelected?.(name);
 }
 
 function matcher(pattern: string | null | undefined, fallback: boolean): (name: string) => boolean {

@@ -2,7 +2,9 @@
 import "../../authorization/dead_letter_changes.ts";
 import "../../configs/alter.ts";
 import "../../configs/describe.ts";
+import "../../configs/mirror_configs.ts";
 import "../../handlers/20_delete_topics.ts";
+import "../../handlers/30_create_acls.ts";
 import "../../handlers/31_delete_acls.ts";
 import "../../handlers/32_describe_configs.ts";
 import "../../handlers/33_alter_configs.ts";
@@ -15,7 +17,6 @@ import "../../handlers/57_update_features.ts";
 import "../../handlers/61_describe_producers.ts";
 import "../../handlers/64_unregister_broker.ts";
 import "../../handlers/94_unregister_controller.ts";
-import "../../share/dead_letters/destination.ts";
 import "../../share/dead_letters/owner.ts";
 import "../../../cluster/controller/delete_topics.ts";
 import "../../../cluster/controller/feature_updates.ts";

@@ -10,6 +10,7 @@ import {
 import type { MirrorStatus } from "../../../client/mirror/status/summary.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
+import { printable } from "../../../lib/text/printable.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printError, printLine, Progress } from "../../format/output.ts";
@@ -28,7 +29,7 @@ const NAMES_MAX = 20;
 
 function nameList(names: readonly string[]): string {
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
-  return names.slice(0, NAMES_MAX).join(", ") + more;
+  return printable(names.slice(0, NAMES_MAX).join(", ")) + more;
 }
 
 function progressText({ lag, bytesPerSecond, etaSeconds }: MirrorStatus): string {
@@ -39,7 +40,7 @@ function progressText({ lag, bytesPerSecond, etaSeconds }: MirrorStatus): string
 }
 
 function printStatus(status: MirrorStatus): void {
-  const { source, topics, pendingTopics, skippedGroups, problems } = status;
+  const { source, topics, pendingTopics, ignoredTopics, skippedGroups, problems, notes } = status;
   printLine(source === null ? NO_MIRROR : `Source: ${source}`);
   if (topics.some(({ state }) => state === "mirroring")) printLine(progressText(status));
   const rows = topics.map((
@@ -48,12 +49,18 @@ function printStatus(status: MirrorStatus): void {
   if (rows.length > 0) ["", ...table(["TOPIC", "STATE", "LAG", "REASON"], rows)].forEach(printLine);
   else if (source !== null) printLine("No topics are mirrored.");
   if (pendingTopics.length > 0) printLine(`\nNot mirrored yet: ${nameList(pendingTopics)}`);
+  if (ignoredTopics.length > 0) {
+    printLine(
+      `\nNot copied after the promotion (see "takhin mirror start"): ${nameList(ignoredTopics)}`,
+    );
+  }
   if (skippedGroups.length > 0) {
     printLine(
       `\nSkipped groups (used here, so offsets are not copied): ${nameList(skippedGroups)}`,
     );
   }
-  for (const problem of problems) printLine(`\nWarning: ${problem}`);
+  for (const problem of problems) printLine(`\nWarning: ${printable(problem)}`);
+  for (const note of notes) printLine(`\nNote: ${printable(note)}`);
 }
 
 async function waitWithProgress(cluster: ClusterClient, timeoutMs: number): Promise<WaitResult> {

@@ -10,8 +10,8 @@ export const mirrorStop: Command = {
   usage: "mirror stop [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   notes:
-    "Every mirror topic must be promoted or deleted first. A deleted topic is mirrored again after\n" +
-    "5 seconds, unless you first run \"mirror start\" with --exclude '.*'.",
+    "Every mirror topic must be promoted or deleted first. A deleted topic that is not promoted is\n" +
+    "mirrored again after 5 seconds, unless you first run \"mirror start\" with --exclude '.*'.",
   async run(args) {
     noArguments(args);
     const source = await withCluster(args, stopMirror);

@@ -1,5 +1,5 @@
 /** Derives the result of `mirror status` from a snapshot. */
-import type { MirrorState } from "../../../config/mirror/model.ts";
+import { type MirrorState, SHARED_ACLS } from "../../../config/mirror/model.ts";
 import { partitionLag, stallReason, totalLag } from "./lag.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import type { LeaderReport } from "../reports.ts";
@@ -20,6 +20,8 @@ export interface MirrorStatus {
   readonly topics: readonly TopicStatus[];
   /** Selected source topics that do not exist here yet, or lack partitions. */
   readonly pendingTopics: readonly string[];
+  /** Selected source topics that are not copied: those since the cutover, and deleted promoted ones. */
+  readonly ignoredTopics: readonly string[];
   /** The total. It is unknown while a topic is pending or has failed. */
   readonly lag: number | null;
   readonly bytesPerSecond: number | null;
@@ -27,6 +29,8 @@ export interface MirrorStatus {
   readonly etaSeconds: number | null;
   readonly skippedGroups: readonly string[];
   readonly problems: readonly string[];
+  /** Differences from the source that may be intended. */
+  readonly notes: readonly string[];
 }
 
 function partitionReason(report: LeaderReport | null): string | null {
@@ -77,7 +81,9 @@ function* problemsOf({ brokers }: MirrorSnapshot): Iterable<string> {
     if (report === null) continue;
     const { source, groups, controllerProblems = [] } = report;
     if (source?.problem) yield `failed to check the source: ${source.problem}`;
-    for (const { resource, message } of controllerProblems) yield `${resource}: ${message}`;
+    for (const { resource, message } of controllerProblems) {
+      if (resource !== SHARED_ACLS) yield `${resource}: ${message}`;
+    }
     if (groups?.problem) yield `group offsets: ${groups.problem}`;
     for (const { group, topics } of groups?.stale ?? []) {
       yield `group ${group} has been used here, and its offsets in ${topics.join(", ")} differ ` +
@@ -105,14 +111,18 @@ export function summarize(snapshot: MirrorSnapshot): MirrorStatus {
       ? null
       : Math.ceil(reports.reduce((sum, report) => sum + report[field], 0));
   const offsetsPerSecond = rate("offsetsPerSecond");
+  const note = reports.flatMap(({ controllerProblems }) => controllerProblems ?? [])
+    .find(({ resource }) => resource === SHARED_ACLS);
   return {
     source: settings?.source ?? null,
     topics,
     pendingTopics: [...pending].sort(),
+    ignoredTopics: source?.ignored?.toSorted() ?? [],
     lag,
     bytesPerSecond: rate("bytesPerSecond"),
     etaSeconds: lag && (offsetsPerSecond ? Math.ceil(lag / offsetsPerSecond) : null),
     skippedGroups: [...new Set(reports.flatMap(({ groups }) => groups?.skipped ?? []))].sort(),
     problems: [...new Set(problemsOf(snapshot))],
+    notes: note ? [`${SHARED_ACLS}: ${note.message}`] : [],
   };
 }

@@ -6,6 +6,7 @@ import {
   ConfigResourceType,
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
+import { isCutOver } from "../../../cluster/image/mirror_ownership.ts";
 import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import type { MirrorContext, MirrorLoop } from "../context.ts";
@@ -42,7 +43,7 @@ export class MetadataCopier implements MirrorLoop {
       type === ConfigResourceType.TOPIC && awaitsFinalCopy(mirrorTopicOf(image, name)) &&
       mirrorTopicOf(image, name)!.revision !== mirrorTopicOf(before, name)?.revision
     );
-    this.isRequested ||= hasNewSeal ||
+    this.isRequested ||= hasNewSeal || isCutOver(image) !== isCutOver(before) ||
       JSON.stringify(mirrorSettingsOf(image)) !== JSON.stringify(mirrorSettingsOf(before));
     // A deleted mirror topic is created again, but only after a full interval, in which `mirror stop` can follow.
     const hasDeletion = removedTopics.values().some(({ name }) =>

@@ -6,6 +6,7 @@ import {
   ConnectionError,
   type TopicMetadata,
 } from "../../../client/cluster.ts";
+import { grantRemedy } from "../../../client/mirror/source_access.ts";
 import {
   configErrorText,
   explainAbsences,
@@ -21,12 +22,12 @@ import {
 } from "../../../cluster/controller/operation.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import {
-  awaitsPromotion,
-  mirrorSettingsOf,
-  mirrorTopicOf,
-  mirrorTopicsOf,
-} from "../../../cluster/image/mirror_topics.ts";
-import { aclRecords } from "../../../cluster/mirror/copy_acls.ts";
+  type Ownership,
+  ownershipOf,
+  ownershipRecords,
+} from "../../../cluster/image/mirror_ownership.ts";
+import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import { AclCopy } from "../../../cluster/mirror/copy_acls.ts";
 import {
   changeTopics,
   copyTopics,
@@ -34,11 +35,21 @@ import {
   type TopicCopy,
 } from "../../../cluster/mirror/copy_topics.ts";
 import { type MirrorProblem, problemRecords } from "../../../cluster/mirror/problems.ts";
-import type { MirrorChange, MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
-import { topicSelector } from "../../../config/mirror/topic_selection.ts";
+import {
+  type MirrorChange,
+  type MirrorSettings,
+  type MirrorTopic,
+  SHARED_ACLS,
+} from "../../../config/mirror/model.ts";
+import { sourceOwnedSelector, topicSelector } from "../../../config/mirror/topic_selection.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";
+import {
+  isCopiedAcl,
+  NO_AUTHORIZER,
+  type SourceAcl,
+  sourceAclText,
+} from "../../../security/mirrored_acls.ts";
 import type { MirrorContext } from "../context.ts";
 import { awaitsFinalCopy, planPoll } from "./poll_plan.ts";
 
@@ -47,6 +58,8 @@ const TOPICS_PER_STEP = 500;
 
 /** A topic fails only if two polls this far apart agree, because all brokers can be stale after a restart. */
 const ABSENT_MS_MIN = 4_000;
+
+const NOTED_ACLS_MAX = 3;
 
 const AWAITS_ACLS = "the topic is not created until the source's ACLs are copied; " +
   'resolve the ACL problem, or run "takhin mirror start" with --without-acls';
@@ -66,15 +79,16 @@ export interface PollHistory {
 
 export const NO_HISTORY: PollHistory = { pollCount: 0, problems: [], absentSinceMs: new Map() };
 
-/** Whether the mirror has topics, and none of them follows the source any longer. */
-function isCutOver(image: MetadataImage): boolean {
-  const { sourceClusterId } = mirrorSettingsOf(image)!;
-  let hasTopics = false;
-  for (const [, topic] of mirrorTopicsOf(image)) {
-    if (awaitsPromotion(topic) && !topic.isForced) return false;
-    hasTopics ||= topic.sourceClusterId === sourceClusterId;
-  }
-  return hasTopics;
+/** Whether topics have been promoted, and no existing topic follows the source. */
+function isAllPromoted({ promoted, following }: Ownership): boolean {
+  return promoted.length > 0 && following.length === 0;
+}
+
+function sharedAclsNote(differing: readonly SourceAcl[]): MirrorProblem {
+  const message = "the source's changes are not applied to promoted topics and their clients; if " +
+    `you need them here, use "takhin acl add" or "takhin acl remove" (${differing.length} in total): ` +
+    differing.map(sourceAclText).sort().slice(0, NOTED_ACLS_MAX).join(", ");
+  return { resource: SHARED_ACLS, message };
 }
 
 function sourceFailure(error: unknown): string {
@@ -86,6 +100,7 @@ export class MetadataPoll {
   /** It is older than every response, so a seal in it precedes the final copy. */
   private readonly image: MetadataImage;
   private readonly settings: MirrorSettings;
+  private readonly ownership: Ownership;
   private readonly problems: MirrorProblem[] = [];
   private readonly topicProblems = new Map<string, string>();
   private readonly absentSinceMs = new Map<string, number>();
@@ -97,6 +112,7 @@ export class MetadataPoll {
   ) {
     this.image = context.services.image;
     this.settings = mirrorSettingsOf(this.image)!;
+    this.ownership = ownershipOf(this.image)!;
   }
 
   /** Throws `PollAbandoned`. */
@@ -106,7 +122,7 @@ export class MetadataPoll {
     } catch (error) {
       const message = `cannot copy topics, configs and ACLs: ${sourceFailure(error)}`;
       // After the cutover, the source may be shut down.
-      if (!isCutOver(this.image)) this.problems.push({ resource: "source", message });
+      if (!isAllPromoted(this.ownership)) this.problems.push({ resource: "source", message });
     }
     const problems = this.problems.concat(
       [...this.topicProblems.keys()].sort().map(
@@ -114,7 +130,8 @@ export class MetadataPoll {
       ),
     );
     await this.submit(({ image }) => ({
-      records: problemRecords(image, problems),
+      // This stores the promotions of an older release.
+      records: problemRecords(image, problems).concat(ownershipRecords(image)),
       response: null,
     }));
     return { pollCount: this.history.pollCount + 1, problems, absentSinceMs: this.absentSinceMs };
@@ -146,14 +163,17 @@ export class MetadataPoll {
     const { image, history: { pollCount, problems } } = this;
     const listed = topicsByName((await this.source.metadata(null)).topics);
     const isSelected = topicSelector(this.settings);
+    const isSourceOwned = sourceOwnedSelector(this.ownership);
+    const isCopied = (name: string): boolean => isSourceOwned(name) && isSelected(name);
     const retried = new Set(problems.map(({ resource }) => resource));
-    const { due, missing, hasNewTopics } = await this.context.services.scheduler
-      .run(planPoll({ image, listed, isSelected, pollCount, retried }));
+    const { due, missing, newTopics } = await this.context.services.scheduler
+      .run(planPoll({ image, listed, isSelected: isCopied, pollCount, retried }));
+    if (newTopics.length === 0) await this.cutOverAfterDeletion();
     const isLocalTopic = (name: string): boolean =>
       image.topicsByName.has(name) && revisionOf(image, name) === null &&
       (listed.has(name) || !isSelected(name));
     // ACLs come first, so that a new topic is never readable before its DENY exists.
-    const aclProblem = await this.copyAcls(isLocalTopic, hasNewTopics).catch((error) =>
+    const aclProblem = await this.copyAcls(isLocalTopic, newTopics).catch((error) =>
       `cannot list the source's ACLs, which requires Describe on the cluster: ${
         sourceFailure(error)
       }`
@@ -165,14 +185,25 @@ export class MetadataPoll {
     await this.failAbsentTopics(missing);
   }
 
+  /** Deleting the last unpromoted topics is the cutover too, if the source has none to copy in their place. */
+  private async cutOverAfterDeletion(): Promise<void> {
+    const { ownership } = this;
+    if (!isAllPromoted(ownership) || ownership.deleted.length === 0) return;
+    await this.submit(({ image }) => {
+      const isCurrent = JSON.stringify(ownershipOf(image)) === JSON.stringify(ownership);
+      const after = { ...ownership, isCutOver: true, deleted: [] };
+      return { records: isCurrent ? ownershipRecords(image, after) : [], response: null };
+    });
+  }
+
   /** Returns a problem, or null. */
   private async copyAcls(
     isLocalTopic: (name: string) => boolean,
-    hasNewTopics: boolean,
+    newTopics: readonly string[],
   ): Promise<string | null> {
-    const { copiesAcls, sourceClusterId } = this.settings;
-    const hasEnded = (image: MetadataImage): boolean => !hasNewTopics && isCutOver(image);
-    if (!copiesAcls || hasEnded(this.image)) return null;
+    const { isCutOver, following } = this.ownership;
+    const hasEnded = isCutOver && following.length + newTopics.length === 0;
+    if (!this.settings.copiesAcls || hasEnded) return null;
     // A broker without an authorizer has not revoked anything.
     const acls = await describeAcls(this.source).catch(nullOn("SECURITY_DISABLED"));
     if (acls === null) return null;
@@ -180,10 +211,8 @@ export class MetadataPoll {
       return acls.some(isCopiedAcl) ? NO_AUTHORIZER : null;
     }
     for (;;) {
-      const { records, problem } = await this.submit(function* ({ image }) {
-        const response = hasEnded(image)
-          ? { records: [], problem: null }
-          : yield* aclRecords({ sourceClusterId, acls, isLocalTopic }, image);
+      const { records, problem, differing } = await this.submit(function* ({ image }) {
+        const response = yield* new AclCopy({ acls, newTopics, isLocalTopic }, image).changes();
         return { records: response.records.slice(0, RECORDS_PER_REQUEST_MAX), response };
       });
       if (records.length > 0) {
@@ -191,7 +220,9 @@ export class MetadataPoll {
           changes: records.length,
         });
       }
-      if (records.length <= RECORDS_PER_REQUEST_MAX) return problem;
+      if (records.length > RECORDS_PER_REQUEST_MAX) continue;
+      if (differing.length > 0) this.problems.push(sharedAclsNote(differing));
+      return problem;
     }
   }
 
@@ -243,7 +274,7 @@ export class MetadataPoll {
       if (absence === "unauthorized") {
         this.topicProblems.set(
           topic,
-          "the source denies access to the topic; grant the mirror's principal Read on it",
+          `the source denies access to the topic; ${grantRemedy("Read", "it")}`,
         );
         continue;
       }

@@ -19,8 +19,8 @@ export interface PollPlan {
   readonly due: TopicMetadata[];
   /** The mirror topics that the listing lacks, or has with another ID. */
   readonly missing: Map<string, MirrorTopic>;
-  /** Whether a due topic has no local topic. */
-  readonly hasNewTopics: boolean;
+  /** The due topics that have no local topic. */
+  readonly newTopics: readonly string[];
 }
 
 export function awaitsFinalCopy(topic: MirrorTopic | null): boolean {
@@ -55,7 +55,7 @@ export function* planPoll(
     (hasGrown || awaitsFinalCopy(mirror) || retried.has(name) ? due : routine).push(topic);
   }
   const { sourceClusterId } = mirrorSettingsOf(image)!;
-  let hasNewTopics = false;
+  const newTopics: string[] = [];
   for (const [name, topic] of listed) {
     yield;
     if (mirrorTopicOf(image, name)?.sourceClusterId === sourceClusterId) continue;
@@ -63,9 +63,9 @@ export function* planPoll(
       continue;
     }
     due.push(topic);
-    hasNewTopics ||= !image.topicsByName.has(name);
+    if (!image.topicsByName.has(name)) newTopics.push(name);
   }
   const turns = Math.ceil(routine.length / REFRESHED_TOPICS_MAX);
   const refreshed = routine.filter((_, index) => index % turns === pollCount % turns);
-  return { due: due.concat(refreshed), missing, hasNewTopics };
+  return { due: due.concat(refreshed), missing, newTopics };
 }

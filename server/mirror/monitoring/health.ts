@@ -1,7 +1,7 @@
 /** The mirror's problems in `/health`. None of them affects readiness. */
 import { stallReason } from "../../../client/mirror/status/lag.ts";
 import { awaitsPromotion } from "../../../cluster/image/mirror_topics.ts";
-import type { MirrorTopic } from "../../../config/mirror/model.ts";
+import { type MirrorTopic, SHARED_ACLS } from "../../../config/mirror/model.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import type { MirrorReport } from "../../../protocol/mirror_report.ts";
@@ -62,9 +62,11 @@ export const PROBLEM_CODES = Object.keys(PROBLEMS) as readonly ProblemCode[];
 /** For each problem, the number of affected resources and a description of the first. */
 export type Findings = Map<ProblemCode, { count: number; readonly example: string }>;
 
+export type NodeState = Partial<MirrorReport> & { readonly isCutOver?: boolean };
+
 export function* findProblems(
   topics: ReadonlyMap<string, MirrorTopic>,
-  { topics: led = [], source, groups, controllerProblems = [] }: Partial<MirrorReport>,
+  { topics: led = [], source, groups, controllerProblems = [], isCutOver }: NodeState,
 ): Steps<Findings> {
   const findings: Findings = new Map();
   const add = (code: ProblemCode, example: string): void => {
@@ -72,7 +74,7 @@ export function* findProblems(
     else findings.set(code, { count: 1, example });
   };
   // After the last promotion, the source may be shut down.
-  let needsSource = topics.size === 0;
+  let needsSource = topics.size === 0 && !isCutOver;
   for (const [name, topic] of topics) {
     yield;
     if (!awaitsPromotion(topic)) continue;
@@ -98,7 +100,7 @@ export function* findProblems(
   if (source?.problem) add("mirrorSourceUnavailable", source.problem);
   if (groups?.problem) add("mirrorOffsetsFailing", groups.problem);
   for (const { resource, message } of controllerProblems) {
-    add("mirrorMetadataFailing", `${resource}: ${message}`);
+    if (resource !== SHARED_ACLS) add("mirrorMetadataFailing", `${resource}: ${message}`);
   }
   return findings;
 }

@@ -49,3 +49,15 @@ Deno.test("mirror health: a new source topic, and a source that is down after pr
   const source = sourceReport({ problem: "refused", missing: [{ topic: "new", durationMs: 0 }] });
   assertEquals(findingsOf([{ state: "promoted" }, { source }]).size, 0);
 });
+
+Deno.test("mirror health: a note on shared ACLs and a stopped source after the cutover are not problems", () => {
+  const count = (resource: string, isCutOver: boolean): number => {
+    const controllerProblems = [{ resource, message: "" }];
+    return runToCompletion(findProblems(new Map(), { controllerProblems, isCutOver })).size;
+  };
+  assertEquals([count("source", false), count("source", true), count("shared ACLs", false)], [
+    1,
+    0,
+    0,
+  ]);
+});

@@ -10,9 +10,8 @@ import {
   labels,
   rows,
 } from "../../../metrics/family.ts";
-import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import type { Selection } from "../../monitoring/selection.ts";
-import { findProblems, PROBLEM_CODES } from "./health.ts";
+import { findProblems, type NodeState, PROBLEM_CODES } from "./health.ts";
 
 export const MIRROR_METRICS = {
   topics: gauge("takhin_mirror_topics", "Mirror topics in the cluster, by state.", ["state"]),
@@ -35,7 +34,7 @@ export const MIRROR_METRICS = {
 /** @param uptimeMs The time since the mirror started on this node. */
 export function* mirrorFamilies(
   topics: ReadonlyMap<string, MirrorTopic>,
-  report: Partial<MirrorReport>,
+  report: NodeState,
   { topic: selected, showsNames }: Selection,
   uptimeMs: number,
 ): Steps<Family[]> {

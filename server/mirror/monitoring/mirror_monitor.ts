@@ -1,5 +1,6 @@
 /** Supplies a node's health check and metrics with the state of its mirror. */
 import type { Services } from "../../../broker/dispatch/services.ts";
+import { isCutOver } from "../../../cluster/image/mirror_ownership.ts";
 import { mirrorTopicsOf } from "../../../cluster/image/mirror_topics.ts";
 import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
 import type { MirrorTopic } from "../../../config/mirror/model.ts";
@@ -9,7 +10,7 @@ import type { MirrorReport } from "../../../protocol/mirror_report.ts";
 import type { Problem } from "../../../services/host.ts";
 import type { MirrorView } from "../../monitoring/node_view.ts";
 import type { Selection } from "../../monitoring/selection.ts";
-import { describeProblems, findProblems } from "./health.ts";
+import { describeProblems, findProblems, type NodeState } from "./health.ts";
 import { mirrorFamilies } from "./metrics.ts";
 
 export class MirrorMonitor implements MirrorView {
@@ -23,8 +24,13 @@ export class MirrorMonitor implements MirrorView {
   }
 
   /** A dedicated controller has no loop that reports its problems. */
-  private report(): Partial<MirrorReport> {
-    return { controllerProblems: mirrorProblemsOf(this.services.image), ...this.loopReports() };
+  private report(): NodeState {
+    const { image } = this.services;
+    return {
+      controllerProblems: mirrorProblemsOf(image),
+      isCutOver: isCutOver(image),
+      ...this.loopReports(),
+    };
   }
 
   private *topics(): Steps<Map<string, MirrorTopic>> {

@@ -6,9 +6,10 @@ import type { LedPartition } from "../../../client/admin/cluster_offsets.ts";
 import type { ClusterClient, Node, TopicMetadata } from "../../../client/cluster.ts";
 import { LATEST, listOffsetsOn } from "../../../client/consumer/reader.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { ownershipOf } from "../../../cluster/image/mirror_ownership.ts";
 import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
-import { topicSelector } from "../../../config/mirror/topic_selection.ts";
+import { sourceOwnedSelector, topicSelector } from "../../../config/mirror/topic_selection.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
@@ -29,6 +30,7 @@ const PARTITIONS_PER_REQUEST = 1_000;
 
 interface Comparison {
   readonly missing: string[];
+  readonly ignored: string[];
   readonly promoted: LedPartition[];
   sourcePartitions: number;
   localPartitions: number;
@@ -37,7 +39,14 @@ interface Comparison {
 function* compare(image: MetadataImage, topics: readonly TopicMetadata[]): Steps<Comparison> {
   const settings = mirrorSettingsOf(image)!;
   const isSelected = topicSelector(settings);
-  const result: Comparison = { missing: [], promoted: [], sourcePartitions: 0, localPartitions: 0 };
+  const isSourceOwned = sourceOwnedSelector(ownershipOf(image)!);
+  const result: Comparison = {
+    missing: [],
+    ignored: [],
+    promoted: [],
+    sourcePartitions: 0,
+    localPartitions: 0,
+  };
   for (const { name, partitions } of topics) {
     yield;
     const topic = name!;
@@ -48,7 +57,10 @@ function* compare(image: MetadataImage, topics: readonly TopicMetadata[]): Steps
     result.sourcePartitions += partitions.length;
     result.localPartitions += localCount;
     const hasGrown = state === "mirroring" && localCount < partitions.length;
-    if (hasGrown || (state === undefined && isSelected(topic))) result.missing.push(topic);
+    if (hasGrown) result.missing.push(topic);
+    if (state === undefined && isSelected(topic)) {
+      (isSourceOwned(topic) ? result.missing : result.ignored).push(topic);
+    }
     if (state !== "promoted") continue;
     for (const { partitionIndex: partition, leaderId: leader } of partitions) {
       result.promoted.push({ topic, partition, leader });
@@ -68,6 +80,7 @@ export class SourceWatch implements MirrorLoop {
   private listedMs: number | null = null;
   private sourcePartitions = 0;
   private localPartitions = 0;
+  private ignored: readonly string[] = [];
   /** When each topic was first found to be missing. */
   private missingSinceMs = new Map<string, number>();
   /** The offsets beyond the promotion, by topic and partition. They are retained while the source is down. */
@@ -118,6 +131,7 @@ export class SourceWatch implements MirrorLoop {
     this.listedMs = startMs;
     this.sourcePartitions = found.sourcePartitions;
     this.localPartitions = found.localPartitions;
+    this.ignored = found.ignored;
     this.missingSinceMs = new Map(
       found.missing.map((name) => [name, this.missingSinceMs.get(name) ?? startMs]),
     );
@@ -169,6 +183,7 @@ export class SourceWatch implements MirrorLoop {
         missing: Array.from(this.missingSinceMs, ([topic, sinceMs]) => (
           { topic, durationMs: listedMs! - sinceMs }
         )),
+        ignored: this.ignored,
         writtenAfterPromotion: Array.from(this.written, ([topic, counts]) => (
           { topic, offsets: counts.values().reduce((sum, count) => sum + count) }
         )),

@@ -8,13 +8,17 @@ import type {
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import { mirrorProblemsOf } from "../../../cluster/mirror/problems.ts";
-import { settingsChangeRecords } from "../../../cluster/mirror/settings_change.ts";
-import { mirrorChangeRecords } from "../../../cluster/mirror/transitions.ts";
-import { idOf, TestController } from "../../../cluster/testing/test_controller.ts";
+import {
+  CLUSTER_WIDE,
+  MIRROR_SETTINGS,
+  MirrorController,
+} from "../../../cluster/testing/mirror_controller.ts";
+import { idOf } from "../../../cluster/testing/test_controller.ts";
 import { withoutMirrorKeys } from "../../../config/mirror/keys.ts";
 import type { MirrorAction, MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
 import { encodeMirrorSettings } from "../../../config/mirror/stored_values.ts";
 import { runToCompletion } from "../../../lib/async/steps.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { PeerConnection } from "../../../peers/peer_connections.ts";
@@ -36,7 +40,7 @@ interface Request {
   readonly resources?: readonly { resourceName: string }[];
 }
 
-export class ScriptedMetadata extends TestController {
+export class ScriptedMetadata extends MirrorController {
   readonly topics = new Map<string, ScriptedTopic>();
   /** The error with which a broker reports all topics. */
   readonly topicErrors = new Map<number, number>();
@@ -48,22 +52,9 @@ export class ScriptedMetadata extends TestController {
   private readonly clock = new ManualClock();
   private history = NO_HISTORY;
 
-  constructor() {
-    super();
-    this.configure({});
-  }
-
   configure(changes: Partial<MirrorSettings>): void {
-    const edits = encodeMirrorSettings({
-      source: "source:1",
-      sourceClusterId: idOf(9),
-      include: null,
-      exclude: null,
-      copiesAcls: true,
-      throttleBytesPerSecond: null,
-      ...changes,
-    });
-    this.apply(settingsChangeRecords(new Map(edits), this.context));
+    const edits = encodeMirrorSettings({ ...MIRROR_SETTINGS, ...changes });
+    assertEquals(this.alter(CLUSTER_WIDE, edits), "NONE");
   }
 
   mirrorTopic(name: string): MirrorTopic | null {
@@ -76,9 +67,9 @@ export class ScriptedMetadata extends TestController {
     );
   }
 
-  change(topic: string, action: MirrorAction): void {
-    const { revision } = this.mirrorTopic(topic)!;
-    this.apply(mirrorChangeRecords(this.image, { topic, revision, action }));
+  override change(topic: string, action: MirrorAction): "NONE" {
+    assertEquals(super.change(topic, action), "NONE");
+    return "NONE";
   }
 
   /** Returns the resources of the stored problems. */

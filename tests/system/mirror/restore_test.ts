@@ -50,11 +50,13 @@ Deno.test("mirror: restores resume the copy without markers, and a read-only clu
   };
   await using pair = await MirrorPair.start({ mirror: store });
   const { source, mirror } = pair;
-  await addTopics(source.client, [{ name: "t" }, { name: "done" }]);
+  await addTopics(source.client, [{ name: "t" }, { name: "done" }, { name: "deleted" }]);
   const open = await interleave(source);
   await pair.startMirror();
   await pair.caughtUp();
   await mirror.succeed("topic", "alter", "t", "--config=remote.storage.enable=true");
+  await mirror.succeed("mirror", "promote", "--topics=deleted", "--force");
+  await mirror.succeed("topic", "delete", "deleted", "--yes");
   await mirror.succeed("mirror", "promote", "--topics=done", "--force");
   await site.untilUploaded({ t: 1 });
   await site.untilCheckpoint((image) => mirrorTopicOf(image, "done")?.state === "promoted");

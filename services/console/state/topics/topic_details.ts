@@ -1,6 +1,6 @@
 /** The details of one topic: its partitions and configs. */
 import { LATEST } from "../../../../client/consumer/reader.ts";
-import { isRetainedConfig } from "../../../../config/mirror/copied_configs.ts";
+import { isLocalConfig } from "../../../../config/mirror/copied_configs.ts";
 import type { Config } from "../../api/configs.ts";
 import type { Topic, TopicDetails } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
@@ -19,7 +19,9 @@ function withCopiedReadOnly(configs: Config[], { mirror }: Topic): Config[] {
   if (mirror === null || mirror.state === "promoted" || mirror.state === "rolled-back") {
     return configs;
   }
-  return configs.map((each) => isRetainedConfig(each.name) ? each : { ...each, isReadOnly: true });
+  return configs.map((each) =>
+    isLocalConfig(each.name, each.value) ? each : { ...each, isReadOnly: true }
+  );
 }
 
 export async function topicDetails(

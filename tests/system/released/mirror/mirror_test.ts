@@ -119,6 +119,11 @@ async function assertCopyResumes(source: Site, destination: Site): Promise<void>
 }
 
 async function assertCutoverSucceeds(source: Site, destination: Site): Promise<void> {
+  await assertRejects(
+    () => destination.takhin("acl remove billing read --topic orders"),
+    Error,
+    "source",
+  );
   await source.write("invoices", ["new"]);
   await source.commit("billing", "orders", 3, 2);
   await destination.takhin("mirror promote --topics legacy --force");
@@ -149,6 +154,29 @@ async function assertCutoverLasts(source: Site, destination: Site): Promise<void
   assertEquals(await destination.offsets("billing"), "orders-0:4 orders-1:1");
   assertEquals(await destination.acls(), LASTING_ACLS);
   await assertLocalState(destination);
+}
+
+async function assertLaterTopicsAreIgnored(destination: Site): Promise<void> {
+  await destination.takhin("topic delete invoices --yes");
+  await assertBecomes(async () => (await destination.status()).ignoredTopics, [
+    "invoices",
+    "later",
+  ]);
+  await destination.takhin("mirror status --wait");
+  assertEquals((await destination.status()).problems, []);
+}
+
+/** The source still has the revoked ACLs, and has added a DENY and removed an ALLOW of promoted topics. */
+async function assertNextTeamMoves(source: Site, destination: Site): Promise<void> {
+  await destination.takhin("acl remove billing read --group billing");
+  await source.takhin("acl add next read --topic later");
+  await destination.mirror(`start --source ${SOURCE_ADDRESS} --include later`);
+  const expected = [...LASTING_ACLS.slice(1), "allow User:next read Topic later"];
+  assertEquals(await destination.acls(), expected.sort());
+  const revoke = () => destination.takhin("acl remove next read --topic later");
+  await assertRejects(revoke, Error, "takhin acl add");
+  await destination.mirror("promote --topics later");
+  await revoke();
 }
 
 async function assertRollbackSucceeds(source: Site, destination: Site): Promise<void> {
@@ -185,8 +213,11 @@ for (const release of RELEASES) {
     await using directory = await TemporaryDirectory.create();
     await unpackFiles(`${release}/mirror_cut_over.json.gz`, directory);
     await using source = await Site.startSource(directory);
+    await source.takhin("topic create later");
     await using destination = await Site.startDestination(directory);
     await test.step("nothing is copied", () => assertCutoverLasts(source, destination));
+    await test.step("later topics are reported", () => assertLaterTopicsAreIgnored(destination));
+    await test.step("the next team moves", () => assertNextTeamMoves(source, destination));
     await test.step("a topic is rolled back", () => assertRollbackSucceeds(source, destination));
     await test.step("the mirror stops", () => assertStops(destination));
   });

@@ -171,5 +171,6 @@ export interface Status {
     state: string;
     reason: string | null;
   }[];
+  readonly ignoredTopics: readonly string[];
   readonly problems: readonly string[];
 }
