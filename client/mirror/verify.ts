@@ -13,6 +13,7 @@ import {
 } from "./logs/compare.ts";
 import { type DescribedLogs, describeLogs, isClusterError, isCompacted } from "./logs/layout.ts";
 import { forEachConcurrently, LogReader } from "./logs/log_reader.ts";
+import { hasGaps } from "./logs/scan.ts";
 import { changeMirrorTopics } from "./state.ts";
 import { unmirroredTopics } from "./unmirrored.ts";
 
@@ -32,8 +33,10 @@ export interface VerifiedTopic {
 interface Comparison extends ComparedRange {
   readonly name: string;
   readonly partition: number;
-  /** The mirror's last stable offset within the range, or null if neither topic is compacted. */
-  readonly compactedTo: number | null;
+  /** The mirror's last stable offset within the range. */
+  readonly compactedTo: number;
+  /** Whether either topic is known to be compacted, now or in the past. */
+  readonly hasCompaction: boolean;
   /** Whether the source ends with the range and has no open transaction, so the range has every marker. */
   readonly hasAllMarkers: boolean;
   /** The result if the common range is equal. */
@@ -45,18 +48,20 @@ function resultOf(name: string, reason: string | null): VerifiedTopic {
 }
 
 function rangesOf(topic: MirrorTopic, local: DescribedLogs, remote: DescribedLogs) {
-  const hasCompaction = isCompacted(local.configs) || isCompacted(remote.configs);
+  // The time is stored only for a compacted topic, and outlasts a change of the policy.
+  const hasCompaction = topic.caughtUpAtMs !== null || isCompacted(local.configs) ||
+    isCompacted(remote.configs);
   return local.partitions.slice(0, remote.partitions.length).map((ours, partition) => {
     const theirs = remote.partitions[partition];
     const end = topic.promotionOffsets === null ? ours.end : topic.promotionOffsets[partition] ?? 0;
     const [from, to] = [Math.max(ours.start, theirs.start), Math.min(end, theirs.end)];
-    const compactedTo = hasCompaction ? Math.max(from, Math.min(ours.stable, to)) : null;
+    const compactedTo = Math.max(from, Math.min(ours.stable, to));
     // A forced promotion appends abort markers that the source lacks.
     const afterRange = to === end || topic.isForced
       ? null
       : { offset: to, reason: `the source ends here, but the mirror continues to offset ${end}` };
     const hasAllMarkers = theirs.end === to && theirs.stable === to;
-    return { partition, from, to, compactedTo, hasAllMarkers, afterRange };
+    return { partition, from, to, compactedTo, hasCompaction, hasAllMarkers, afterRange };
   });
 }
 
@@ -75,9 +80,9 @@ function topicProblem(topic: MirrorTopic, local?: DescribedLogs, remote?: Descri
 async function compareCompacted(
   each: Comparison,
 ): Promise<Pick<VerifiedTopic, "offset" | "reason"> | null> {
-  const committed = await compareKeys({ ...each, to: each.compactedTo! });
+  const committed = await compareKeys({ ...each, to: each.compactedTo });
   if (committed !== null) return committed;
-  const open = await compareBatches({ ...each, from: each.compactedTo! });
+  const open = await compareBatches({ ...each, from: each.compactedTo });
   if (open === null || each.hasAllMarkers) return open;
   // The source may have compacted these records after a marker that the mirror has yet to copy.
   const reason = `cannot compare the open transaction at offset ${each.compactedTo} with the ` +
@@ -124,7 +129,8 @@ async function compareOnce(
   await forEachConcurrently(comparisons, (each) =>
     run(each, async () => {
       const difference = await compareBatches(each);
-      if (difference === null || each.compactedTo === null) return difference;
+      if (difference === null) return null;
+      if (!each.hasCompaction && !await hasGaps(each.source, each.from, each.to)) return difference;
       byKey.push(each);
       return null;
     }));

@@ -46,6 +46,17 @@ export async function* scanBatches(
   }
 }
 
+/** Returns whether an offset in the range has no record, which in a source only compaction causes. */
+export async function hasGaps(log: Log, from: number, to: number): Promise<boolean> {
+  let next = from;
+  for await (const { batch } of scanBatches(log, from, to, "uncommitted")) {
+    const { baseOffset, nextOffset, recordCount } = batch;
+    if (baseOffset > next || recordCount < nextOffset - baseOffset) return true;
+    next = nextOffset;
+  }
+  return next < to;
+}
+
 function corruptBatchError({ baseOffset }: BatchView, cause: string): KafkaError {
   const message = `the batch at offset ${baseOffset} is corrupt: ${cause}`;
   return new KafkaError("CORRUPT_MESSAGE", message);
