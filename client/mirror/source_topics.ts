@@ -6,6 +6,7 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { brokerMetadata } from "../admin/brokers.ts";
 import { describeConfigs, topicResource } from "../admin/configs.ts";
 import type { ClusterClient, TopicMetadata } from "../cluster.ts";
+import { grantRemedy } from "./source_access.ts";
 
 /** A response has about 35 configs per topic, and is decoded on the event loop. */
 const TOPICS_PER_REQUEST = 100;
@@ -53,7 +54,7 @@ export async function readSourceConfigs(
 
 export function configErrorText(error: KafkaError): string {
   return error.errorName === "TOPIC_AUTHORIZATION_FAILED"
-    ? "the source denies access to the topic's configs; grant the mirror's principal DescribeConfigs on it"
+    ? `the source denies access to the topic's configs; ${grantRemedy("DescribeConfigs", "it")}`
     : `cannot read the topic's configs from the source: ${error.message}`;
 }
 

@@ -1,4 +1,5 @@
 /** What a task knows of its cluster's last restore, after which lost offsets are assigned to new records. */
+import { shellWord } from "../../lib/text/printable.ts";
 import type { RecordOrigin } from "./record.ts";
 
 type Partition = Omit<RecordOrigin, "offset">;
@@ -38,11 +39,6 @@ export function survivingEnd(
 
 export function restartCommand(connector: string): string {
   return `\`takhin connector restart ${shellWord(connector)}\``;
-}
-
-/** Quotes a connector's name for a command that the operator pastes into a shell. */
-export function shellWord(name: string): string {
-  return /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
 }
 
 /** The commands that make a source start as if it were new. */

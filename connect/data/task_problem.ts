@@ -1,6 +1,6 @@
 /** A reason why a connector's copy differs from its source, as the status and the health report show it. */
+import { shellWord } from "../../lib/text/printable.ts";
 import { DataError, FatalError } from "./errors.ts";
-import { shellWord } from "./restore.ts";
 
 export { restartCommand } from "./restore.ts";
 

@@ -1,5 +1,5 @@
 /** Finds the connectors that claim the same external resource. It loads no plugin. */
-import { shellWord } from "../data/restore.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { TaskProblemError } from "../data/task_problem.ts";
 import { Catalog } from "../plugins/catalog.ts";
 import type { ResourceClaim } from "../plugins/plugin.ts";

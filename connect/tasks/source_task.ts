@@ -5,6 +5,7 @@ import {
   TransactionalProducer,
 } from "../../client/producer/transactional_producer.ts";
 import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
@@ -13,7 +14,6 @@ import { requireSecurityOptions } from "../config/security_options.ts";
 import { ALL_PARTITIONS } from "../data/all_partitions.ts";
 import { DataError, FixableDataError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
-import { shellWord } from "../data/restore.ts";
 import type {
   SourceBatch,
   SourceConnector,

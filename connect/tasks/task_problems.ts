@@ -1,5 +1,6 @@
 /** The current problems of a task: those that its connector reports, and the tables whose changes it has skipped. */
-import { restartCommand, shellWord } from "../data/restore.ts";
+import { shellWord } from "../../lib/text/printable.ts";
+import { restartCommand } from "../data/restore.ts";
 import { snapshotCommand, type StoredProblem, type TaskProblem } from "../data/task_problem.ts";
 import type { Value } from "../data/value.ts";
 import { type ChangeOrigin, changeOrigin, replacesTable } from "./change_events.ts";

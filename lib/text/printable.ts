@@ -20,3 +20,8 @@ export function printable(text: string): string {
 export function printableLines(text: string): string {
   return text.replace(UNPRINTABLE, (each) => each === "\n" || each === "\t" ? each : escape(each));
 }
+
+/** Quotes a name for a command that the operator pastes into a shell. */
+export function shellWord(name: string): string {
+  return /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+}

@@ -8,8 +8,10 @@ import {
 } from "../../../client/mirror/check/findings.ts";
 import { openSource } from "../../../client/mirror/source_client.ts";
 import { startMirror } from "../../../client/mirror/start_stop.ts";
+import { MIRROR_FILTERS } from "../../../config/mirror/keys.ts";
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
+import { printable } from "../../../lib/text/printable.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
@@ -23,6 +25,13 @@ const OPTIONS = {
   ...SOURCE_CONFIG_OPTIONS,
   include: { value: "REGEX", summary: "Select the topics that match (default: all)" },
   exclude: { value: "REGEX", summary: "Omit the topics that match" },
+  "include-groups": { value: "REGEX", summary: "Select the groups that match (default: all)" },
+  "exclude-groups": { value: "REGEX", summary: "Omit the groups that match" },
+  "include-principals": {
+    value: "REGEX",
+    summary: "Select the ACLs of the principals that match (default: all)",
+  },
+  "exclude-principals": { value: "REGEX", summary: "Omit the ACLs of the principals that match" },
   "without-acls": { summary: "Do not copy ACLs" },
   ...CONNECT_OPTIONS,
   json: JSON_OPTION,
@@ -31,7 +40,8 @@ const OPTIONS = {
 const NOTES =
   "Patterns are RE2 and match whole names. Topics that start with __, _confluent or _redpanda are\n" +
   "selected only if --include contains that prefix. The source's principal needs Read and\n" +
-  "DescribeConfigs on the topics, and Describe on the groups and the cluster.";
+  "DescribeConfigs on the topics, Describe on the groups, and to copy ACLs, Describe on the cluster.\n" +
+  "Grant only what the source denies: the first ACL on a resource can lock out its other clients.";
 
 function patternOption(args: Arguments, name: string): string | null {
   const pattern = args.text(name)?.trim();
@@ -52,7 +62,16 @@ function parseRequest(args: Arguments): MirrorRequest {
   if (addresses === undefined) throw new ArgumentError("missing option: --source HOST:PORT");
   addresses.forEach(parseAddress);
   const throttle = args.text("throttle");
+  if (
+    args.has("without-acls") && (args.has("include-principals") || args.has("exclude-principals"))
+  ) {
+    throw new ArgumentError("--without-acls copies no ACLs; omit it, or the filter of principals");
+  }
+  const filters = MIRROR_FILTERS.map((
+    [field, , flag],
+  ) => [field, patternOption(args, flag.slice(2))]);
   return {
+    ...Object.fromEntries(filters),
     source: addresses.join(","),
     include: patternOption(args, "include"),
     exclude: patternOption(args, "exclude"),
@@ -66,7 +85,7 @@ function findingLines(label: string, findings: readonly Finding[]): string[] {
   return Array.from(
     Map.groupBy(findings, ({ message }) => message),
     ([message, same]) => `${label}: ${namesText(same.map(({ resource }) => resource))}: ${message}`,
-  );
+  ).map(printable);
 }
 
 async function runAction(args: Arguments, action: typeof startMirror): Promise<CheckResult> {

@@ -1,15 +1,23 @@
 /** `mirror check`: finds what would prevent or impair a mirror. It changes neither cluster. */
+import { MIRROR_FILTERS } from "../../../config/mirror/keys.ts";
 import { topicSelector } from "../../../config/mirror/topic_selection.ts";
-import { compilePattern } from "../../../lib/text/re2.ts";
 import { brokerMetadata } from "../../admin/brokers.ts";
 import { brokerResource, readConfigs } from "../../admin/configs.ts";
 import { viaBroker } from "../../admin/requests.ts";
 import { topicMetadata } from "../../admin/topics.ts";
 import type { ClusterClient, Node } from "../../cluster.ts";
+import { requireBrokerSupport } from "../node_support.ts";
 import { readMirrorReports } from "../reports.ts";
 import { topicsByName } from "../source_topics.ts";
 import { readMirrorSettings, readMirrorTopics } from "../state.ts";
-import { checkAcls, checkGroups, checkHiddenTopics, deniedOnCluster } from "./access.ts";
+import {
+  checkAcls,
+  checkGroups,
+  checkHiddenTopics,
+  deniedOnCluster,
+  readSourceAcls,
+} from "./access.ts";
+import { checkBrokerSettings } from "./broker_settings.ts";
 import {
   type CheckContext,
   type Finding,
@@ -107,21 +115,6 @@ async function reachSource(
   return findings.blockers.length > 0 ? null : { clusterId: metadata.clusterId!, nodes };
 }
 
-/** A list of names or a glob is a valid pattern too, but does not match what was meant. */
-function checkPatterns(findings: Findings, request: MirrorRequest, names: readonly string[]): void {
-  for (const option of ["include", "exclude"] as const) {
-    const text = request[option];
-    if (text === null) continue;
-    const pattern = compilePattern(text);
-    if (names.some((name) => pattern.matches(name))) continue;
-    findings.warn(
-      "topics",
-      `--${option} '${text}' matches no topic of the source; use a regular expression for whole ` +
-        "names, such as 'a|b' or 'prefix.*'",
-    );
-  }
-}
-
 function checkSelection({ findings, request, local, selected, sourceNodes }: CheckContext): void {
   const isSelected = topicSelector(request);
   if (selected.length === 0) {
@@ -148,23 +141,31 @@ function checkSelection({ findings, request, local, selected, sourceNodes }: Che
 async function checkSource(context: CheckContext): Promise<void> {
   const { findings, source, sourceNodes, request } = context;
   checkSelection(context);
-  await checkHiddenTopics(context);
+  const seesCluster = (await deniedOnCluster(source, sourceNodes[0], ["DESCRIBE"])).length === 0;
+  const acls = seesCluster ? await readSourceAcls(context) : null;
+  await checkHiddenTopics(context, acls);
   await findings.attempt("block", "topics", "cannot check the topics", () => checkTopics(context));
   const groupIds = await findings.attempt(
     "block",
     "groups",
     "cannot check the groups",
-    () => checkGroups(context),
+    () => checkGroups(context, seesCluster),
   );
-  if ((await deniedOnCluster(source, sourceNodes[0], ["DESCRIBE"])).length > 0) {
-    return findings.block(
+  if (request.copiesAcls && !seesCluster) {
+    findings.block(
       "source",
-      "the source denies access to its groups and ACLs; grant the mirror's principal Describe on the cluster",
+      "the source denies access to its ACLs; use --without-acls and create your clients' ACLs " +
+        "here, or grant the mirror's principal Describe on the cluster",
     );
+  } else if (request.copiesAcls && acls !== null) {
+    await findings.attempt("block", "acls", "cannot list the ACLs", () => checkAcls(context, acls));
   }
-  if (request.copiesAcls) {
-    await findings.attempt("block", "acls", "cannot list the ACLs", () => checkAcls(context));
-  }
+  await findings.attempt(
+    "warn",
+    "brokers",
+    "cannot compare the broker settings",
+    () => checkBrokerSettings(context),
+  );
   await findings.attempt(
     "warn",
     "disk",
@@ -183,6 +184,9 @@ export async function checkMirror(
   const findings = new Findings();
   const { blockers, warnings } = findings;
   const local = await inspectLocal(mirror, findings);
+  for (const [field, key, option] of MIRROR_FILTERS) {
+    if (local !== null && request[field]) await requireBrokerSupport(mirror, key, option);
+  }
   const reached = local && await reachSource(source, local, findings);
   if (local === null || reached === null) {
     return { blockers, warnings, sourceClusterId: null, topics: [] };
@@ -190,7 +194,11 @@ export async function checkMirror(
   const topics = await findings.attempt("block", "source", "cannot check the source", async () => {
     const isSelected = topicSelector(request);
     const listed = await topicMetadata(source, null, { includeOperations: true });
-    checkPatterns(findings, request, listed.map(({ name }) => name!));
+    const { include, exclude } = request;
+    findings.warnIfUnmatched("topics", "topic", listed.map(({ name }) => name!), {
+      include,
+      exclude,
+    });
     const selected = listed
       .filter(({ name }) => local.mirrored.has(name!) || isSelected(name!))
       .sort((a, b) => a.name! < b.name! ? -1 : 1);

@@ -1,5 +1,6 @@
 /** The state that the parts of `mirror check` share. */
 import type { MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
+import { compilePattern } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ConfigEntry } from "../../admin/configs.ts";
 import {
@@ -29,6 +30,24 @@ export class Findings {
 
   warn(resource: string, message: string): void {
     this.warnings.push({ resource, message });
+  }
+
+  /** A list of names or a glob is a valid pattern too, but does not match what was meant. */
+  warnIfUnmatched(
+    resource: string,
+    noun: string,
+    names: readonly string[],
+    patterns: Readonly<Record<string, string | null | undefined>>,
+  ): void {
+    for (const [option, text] of Object.entries(patterns)) {
+      const pattern = text && compilePattern(text);
+      if (!pattern || names.some((name) => pattern.matches(name))) continue;
+      this.warn(
+        resource,
+        `--${option} '${text}' matches no ${noun} of the source; use a regular expression for whole ` +
+          "names, such as 'a|b' or 'prefix.*'",
+      );
+    }
   }
 
   /** Runs `read`. If a request fails, it records that as a finding and returns null. */

@@ -1,5 +1,6 @@
 /** Warns about the source's state that a mirror does not copy. */
 import { CONNECT_CONFIGS_TOPIC, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
+import { groupSelector } from "../../../config/mirror/topic_selection.ts";
 import { listOf } from "../../../config/parse.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import {
@@ -35,13 +36,15 @@ async function missingHere(
 }
 
 async function configuredGroups(
-  source: ClusterClient,
+  { source, request }: CheckContext,
   groupIds: readonly string[],
 ): Promise<string[]> {
   // A group can have configs before it exists.
   const resources = await listConfigResources(source, ["group"])
     .catch(nullOn("UNSUPPORTED_VERSION", "CLUSTER_AUTHORIZATION_FAILED"));
-  return requireAll(await describeConfigs(source, resources ?? groupIds.map(groupResource)))
+  const isSelected = groupSelector(request);
+  const groups = resources?.filter(({ name }) => isSelected(name)) ?? groupIds.map(groupResource);
+  return requireAll(await describeConfigs(source, groups))
     .filter(({ configs }) => configs.some((each) => each.source === "group")).map(({ name }) =>
       name
     );
@@ -78,12 +81,12 @@ export async function checkNotCopied(
   context: CheckContext,
   groupIds: readonly string[],
 ): Promise<void> {
-  const { findings, source } = context;
+  const { findings } = context;
   await checkInternalTopics(context);
   const subjects: [resource: string, subject: string, list: () => Promise<string[]>][] = [
     ["users", "SCRAM users", () => missingHere(context, userNames)],
     ["quotas", "client quotas", () => missingHere(context, quotaEntities)],
-    ["groups", "group configs", () => configuredGroups(source, groupIds)],
+    ["groups", "group configs", () => configuredGroups(context, groupIds)],
     ["masking", `a Takhin source's masking rules (${MASK_FIELDS})`, () => maskingRules(context)],
   ];
   for (const [resource, subject, list] of subjects) {

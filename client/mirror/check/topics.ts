@@ -6,6 +6,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { partitionName } from "../../admin/group_offsets.ts";
 import { describeLogDirs } from "../../admin/log_dirs.ts";
 import { isAuthorized } from "../../admin/topics.ts";
+import { grantRemedy } from "../source_access.ts";
 import { configErrorText, readSourceConfigs, type SourceTopicConfigs } from "../source_topics.ts";
 import { type CheckContext, type LocalCluster, localConfig } from "./findings.ts";
 import { checkMessageFormats } from "./message_formats.ts";
@@ -88,7 +89,7 @@ export async function checkTopics(context: CheckContext): Promise<void> {
     if (isAuthorized(topic, "READ") !== false) continue;
     findings.block(
       topic.name!,
-      "the source denies access to the topic's records; grant the mirror's principal Read on it",
+      `the source denies access to the topic's records; ${grantRemedy("Read", "it")}`,
     );
   }
   for (const [name, configs] of await readSourceConfigs(source, copied.map(({ name }) => name!))) {

@@ -1,7 +1,7 @@
 /** Explains why a schema registry has rejected a new version of a subject. */
 import { type AvroType, branchesOf, type Field, fullName } from "../../../lib/avro/types.ts";
+import { shellWord } from "../../../lib/text/printable.ts";
 import { SchemaRejectedError } from "../../data/errors.ts";
-import { shellWord } from "../../data/restore.ts";
 
 const LISTED_CHANGES_MAX = 20;
 
