@@ -2,6 +2,7 @@
 import { disaster } from "./disaster/drill.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
+import { mirrorAccess } from "./mirror/access.ts";
 import { mirror } from "./mirror/mod.ts";
 import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
@@ -210,6 +211,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 20, full: 360 },
     protects: ["client/mirror/", "server/mirror/", "docs/start/migrate-from-kafka.md"],
+  },
+  "mirror-access": {
+    run: mirrorAccess,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 120, full: 120 },
+    protects: ["client/mirror/check/", "docs/start/migrate-from-kafka.md"],
   },
   executable: {
     run: executable,

@@ -20,13 +20,13 @@ const commonSettings = ({ bootstrap }: SecuredNodes): Record<string, string> => 
   "sasl.mechanism": "SCRAM-SHA-512",
 });
 
-function librdkafka(cluster: SecuredNodes, ...args: string[]): string[] {
+function librdkafka(cluster: SecuredNodes, user: string, ...args: string[]): string[] {
   const config = {
     ...commonSettings(cluster),
     "broker.address.family": "v4",
     "ssl.ca.location": cluster.path("ca.crt"),
-    "sasl.username": USER.name,
-    "sasl.password": USER.password,
+    "sasl.username": user,
+    "sasl.password": `${user}-secret`,
   };
   return [PYTHON, compatFile("mirror/librdkafka_client.py"), JSON.stringify(config), ...args];
 }
@@ -57,15 +57,29 @@ function javaConsumer(cluster: SecuredNodes, protocol: string): string[] {
 const CONSUMERS: Readonly<Record<string, (cluster: SecuredNodes) => string[]>> = {
   "java-classic": (cluster) => javaConsumer(cluster, "classic"),
   "java-kip-848": (cluster) => javaConsumer(cluster, "consumer"),
-  "librdkafka": (cluster) => librdkafka(cluster, "consume", INPUT, "billing"),
-  "counts": (cluster) => librdkafka(cluster, "consume", OUTPUT, "billing-counts"),
+  "librdkafka": (cluster) => librdkafka(cluster, USER.name, "consume", INPUT, "billing"),
+  "counts": (cluster) => librdkafka(cluster, USER.name, "consume", OUTPUT, "billing-counts"),
 };
+
+interface Team {
+  /** Also the group ID, and the prefix of the transactional IDs. */
+  readonly user: string;
+  readonly topic: string;
+}
 
 export class Applications implements AsyncDisposable {
   private readonly running = new Map<string, RunningProgram>();
   private readonly printed = new Map<string, string[]>();
+  private readonly consumers: typeof CONSUMERS;
+  private readonly team: Team;
 
-  constructor(private readonly directory: string) {}
+  /** A team has only a librdkafka producer and consumer. The default also has Java consumers and Kafka Streams. */
+  constructor(private readonly directory: string, team?: Team) {
+    const { user, topic } = this.team = team ?? { user: USER.name, topic: INPUT };
+    this.consumers = team === undefined
+      ? CONSUMERS
+      : { librdkafka: (cluster) => librdkafka(cluster, user, "consume", topic, user) };
+  }
 
   private lines(name: string): string[] {
     if (!this.printed.has(name)) this.printed.set(name, []);
@@ -78,9 +92,21 @@ export class Applications implements AsyncDisposable {
 
   /** Returns once every consumer has received records that were produced to this cluster. */
   async start(cluster: SecuredNodes): Promise<void> {
-    const first = this.committed.length;
-    this.launch("producer", librdkafka(cluster, "produce", INPUT, String(first)));
-    for (const [name, command] of Object.entries(CONSUMERS)) this.launch(name, command(cluster));
+    const { team: { user, topic }, committed: { length: first } } = this;
+    this.launch("producer", librdkafka(cluster, user, "produce", topic, String(first)));
+    for (const [name, command] of Object.entries(this.consumers)) {
+      this.launch(name, command(cluster));
+    }
+    if ("counts" in this.consumers) this.launchStreams(cluster);
+    await this.waitForProgress();
+  }
+
+  /** Returns once every consumer has received this many records that are not produced yet. */
+  waitForProgress(count = BACKLOG_RECORDS): Promise<void> {
+    return this.waitForLines(Object.keys(this.consumers), this.committed.length + count);
+  }
+
+  private launchStreams(cluster: SecuredNodes): void {
     this.launch("streams", [
       ...javaCommand(HEAP_MIB, "warn"),
       ...["WordCount", INPUT, OUTPUT, "leave", ...javaSettings(cluster)],
@@ -93,12 +119,11 @@ export class Applications implements AsyncDisposable {
       "repartition.purge.interval.ms=500",
       `state.dir=${this.directory}/state`,
     ]);
-    await this.waitForLines(Object.keys(CONSUMERS), first + BACKLOG_RECORDS);
   }
 
   /** Leaves a backlog, so that a group that resumes at the log end would miss records. */
   async stop(): Promise<void> {
-    await this.stopPrograms([...Object.keys(CONSUMERS), "streams"]);
+    await this.stopPrograms([...this.running.keys()].filter((name) => name !== "producer"));
     await this.waitForLines(["producer"], this.committed.length + BACKLOG_RECORDS);
     await this.stopPrograms(["producer"]);
   }
@@ -111,11 +136,11 @@ export class Applications implements AsyncDisposable {
   async finish(): Promise<string> {
     const { committed } = this;
     await this.stopPrograms(["producer"]);
-    await this.waitForLines(Object.keys(CONSUMERS), committed.length);
+    await this.waitForLines(Object.keys(this.consumers), committed.length);
     await this.stopPrograms([...this.running.keys()]);
     const counts = [...Map.groupBy(committed, (line) => line.split("\t")[1])]
       .flatMap(([word, lines]) => lines.map((_, i) => `${word}\t${i + 1}`));
-    for (const name of Object.keys(CONSUMERS)) {
+    for (const name of Object.keys(this.consumers)) {
       const expected = name === "counts" ? counts : committed;
       requireSame(this.lines(name).toSorted().join("\n"), expected.toSorted().join("\n"), name);
     }
@@ -126,7 +151,7 @@ export class Applications implements AsyncDisposable {
     this.running.set(
       name,
       new RunningProgram(name, command, {
-        logPath: `${this.directory}/${name}.log`,
+        logPath: `${this.directory}/${this.team.user}-${name}.log`,
         onLines: (lines) => this.lines(name).push(...lines.filter((line) => line.includes("\t"))),
       }),
     );

@@ -19,7 +19,7 @@ stopping = threading.Event()
 def produce(config, topic, first):
     """Overlaps each committed transaction with an aborted one of another producer."""
     committing, aborting = producers = [
-        Producer({**config, "transactional.id": f"billing-{codec}", "compression.type": codec})
+        Producer({**config, "transactional.id": f"{config['sasl.username']}-{codec}", "compression.type": codec})
         for codec in ("lz4", "none")
     ]
     for producer in producers:

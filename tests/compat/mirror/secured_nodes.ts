@@ -1,4 +1,4 @@
-/** Three nodes of Apache Kafka or of Takhin, configured as in the security guide, each with its own CA. */
+/** One or three nodes of Apache Kafka or of Takhin, configured as in the security guide, with their own CA. */
 import { systemRandom } from "../../../lib/random.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import { forMachine, guideBlocks, GuideReader } from "../../support/guides/security_guide.ts";
@@ -29,17 +29,34 @@ const TAKHIN_CONFIGS = ["http", "registry", "proxy", "connect"].map((name) =>
   `takhin.${name}.address=\n`
 ).join("");
 
+const SINGLE_NODE_CONFIGS = `
+offsets.topic.replication.factor=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+group.initial.rebalance.delay.ms=0
+`;
+
+function forSingleNode(block: string): string {
+  return block.replace(/,(\d@)?kafka-[23]\.example\.org:\d+/g, "")
+    .replace(/^default\.replication\.factor=.*\nmin\.insync\.replicas=.*/m, SINGLE_NODE_CONFIGS);
+}
+
 export class SecuredNodes implements AsyncDisposable {
   private readonly nodes: RunningProgram[] = [];
 
-  private constructor(readonly reader: GuideReader, private readonly logDirectory: string) {}
+  private constructor(
+    readonly reader: GuideReader,
+    private readonly logDirectory: string,
+    private readonly size: 1 | 3,
+  ) {}
 
   /** Creates the certificates and `admin.properties`. */
-  static async create(logDirectory: string): Promise<SecuredNodes> {
+  static async create(logDirectory: string, size: 1 | 3 = 3): Promise<SecuredNodes> {
     const reader = await GuideReader.create();
     await reader.follow(await guideBlocks(SECTION, "1. Create certificates"));
-    await reader.follow((await guideBlocks(SECTION, "3. Verify")).slice(0, 1));
-    return new SecuredNodes(reader, logDirectory);
+    const [admin] = await guideBlocks(SECTION, "3. Verify");
+    await reader.follow([size === 1 ? forSingleNode(admin) : admin]);
+    return new SecuredNodes(reader, logDirectory, size);
   }
 
   path(name: string): string {
@@ -52,9 +69,9 @@ export class SecuredNodes implements AsyncDisposable {
     )![1];
   }
 
-  async startKafka(): Promise<void> {
+  async startKafka(overrides = ""): Promise<void> {
     const clusterId = randomUuid(systemRandom);
-    const configs = await this.writeConfigs(KAFKA_CONFIGS);
+    const configs = await this.writeConfigs(KAFKA_CONFIGS + overrides);
     for (const config of configs) {
       await formatStorage(config, clusterId, [
         "--add-scram=SCRAM-SHA-512=[name=admin,password=change-me]",
@@ -80,11 +97,13 @@ export class SecuredNodes implements AsyncDisposable {
   }
 
   private async writeConfigs(extra: string): Promise<string[]> {
-    const [file] = await guideBlocks(SECTION, "2. Start the nodes");
+    const [block] = await guideBlocks(SECTION, "2. Start the nodes");
+    const file = this.size === 1 ? forSingleNode(block) : block;
+    const ids = NODE_IDS.slice(0, this.size);
     // Kafka's storage tool runs in another directory, so the log directory must be absolute.
     const common = file.replace("log.dirs=", `log.dirs=${this.path("")}`) + extra;
-    for (const id of NODE_IDS) await this.reader.follow([forMachine(common, id)], id);
-    return NODE_IDS.map((id) => this.path(`server-${id}.properties`));
+    for (const id of ids) await this.reader.follow([forMachine(common, id)], id);
+    return ids.map((id) => this.path(`server-${id}.properties`));
   }
 
   private async start(name: string, command: string[], ready: RegExp, env = {}): Promise<void> {
