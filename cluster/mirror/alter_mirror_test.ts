@@ -121,3 +121,14 @@ Deno.test("mirror settings: start and stop remove the filters without naming the
   controller.alter(CLUSTER_WIDE, STOP.filter(([key]) => !keys.MIRROR_FILTER_KEYS.includes(key)));
   assertEquals(controller.image.configs.size, 0);
 });
+
+Deno.test("mirror topics: only a rolled-back topic is marked as copied back, without a new revision", () => {
+  const controller = new MirrorController();
+  for (const state of MIRROR_STATES) {
+    controller.addMirrorTopic(state, 1, { state });
+    const before = controller.stateOf(state);
+    controller.change(state, { kind: "copied-back" });
+    const expected = state === "rolled-back" ? { ...before, isCopiedBack: true } : before;
+    assertEquals(controller.stateOf(state), expected);
+  }
+});

@@ -24,6 +24,7 @@ function isValid(action: MirrorAction | undefined): boolean {
         (action.highestSchemaId === undefined || isCount(action.highestSchemaId));
     case "unseal":
     case "roll-back":
+    case "copied-back":
       return true;
     default:
       return false;

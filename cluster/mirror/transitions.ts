@@ -29,6 +29,7 @@ const ALLOWED_STATES: Readonly<Record<MirrorAction["kind"], readonly MirrorState
   "unseal": ["sealed"],
   "promote": ["sealed"],
   "roll-back": ["promoted"],
+  "copied-back": ["rolled-back"],
 };
 
 /**
@@ -130,6 +131,8 @@ function changedFields(action: MirrorAction, topic: MirrorTopic): Partial<Mirror
       return { state: "promoted", promotionOffsets: action.endOffsets };
     case "roll-back":
       return { state: "rolled-back" };
+    case "copied-back":
+      return { isCopiedBack: true };
   }
 }
 

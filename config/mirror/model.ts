@@ -58,6 +58,8 @@ export interface MirrorTopic {
   readonly hasFinalMetadata: boolean;
   /** The end offsets at promotion, by partition. */
   readonly promotionOffsets: readonly number[] | null;
+  /** Set once a rollback has committed all group offsets, which the source owns from then on. */
+  readonly isCopiedBack?: boolean;
 }
 
 export type MirrorAction =
@@ -75,7 +77,8 @@ export type MirrorAction =
     /** For a forced promotion of `_schemas`, the highest ID in its records. */
     readonly highestSchemaId?: number;
   }
-  | { readonly kind: "roll-back" };
+  | { readonly kind: "roll-back" }
+  | { readonly kind: "copied-back" };
 
 export interface MirrorChange {
   readonly topic: string;
