@@ -441,6 +441,7 @@ export class Broker {
       scheduler,
       logs,
       location,
+      brokers: this.peers.brokers,
       wasCleanShutdown: logs.directories.every(({ state }) => state.clean),
       controller: this.metadata.controller,
       image: () => this.metadata.loader.image,

@@ -136,6 +136,12 @@ const KINDS = {
     description: "Present while the object store has diverged from this cluster",
     origin: "Takhin",
   },
+  storeClaim: {
+    location: "data",
+    names: { "remote.claim": "essential" },
+    description: "The object store and addresses that this directory last used, to detect a clone",
+    origin: "Takhin",
+  },
   restoreMarker: {
     location: "data",
     names: { "restore.incomplete": "essential", "ID.incomplete": "essential" },

@@ -10,6 +10,7 @@ import {
   type OffsetForLeaderEpochRequest,
   type OffsetForLeaderEpochResponse,
 } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { isUnknownPartition } from "./shared/unknown_partition.ts";
@@ -36,6 +37,16 @@ function findEpochEndOffset(
       return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: -1, endOffset: 0 };
     }
     const partition = services.replicas.require(topic, index);
+    if (
+      partition.tier !== null && !partition.isLeader && replicaId >= 0 &&
+      replicaId === partition.leaderId
+    ) {
+      // A leader that cannot reach the object store compares its log with those of its followers.
+      partition.requireServing(currentLeaderEpoch, false);
+      const { leaderEpochs, logEndOffset: endOffset } = partition.log;
+      const epoch = epochAt(leaderEpochs.all, endOffset - 1);
+      return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
+    }
     partition.requireServing(currentLeaderEpoch, !isFromCandidate(partition.image));
     const wantsLogEnd = isFromCandidate(partition.image) && leaderEpoch >= currentLeaderEpoch;
     const { epoch, endOffset } = wantsLogEnd

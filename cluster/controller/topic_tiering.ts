@@ -2,7 +2,7 @@
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
-import { remoteStoreOf } from "../../config/remote_store.ts";
+import { remoteStoreOf, storeUrlIdOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -64,6 +64,7 @@ export function newTimelineRecords(
       generation,
       startOffset,
       heartbeatMs: heartbeatIntervalMs(config),
+      ...writesToStore(config) && { urlId: storeUrlIdOf(config) },
     }),
   ];
 }

@@ -18,6 +18,8 @@ export interface Timeline {
   readonly startOffset: number;
   /** The controller appends at least one record in each period of this length. */
   readonly heartbeatMs: number;
+  /** The controller's `storeUrlIdOf`. Earlier versions did not record it. */
+  readonly urlId?: number;
 }
 
 function allTimelines(image: MetadataImage): Timeline[] {

@@ -33,7 +33,7 @@ import { applyInSteps } from "../image/apply.ts";
 import { DELETED_MIRROR_TOPICS_RESOURCE } from "../image/deleted_mirror_topics.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
-import { MIRROR_RESOURCE } from "../image/mirror_topics.ts";
+import { MIRROR_OWNERSHIP_RESOURCE, MIRROR_RESOURCE } from "../image/mirror_topics.ts";
 import { SCHEMA_IDS_RESOURCE } from "../image/used_schema_ids.ts";
 import { ConfigResourceType, EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
 
@@ -48,6 +48,7 @@ const PUBLIC_RESOURCES: readonly string[] = [
   INCARNATION_RESOURCE,
   SCHEMA_IDS_RESOURCE,
   DELETED_MIRROR_TOPICS_RESOURCE,
+  MIRROR_OWNERSHIP_RESOURCE,
 ];
 
 const KEY = /^cluster\/\d{10}-\d{20}\.checkpoint$/;

@@ -16,8 +16,10 @@ import {
 import type { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import { type StoreOwner, writeOwner } from "../../storage/remote/store_owner.ts";
+import { generationOfCheckpoint, storeIdOf } from "./checkpoint.ts";
 import type { Recovery } from "./partition/recovery.ts";
 import type { RestorePlan } from "./plan.ts";
+import { lastOffsetIn } from "./rehearsal.ts";
 import { asLoss } from "./restore_error.ts";
 
 const CONFLICTS_MAX = 20;
@@ -31,6 +33,21 @@ async function retryConflicts<T>(key: string, swap: () => Promise<T>): Promise<T
     }
   }
   throw new StoreError("conflict", `${key} keeps changing; stop the old cluster and try again`);
+}
+
+/** An incremental copy may not replace `store.json`, so only this shows that the original has continued. */
+async function originalOf(
+  store: MetadataStore,
+  plan: RestorePlan,
+): Promise<StoreOwner["original"]> {
+  const { newest, checkpoint, owner, rehearsalKey } = plan;
+  if (rehearsalKey === undefined && newest.origin?.storeId === storeIdOf(plan.config)) {
+    return owner.original;
+  }
+  const generation = generationOfCheckpoint(newest.key);
+  const isAbandoned = rehearsalKey !== undefined && checkpoint.key <= newest.key;
+  const rehearsedGeneration = isAbandoned ? plan.maxGeneration : generation;
+  return { generation, offset: await lastOffsetIn(store, generation), rehearsedGeneration };
 }
 
 /** Every run takes a new generation, so it also fences the result of an earlier run. */
@@ -47,7 +64,11 @@ export function fenceStore(
       ? plan.owner
       : current;
     const next = { clusterId, lineage, generation: Math.max(generation, plan.maxGeneration) + 1 };
-    await writeOwner(store, next, stored?.version ?? null);
+    await writeOwner(
+      store,
+      { ...next, original: await originalOf(store, plan) },
+      stored?.version ?? null,
+    );
     return next;
   });
 }

@@ -6,6 +6,7 @@ import { publicSettingsOf } from "../backup/restored_settings.ts";
 import { usesScram } from "../backup/scram_users.ts";
 import type { Loss, Recovery } from "./partition/recovery.ts";
 import type { RestorePlan } from "./plan.ts";
+import { rehearsalProblem } from "./rehearsal.ts";
 import type { PlannedTopic } from "./topic_plan.ts";
 
 /** Epochs are 32-bit integers. A restore leaves half of their range for normal operation. */
@@ -20,6 +21,8 @@ export interface Decisions {
   readonly acceptsLoss?: boolean;
   /** Whether a cluster that accepts SCRAM may be restored without users. */
   readonly mayLackUsers?: boolean;
+  /** The checkpoint that the operator has selected. */
+  readonly checkpointKey?: string;
 }
 
 export function lossText(log: string, { baseOffset, nextOffset, cause }: Loss): string {
@@ -83,6 +86,9 @@ function userObstacles({ image, checkpoint, config }: RestorePlan, decisions: De
 /** Each obstacle includes its remedy. */
 export function obstaclesOf(plan: RestorePlan, decisions: Decisions): string[] {
   return [
+    ...plan.rehearsalKey === undefined || decisions.checkpointKey !== undefined
+      ? []
+      : [rehearsalProblem(plan.rehearsalKey, plan.newest.key)],
     ...decisions.acceptsLoss ? [] : lossObstacles(plan),
     ...plan.topics.flatMap((topic) => topicObstacles(topic, plan)),
     ...userObstacles(plan, decisions),

@@ -17,7 +17,7 @@ import type { OffsetReset } from "../backup/groups/commits.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
-import { isOwnerRunning } from "../../storage/remote/store_owner.ts";
+import { isOwnerRunning } from "../../storage/remote/heartbeats.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import { fencePartition, fenceStore } from "./fence.ts";
 import { type Decisions, obstaclesOf } from "./obstacles.ts";
@@ -183,7 +183,7 @@ async function findRunningOwner(
   const { io, clock, isListening } = options;
   const { owner, newest, topics, checkpointKeys } = plan;
   if (owner.heartbeat !== undefined && await isOwnerRunning(io, clock)) {
-    return "it is writing heartbeats to store.json";
+    return "it is writing heartbeats to the store";
   }
   // The brokers in the checkpoint of a copied store use the original one.
   const storeId = newest.origin?.storeId;

@@ -12,6 +12,7 @@ import {
   generationOfCheckpoint,
   listCheckpoints,
 } from "./checkpoint.ts";
+import { isOfRehearsal } from "./rehearsal.ts";
 import { asLoss, RestoreError } from "./restore_error.ts";
 import { requireOwner } from "./store_contents.ts";
 
@@ -33,6 +34,8 @@ export interface RestoreSource {
   readonly checkpointKeys: readonly string[];
   /** The problems of the newer checkpoints that had to be skipped. */
   readonly skippedCheckpoints: readonly string[];
+  /** The newest checkpoint that was skipped because a rehearsal wrote it. */
+  readonly rehearsalKey?: string;
 }
 
 /** Returns the error if the checkpoint is missing or corrupt. */
@@ -46,16 +49,20 @@ export async function tryReadCheckpoint(
     .catch(asLoss);
 }
 
-async function readNewest(
+export async function readNewest(
   options: SourceOptions,
   keys: readonly string[],
-): Promise<{ newest: Checkpoint; skipped: string[] }> {
+  owner: StoreOwner | null,
+): Promise<{ newest: Checkpoint; skipped: string[]; rehearsalKey?: string }> {
+  let rehearsal: Checkpoint | undefined;
   const skipped: string[] = [];
   for (const key of keys.toReversed()) {
     const newest = await tryReadCheckpoint(options, key);
-    if (!(newest instanceof StoreError)) return { newest, skipped };
-    skipped.push(newest.message);
+    if (newest instanceof StoreError) skipped.push(newest.message);
+    else if (owner !== null && await isOfRehearsal(options.io, owner, newest)) rehearsal ??= newest;
+    else return { newest, skipped, rehearsalKey: rehearsal?.key };
   }
+  if (rehearsal !== undefined) return { newest: rehearsal, skipped, rehearsalKey: rehearsal.key };
   await requireOwner(options.io);
   const remedy =
     `recover an object in ${CHECKPOINTS_PREFIX} from an earlier version or a copy of the store`;
@@ -81,14 +88,18 @@ async function readSelected(
 /** Throws `RestoreError` or `StoreError`. */
 export async function readSource(options: SourceOptions): Promise<RestoreSource> {
   const { io, checkpointKey: selected } = options;
-  const stored = await readOwner(io).catch(asLoss);
   const checkpointKeys = await listCheckpoints(io);
-  const { newest, skipped } = await readNewest(options, checkpointKeys);
+  const stored = await readOwner(io).catch(asLoss);
+  const isOwnerLost = stored === null || stored instanceof StoreError;
+  const { newest, skipped, rehearsalKey } = await readNewest(
+    options,
+    checkpointKeys,
+    isOwnerLost ? null : stored.owner,
+  );
   const checkpoint = selected === undefined
     ? newest
     : await readSelected(options, checkpointKeys, selected);
   const lineage = incarnationOf(checkpoint.image)?.lineage;
-  const isOwnerLost = stored === null || stored instanceof StoreError;
   if (lineage === undefined || (!isOwnerLost && lineage !== stored.owner.lineage)) {
     throw new RestoreError(
       `${checkpoint.key} belongs to another cluster than store.json; move it out of the store`,
@@ -99,5 +110,13 @@ export async function readSource(options: SourceOptions): Promise<RestoreSource>
   const generation = generationOfCheckpoint(checkpointKeys.at(-1)!);
   const owner = isOwnerLost ? { clusterId, lineage, generation } : stored.owner;
   const skippedCheckpoints = selected === undefined ? skipped : [];
-  return { owner, isOwnerLost, checkpoint, newest, checkpointKeys, skippedCheckpoints };
+  return {
+    owner,
+    isOwnerLost,
+    checkpoint,
+    newest,
+    checkpointKeys,
+    skippedCheckpoints,
+    rehearsalKey,
+  };
 }

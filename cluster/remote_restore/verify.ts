@@ -7,8 +7,10 @@ import type { Chunk, Entry, Manifest } from "../../storage/remote/manifest.ts";
 import { batchesIn } from "../../storage/remote/object_builder.ts";
 import type { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
-import { readLatestCheckpoint } from "./checkpoint.ts";
+import { listCheckpoints, readLatestCheckpoint } from "./checkpoint.ts";
 import { mapConcurrently } from "./concurrently.ts";
+import { rehearsalProblem } from "./rehearsal.ts";
+import { readNewest } from "./source.ts";
 import { listPartitions, requireOwner } from "./store_contents.ts";
 
 export interface VerifyOptions {
@@ -31,7 +33,7 @@ export async function verifyStore(options: VerifyOptions): Promise<Verification>
   const { io, onStep } = options;
   await requireOwner(io);
   const checkpointProblem = await problemOf(async () => {
-    if (await readLatestCheckpoint(io, KEYLESS) !== null) return null;
+    if (await readLatestCheckpoint(io, KEYLESS) !== null) return await findRehearsal(io);
     return "the object store has no cluster checkpoint, so the cluster cannot be restored from it";
   });
   const checks = await mapConcurrently(await listPartitions(io), async ({ objects }) => {
@@ -48,6 +50,13 @@ export async function verifyStore(options: VerifyOptions): Promise<Verification>
     problems: checkpointProblem === null ? problems : [checkpointProblem, ...problems],
     unlisted: checks.flatMap((check) => check.unlisted),
   };
+}
+
+async function findRehearsal(io: RemoteIo): Promise<string | null> {
+  const keys = await listCheckpoints(io);
+  const { owner } = await requireOwner(io);
+  const { newest, rehearsalKey } = await readNewest({ io, cipher: KEYLESS }, keys, owner);
+  return rehearsalKey === undefined ? null : rehearsalProblem(rehearsalKey, newest.key);
 }
 
 /** Turns a missing or corrupt object into a problem. Any other error ends the verification. */

@@ -6,7 +6,7 @@ import type { ImageChanges } from "../image/apply.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../image/metadata_image.ts";
 import type { ImageListener } from "../metadata/metadata_loader.ts";
 import type { ClusterTask } from "./cluster_tasks.ts";
-import type { TieringContext } from "./context.ts";
+import { longIntervalMs, type TieringContext } from "./context.ts";
 import {
   checkpointKey,
   encodeCheckpoint,
@@ -35,6 +35,9 @@ export class CheckpointTask implements ClusterTask {
   private writtenChanges = 0;
   private writtenKeyId: string | null = null;
   private isInTransaction = false;
+  /** The checkpoints that the last write has left, and when to check that they still exist. */
+  private retained: readonly string[] = [];
+  private auditMs = Infinity;
 
   constructor(private readonly context: TieringContext) {}
 
@@ -48,11 +51,30 @@ export class CheckpointTask implements ClusterTask {
   };
 
   isDue(): boolean {
+    return !this.isInTransaction &&
+      (this.isOutdated || this.context.clock.monotonic() >= this.auditMs);
+  }
+
+  private get isOutdated(): boolean {
     const hasNewKey = this.cipher.keysInUse.currentId !== this.writtenKeyId;
-    return !this.isInTransaction && (this.changes > this.writtenChanges || hasNewKey);
+    return this.changes > this.writtenChanges || hasNewKey;
   }
 
   async run(): Promise<void> {
+    const { io, clock, config, logger } = this.context;
+    if (!this.isOutdated) {
+      const keys = await listCheckpoints(io);
+      const lost = this.retained.slice(-2).find((key) => !keys.includes(key));
+      if (lost !== undefined) {
+        logger.warn("replacing a checkpoint that the object store has lost", { key: lost });
+        this.changes++;
+      }
+    }
+    if (this.isOutdated && !this.isInTransaction) await this.write();
+    this.auditMs = clock.monotonic() + longIntervalMs(config);
+  }
+
+  private async write(): Promise<void> {
     const { io, claim, clock, scheduler, config, clusterId } = this.context;
     const { changes, cipher, cipher: { keysInUse: { currentId } } } = this;
     const image = this.context.image();
@@ -74,6 +96,7 @@ export class CheckpointTask implements ClusterTask {
     if (own.length === 1) await io.put(checkpointKey(generation, image.offset - 1), bytes);
     const expired = own.slice(0, -RETAINED_CHECKPOINTS);
     if (expired.length > 0) await io.delete(expired);
+    this.retained = own;
     this.writtenChanges = changes;
     this.writtenKeyId = currentId;
   }

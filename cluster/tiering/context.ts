@@ -5,6 +5,7 @@ import type { Semaphore } from "../../lib/async/semaphore.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
+import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { CacheFiles } from "../../storage/remote/cache_files.ts";
 import type { ChunkCache } from "../../storage/remote/chunk_cache.ts";
@@ -26,6 +27,7 @@ export interface TieringOptions {
   readonly logger: LogOutput;
   readonly scheduler: Scheduler;
   readonly logs: LogManager;
+  readonly brokers: Pick<PeerConnections, "request">;
   readonly io: RemoteIo;
   readonly stats: TieringStats;
   readonly image: () => MetadataImage;

@@ -37,6 +37,29 @@ export function standingOf(own: Claimant, stored: StoreOwner): Standing {
   return isForgotten && !own.wasTwin ? "successor" : "diverged";
 }
 
+/** Identifies a log directory and its broker. */
+export interface Whereabouts {
+  readonly path: string;
+  /** The inode of `meta.properties`. A file copy changes it, but a volume snapshot does not. */
+  readonly inode: number;
+  /** The advertised addresses, sorted. */
+  readonly addresses: readonly string[];
+}
+
+/** A rescheduled pod may get another IP address, a name that contains it, or an unqualified hostname. */
+function stableNamesOf({ addresses }: Whereabouts): string[] {
+  return addresses.map((address) => address.replace(/:\d+$/, "").toLowerCase())
+    .filter((host) => host.includes(".") && !/\d+(?:[.-]\d+){3}/.test(host));
+}
+
+/** A new inode alone is no evidence, because some file systems assign inodes at each mount. */
+export function isClone(before: Whereabouts, now: Whereabouts): boolean {
+  const hasMoved = before.path !== now.path || `${before.addresses}` !== `${now.addresses}`;
+  if (hasMoved && before.inode !== now.inode) return true;
+  const [old, names] = [stableNamesOf(before), stableNamesOf(now)];
+  return old.length > 0 && names.length > 0 && !names.some((name) => old.includes(name));
+}
+
 /** The store has a history that this cluster lacks, so records that it accepts could never be uploaded. */
 export class StoreDivergedError extends StoreError {
   constructor(cause: string, latestGeneration: number) {

@@ -12,7 +12,7 @@ import {
   RETAINED_TOMBSTONES,
   tombstoneRecords,
 } from "../image/topic_tombstones.ts";
-import { type Claimant, standingOf } from "./ownership.ts";
+import { type Claimant, isClone, standingOf } from "./ownership.ts";
 
 const INCARNATION = { lineage: "lineage", generation: 0 };
 
@@ -83,4 +83,30 @@ Deno.test("tombstones: the latest ones are retained, and their number is bounded
     assert(storeStateOf(image).size <= 103);
   }
   assertEquals(deletedTopicsOf(image)(deleted[0]), false);
+});
+
+Deno.test("isClone: a rescheduled pod or a new port is not a clone, but copied files or another DNS name are", () => {
+  const pod = "takhin-0.takhin.production.svc:9092";
+  const cases: [before: string, now: string, inode: number, isClone: boolean][] = [
+    [`${pod},10.0.0.1:30000`, `${pod},10.0.0.2:30000`, 1, false],
+    [`${pod},a.example.org:9095`, `${pod},b.example.org:9095`, 1, false],
+    ["10.0.0.1:9092", "10.0.0.2:9092", 1, false],
+    ["fd00::1:9092", "fd00::2:9092", 1, false],
+    ["10-0-0-1.default.pod:9092", "10-0-0-2.default.pod:9092", 1, false],
+    ["3f2a9c1b7d4e:9092", "8c1d0e5a6b7f:9092", 1, false],
+    ["localhost:40001", "localhost:40002", 1, false],
+    ["localhost:9092", "kafka.example.org:9092", 1, false],
+    [pod, pod, 2, false],
+    ["localhost:40001", "localhost:40002", 2, true],
+    ["10.0.0.1:9092", "10.0.0.2:9092", 2, true],
+    [pod, "takhin-0.takhin.staging.svc:9092", 1, true],
+  ];
+  const at = (list: string, inode: number) => ({
+    path: "/data",
+    inode,
+    addresses: list.split(","),
+  });
+  for (const [before, now, inode, expected] of cases) {
+    assertEquals(isClone(at(before, 1), at(now, inode)), expected, `${before} and ${now}`);
+  }
 });

@@ -1,6 +1,7 @@
 /** Makes a leader's log continue the stored records, so that each offset has one history. */
 import { isCoordinatorTopic } from "../../config/internal_topics.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 import { staysLocal } from "../../storage/log/log_config.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import {
@@ -107,10 +108,19 @@ export class Reconciliation {
     const { partition, writer } = this;
     writer.requireLeading();
     const history = compareHistory(partition.log, manifest);
+    if (history === "contains" && this.hasOverwritten(manifest)) return "diverged";
     if (history !== "behind" || this.isHeld) return history;
     const isDifferent = await haveDifferentRecords(this.comparisonWith(manifest));
     writer.requireLeading();
     return isDifferent || partition.log.logEndOffset > this.epochStartOffset ? "diverged" : history;
+  }
+
+  /** A coordinator does not wait for the store, so it may have reused the last offsets of its backup. */
+  private hasOverwritten({ epochs, endOffset }: Manifest): boolean {
+    const { topic, log } = this.partition;
+    const stored = epochAt(epochs, endOffset - 1);
+    return isCoordinatorTopic(topic) && !this.isHeld && stored >= 0 &&
+      epochAt(log.leaderEpochs.all, endOffset - 1) > stored;
   }
 
   private comparisonWith(manifest: Manifest): Comparison {

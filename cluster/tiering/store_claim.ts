@@ -1,25 +1,32 @@
 /** Checks before any write that this cluster owns the store, and writes the cluster's heartbeat there. */
+import { storeUrlIdOf } from "../../config/remote_store.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
+import { HeartbeatWriter, isOwnerRunning, withHeartbeat } from "../../storage/remote/heartbeats.ts";
 import { STORE_KEY } from "../../storage/remote/layout.ts";
 import {
   type Heartbeat,
   heartbeatTimeoutMs,
-  isOwnerRunning,
   readOwner,
+  type StoredOwner,
   type StoreOwner,
   writeOwner,
 } from "../../storage/remote/store_owner.ts";
 import { heartbeatIntervalMs } from "../controller/topic_tiering.ts";
-import { type Incarnation, incarnationOf, successionOf } from "../image/incarnation.ts";
+import {
+  type Incarnation,
+  incarnationOf,
+  successionOf,
+  TAKEOVER_KEY,
+} from "../image/incarnation.ts";
 import { continues, currentTimeline, historyOf, timelinesOf } from "../image/timelines.ts";
 import {
   checkpointKey,
   listCheckpoints,
   readLatestCheckpoint,
 } from "../remote_restore/checkpoint.ts";
-import { joinPath } from "../../lib/fs/files.ts";
+import { ClaimFiles } from "./claim_files.ts";
 import type { TieringOptions } from "./context.ts";
 import {
   type Claimant,
@@ -29,8 +36,6 @@ import {
   StoreDivergedError,
 } from "./ownership.ts";
 import { TwinNotice } from "./twin_notice.ts";
-
-const FILE_NAME = "remote.diverged";
 
 /** A failed check is reported for this long, so that thousands of partitions do not each repeat it. */
 const FAILURE_MS_MAX = 1000;
@@ -56,7 +61,8 @@ export class StoreClaim {
   divergence: StoreDivergedError | null = null;
   /** Set while the broker waits for the heartbeat of another cluster. */
   isWaiting = false;
-  private readonly marker: DivergenceMarker;
+  private readonly files: ClaimFiles;
+  private readonly heartbeats: HeartbeatWriter;
   private readonly twin: TwinNotice;
   private readonly comparison = Promise.withResolvers<void>();
   private checking: Promise<Incarnation> | null = null;
@@ -64,14 +70,15 @@ export class StoreClaim {
   private latest: { readonly outcome: Promise<Incarnation>; readonly untilMs: number } | null =
     null;
   private claimed: Incarnation | null = null;
-  /** The tag of `store.json` after the previous heartbeat. */
-  private tag: string | null = null;
+  /** The position at the latest check, if it is later than the one in `store.json`. */
+  private advanced: StoreOwner | null = null;
   private isProbed = false;
 
   constructor(private readonly options: TieringOptions) {
     this.twin = new TwinNotice(options);
-    this.marker = new DivergenceMarker(options);
-    if (!this.marker.isSet) return;
+    this.heartbeats = new HeartbeatWriter(options.io);
+    this.files = new ClaimFiles(options);
+    if (!this.files.isDiverged) return;
     const generation = incarnationOf(options.image())?.generation ?? 0;
     this.divergence = new StoreDivergedError(DIVERGED_EARLIER, generation);
   }
@@ -102,18 +109,19 @@ export class StoreClaim {
 
   /** Like `require`, but reads `store.json` again, because another cluster may have taken the store over. */
   renew(): Promise<Incarnation> {
-    return this.checking ?? this.start(false);
+    return this.checking ?? this.start();
   }
 
   /** Like `renew`, and writes a heartbeat unless another broker has done so since the previous call. */
   async beat(): Promise<void> {
     while (this.checking !== null) await this.checking;
-    await this.start(true);
+    await this.start();
+    if (this.advanced !== null) await this.heartbeats.write(this.advanced);
   }
 
-  private start(isBeat: boolean): Promise<Incarnation> {
+  private start(): Promise<Incarnation> {
     const { clock, config } = this.options;
-    const outcome = this.checking = this.check(isBeat);
+    const outcome = this.checking = this.check();
     const finish = (validMs: number) => {
       this.checking = null;
       this.latest = { outcome, untilMs: clock.monotonic() + validMs };
@@ -127,30 +135,32 @@ export class StoreClaim {
     return outcome;
   }
 
-  private async check(isBeat: boolean): Promise<Incarnation> {
+  private async check(): Promise<Incarnation> {
     for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
-      const own = await this.tryClaim(isBeat);
+      const own = await this.tryClaim();
       if (own === null) continue;
       this.divergence = null;
-      this.marker.update(false);
+      this.files.setDiverged(false);
+      this.files.recordClaim(own);
       return this.claimed = { lineage: own.lineage, generation: own.generation };
     }
     throw new StoreError("unavailable", `${STORE_KEY} keeps changing`);
   }
 
   /** Returns null if `store.json` has changed meanwhile. */
-  private async tryClaim(isBeat: boolean): Promise<Incarnation | null> {
+  private async tryClaim(): Promise<Incarnation | null> {
     const { io } = this.options;
     this.requireIncarnation();
     const [stored] = await Promise.all([readOwner(io).catch(withRemedy), this.twin.read()]);
-    const owner = await this.isOutdated(stored?.owner)
-      ? await this.inferOwner(stored?.owner)
-      : stored?.owner;
+    const latest = stored === null ? undefined : await this.latestOf(stored.owner);
+    const owner = await this.isOutdated(latest) ? await this.inferOwner(latest) : latest;
     const own = this.claimant(owner);
     const standing = owner === undefined ? "ahead" : standingOf(own, owner);
     if (["diverged", "replaced", "foreign"].includes(standing)) {
       await this.concede(standing, own, owner!);
     }
+    if (owner === undefined) await this.requireIntendedStore(own);
+    else if (standing !== "current") this.requireOriginal(own, owner);
     if (!this.isProbed) await io.probe();
     this.isProbed = true;
     const history = stored?.owner.history;
@@ -161,11 +171,61 @@ export class StoreClaim {
       const isOther = running && standingOf(this.claimant(running), running) === "successor";
       return isOther ? await this.concede("diverged", own, running) : null;
     }
-    if (isNew || (isBeat && standing === "ahead" && stored!.tag === this.tag)) {
-      return await this.write(own, stored?.tag ?? null) ? own : null;
+    this.advanced = !isNew && standing === "ahead" ? this.asOwner(own) : null;
+    return !isNew || await this.write(own, stored) ? own : null;
+  }
+
+  /** Within its own timeline, a broker needs no heartbeat to recognize its cluster. */
+  private async latestOf(stored: StoreOwner): Promise<StoreOwner> {
+    const isOwn = this.claimed !== null && this.sharesTimeline(stored);
+    return isOwn ? stored : await withHeartbeat(this.options.io, stored);
+  }
+
+  private sharesTimeline({ history }: StoreOwner): boolean {
+    return history !== undefined &&
+      currentTimeline(history) === currentTimeline(historyOf(this.options.image()));
+  }
+
+  /** A broker on a copied disk may join a timeline that another broker has stored, but not store one. */
+  private requireOriginal(own: Claimant, owner: StoreOwner): void {
+    const claims = this.files.earlierClaims(own);
+    const urlId = storeUrlIdOf(this.options.config);
+    if (claims.length === 0 || this.sharesTimeline(owner)) return;
+    if (!claims.every((claim) => claim.isClone && claim.urlId === urlId)) return;
+    this.divergence = new StoreDivergedError(
+      `this node seems to be a copy of the one that used ${claims[0].path} at ${
+        claims[0].addresses
+      }; ` +
+        "if you have moved it, a takeover discards nothing",
+      own.generation,
+    );
+    this.files.setDiverged(true);
+    throw this.divergence;
+  }
+
+  /** Claiming a second store would split partitions between the two. */
+  private async requireIntendedStore(own: Claimant): Promise<void> {
+    if (this.claimed !== null) return;
+    const { config, image, io } = this.options;
+    const urlId = storeUrlIdOf(config);
+    if ((timelinesOf(image()).at(-1)?.urlId ?? urlId) !== urlId) {
+      throw new StoreError(
+        "misconfigured",
+        "the active controller has another object store; set the same takhin.remote.url on every node",
+      );
     }
-    if (isBeat) this.tag = stored!.tag;
-    return own;
+    const claims = this.files.earlierClaims(own);
+    const isRestored = own.generation > 0 && own.succession === null;
+    if (claims.length === 0 && !isRestored) return;
+    // The right store may have lost only `store.json` and its checkpoints.
+    const hasSameUrl = claims.some((claim) => claim.urlId === urlId);
+    if (hasSameUrl && (await io.list("", { isShallow: true })).prefixes.length > 0) return;
+    throw new StoreError(
+      "misconfigured",
+      "the object store is empty, but this cluster has already used one; check takhin.remote.url, " +
+        "or copy the old store's objects to it. To continue without them, restart the " +
+        `controllers with ${TAKEOVER_KEY}=${own.generation + 1}`,
+    );
   }
 
   /** A copy of a running node looks like a crash, and its original may not have written a heartbeat since. */
@@ -230,7 +290,7 @@ export class StoreClaim {
     const error = ownershipError(standing, own, owner);
     this.claimed = this.latest = null;
     this.divergence = error instanceof StoreDivergedError ? error : null;
-    this.marker.update(this.divergence !== null);
+    this.files.setDiverged(this.divergence !== null);
     if (standing === "diverged") {
       await this.twin.write(owner.generation, own.history, this.heartbeat).catch(({ message }) => {
         error.message += ` (failed to notify the other cluster: ${message})`;
@@ -239,48 +299,21 @@ export class StoreClaim {
     throw error;
   }
 
-  /** Returns false if another writer was faster. */
-  private async write(own: Claimant, tag: string | null): Promise<boolean> {
+  private asOwner(own: Claimant): StoreOwner {
     const { clusterId, lineage, generation, history: { timelines, offset } } = own;
     const history = { timelines: timelines.slice(-STORED_TIMELINES_MAX), offset };
-    const owner = { clusterId, lineage, generation, history, heartbeat: this.heartbeat };
+    return { clusterId, lineage, generation, history, heartbeat: this.heartbeat };
+  }
+
+  /** Returns false if another writer was faster. */
+  private async write(own: Claimant, stored: StoredOwner | null): Promise<boolean> {
+    const owner = { ...this.asOwner(own), original: stored?.owner.original };
     try {
-      this.tag = await writeOwner(this.options.io, owner, tag);
+      await writeOwner(this.options.io, owner, stored?.tag ?? null);
       return true;
     } catch (error) {
       if (!isStoreError(error, "conflict")) throw error;
       return false;
-    }
-  }
-}
-
-/** Remembers that the store has another history, in case it is unreachable at the next startup. */
-class DivergenceMarker {
-  isSet = false;
-
-  constructor(private readonly options: Pick<TieringOptions, "logs" | "logger">) {
-    const { files } = options.logs.logEnvironment;
-    this.inEachDirectory((path) => this.isSet ||= files.exists(path));
-  }
-
-  update(isSet: boolean): void {
-    if (isSet === this.isSet) return;
-    this.isSet = isSet;
-    const { files } = this.options.logs.logEnvironment;
-    this.inEachDirectory((path) =>
-      isSet ? files.writeFile(path, new Uint8Array(0)) : files.remove(path)
-    );
-  }
-
-  private inEachDirectory(access: (path: string) => unknown): void {
-    const { logs, logger } = this.options;
-    for (const directory of logs.directories.filter(({ isOffline }) => !isOffline)) {
-      const path = joinPath(directory.path, FILE_NAME);
-      try {
-        access(path);
-      } catch (error) {
-        logger.warn("failed to access a marker file", { path, error: String(error) });
-      }
     }
   }
 }

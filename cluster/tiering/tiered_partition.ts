@@ -117,6 +117,13 @@ export class TieredPartition implements PartitionTier {
     return this.leader?.isDone ?? false;
   }
 
+  /** Whether a store operation has failed again after a retry. */
+  get isStoreFailing(): boolean {
+    const problem = this.context.stats.problems.get(`tiering ${this.log.name}`);
+    return problem !== undefined && problem.lastMs > problem.sinceMs &&
+      (problem.failure === "unavailable" || problem.failure === "misconfigured");
+  }
+
   get status(): TierStatus {
     const { log, lag, eligibleLag, pending, leader } = this;
     const manifest = leader === null ? this.view.manifest : leader.verified;

@@ -1,4 +1,5 @@
 /** Tiered storage on one broker (KIP-405, ADR 29): attaches to its replicas and paces their work. */
+import { isCoordinatorTopic } from "../../config/internal_topics.ts";
 import { awaitWithTimeout, every, type Timer } from "../../lib/async/clock.ts";
 import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { Semaphore } from "../../lib/async/semaphore.ts";
@@ -20,6 +21,7 @@ import type { ReplicaTiering } from "../replicas/replica_tiering.ts";
 import { CheckpointTask } from "./checkpoint_task.ts";
 import { ClusterTasks } from "./cluster_tasks.ts";
 import { taskIntervalMs, type TieringContext, type TieringOptions } from "./context.ts";
+import { containsAllReplicas } from "./replica_comparison.ts";
 import { RetriedTask } from "./retried_task.ts";
 import { StoreClaim } from "./store_claim.ts";
 import { TieredPartition } from "./tiered_partition.ts";
@@ -41,6 +43,9 @@ export class Tiering implements ReplicaTiering {
   private readonly sweeper: TopicSweeper;
   /** The heartbeat. It reports a wrong URL or wrong credentials, even if no topic is tiered. */
   private readonly check: RetriedTask;
+  /** The log end offsets of the leaders that are held only because a replica was not compared. */
+  private readonly uncompared = new WeakMap<Partition, number>();
+  private readonly releases: RetriedTask;
   private timer: Timer | null = null;
   private heartbeatTimer: Timer | null = null;
   private isTicking = false;
@@ -52,6 +57,11 @@ export class Tiering implements ReplicaTiering {
     this.clusterTasks.add(this.sweeper = new TopicSweeper(context));
     this.clusterTasks.add(this.checkpoints = new CheckpointTask(context));
     this.check = new RetriedTask(context, "checking the object store", () => context.claim.beat());
+    this.releases = new RetriedTask(
+      context,
+      "comparing replicas",
+      () => this.releaseWithoutStore(),
+    );
   }
 
   /** The replicas that are tiered, copied, or still deleting their objects. */
@@ -71,6 +81,7 @@ export class Tiering implements ReplicaTiering {
     if (this.isStopped) return;
     // Another cluster would take a long backoff for the end of this one.
     this.check.restart();
+    this.releases.request();
     this.heartbeatTimer = clock.schedule(claim.heartbeat.intervalMs, () => this.beat());
   }
 
@@ -122,7 +133,14 @@ export class Tiering implements ReplicaTiering {
     const isUncompared = isElected && partition.image !== null &&
       recoveryCandidates(partition.image).length > 0 &&
       image.replicas.some((id) => !isActive(this.context.image(), id));
-    if (isUnclean || isUncompared) log.setMarker(UNVERIFIED_MARKER, true);
+    if (isElected) this.uncompared.delete(partition);
+    if (isUncompared && !isUnclean && !log.hasMarker(UNVERIFIED_MARKER)) {
+      this.uncompared.set(partition, log.logEndOffset);
+    }
+    // Groups must not wait for their backup.
+    if ((isUnclean || isUncompared) && !isCoordinatorTopic(partition.topic)) {
+      log.setMarker(UNVERIFIED_MARKER, true);
+    }
     if (isElected && log.hasMarker(UNVERIFIED_MARKER)) partition.hold("tiering");
   }
 
@@ -146,6 +164,26 @@ export class Tiering implements ReplicaTiering {
       );
     }
     tier.update();
+  }
+
+  /** Ends the holds that need not outlast an outage of the store. */
+  private async releaseWithoutStore(): Promise<void> {
+    for (const [partition, tier] of this.tiers) {
+      if (!partition.isHeldBy("tiering") || !tier.isStoreFailing) continue;
+      const { log, leaderEpoch } = partition;
+      const isBackup = isCoordinatorTopic(partition.topic);
+      const endOffset = isBackup ? partition.initialEndOffset : this.uncompared.get(partition);
+      // A rebuild that has started must finish.
+      const isUnchanged = () =>
+        !this.isStopped && log.isInUse && log.logEndOffset === endOffset &&
+        partition.leaderEpoch === leaderEpoch && partition.truncation === null;
+      if (!isUnchanged()) continue;
+      // An empty log would replace the backup, which is then the only copy of the offsets.
+      const mayServe = isBackup ? log.size > 0 : await containsAllReplicas(this.context, partition);
+      if (!mayServe || !isUnchanged()) continue;
+      log.setMarker(UNVERIFIED_MARKER, false);
+      this.release(partition);
+    }
   }
 
   private release(partition: Partition): void {
@@ -174,6 +212,7 @@ export class Tiering implements ReplicaTiering {
     this.timer?.cancel();
     this.heartbeatTimer?.cancel();
     this.check.stop();
+    this.releases.stop();
     this.clusterTasks.stop();
     this.context.cache.close();
     for (const tier of this.tiers.values()) tier.stop();

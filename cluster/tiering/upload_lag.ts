@@ -28,9 +28,14 @@ export class UploadLag {
     ];
   }
 
+  /** Records that the records before `offset` do not wait for an upload. */
+  clearBefore(offset: number): void {
+    while (this.marks.length > 0 && this.marks[0].endOffset <= offset) this.marks.shift();
+  }
+
   /** The age of the first record at or after `offset`, or null if none was observed. */
   ageMs(offset: number, nowMs: number): number | null {
-    while (this.marks.length > 0 && this.marks[0].endOffset <= offset) this.marks.shift();
+    this.clearBefore(offset);
     return this.marks.length === 0 ? null : Math.max(0, nowMs - this.marks[0].sinceMs);
   }
 }

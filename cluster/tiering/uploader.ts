@@ -1,4 +1,5 @@
 /** Uploads the committed records of a leader's log, and lists them in the manifest. */
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { isStoreError } from "../../lib/object_store/object_store.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
@@ -24,6 +25,7 @@ import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../../storage/segment/
 import type { Partition } from "../replicas/partition.ts";
 import { longIntervalMs, taskIntervalMs, type TieringContext } from "./context.ts";
 import { type ManifestWriter, OvertakenError } from "./manifest_writer.ts";
+import { OffsetChanges } from "./offset_changes.ts";
 import { cleanedOffsetOf, staleEnd } from "./stale_copy.ts";
 import type { UploadLag } from "./upload_lag.ts";
 
@@ -48,6 +50,7 @@ export class Uploader {
   private aheadOfCleanerMs = -Infinity;
   /** A rewrite that only saves space waits until then after a failure, so that new records are uploaded. */
   private rewriteAfterMs = -Infinity;
+  private offsetChanges: OffsetChanges | null = null;
 
   /** @param onOrphan Called if an object may have been left that no manifest lists. */
   constructor(
@@ -162,7 +165,22 @@ export class Uploader {
     return results;
   }
 
+  /** Repeated commits have no deadline. They are uploaded with the next change, or with their segment. */
+  private async deferRepeatedCommits(): Promise<void> {
+    const changes = this.offsetChanges ??= new OffsetChanges(this.context);
+    try {
+      const bytes = await this.read((log) => changes.read(log, this.nextOffset));
+      await this.context.scheduler.run(changes.scan(bytes), "background");
+    } catch (error) {
+      // The retry uploads these records without a comparison.
+      changes.skipTo(this.log.lastStableOffset);
+      throw error;
+    }
+    if (changes.changedEnd <= this.nextOffset) this.lag.clearBefore(changes.scannedEnd);
+  }
+
   private async uploadNext(): Promise<Uploaded | null> {
+    if (this.partition.topic === GROUP_METADATA_TOPIC) await this.deferRepeatedCommits();
     const rewrite = this.plannedRewrite;
     const { clock, config } = this.context;
     const { entries, endOffset } = this.writer.manifest;

@@ -4,6 +4,7 @@
  *     store.json                                  the cluster that owns the store
  *     cluster/GENERATION-OFFSET.checkpoint        the cluster's metadata
  *     cluster/twin.json                           the last copy of the owner that was started
+ *     heartbeats/GENERATION-N-TIMELINE.json       the owner's latest metadata offset
  *     topics/NAME.ID/N/manifest.json              the only object of a partition that changes
  *     topics/NAME.ID/N/BASE-EPOCH-RANDOM.data     records
  *     topics/NAME.ID/N/BASE-EPOCH-RANDOM.page     older manifest entries
@@ -13,6 +14,7 @@ import type { Random } from "../../lib/random.ts";
 export const STORE_KEY = "store.json";
 export const CHECKPOINTS_PREFIX = "cluster/";
 export const TWIN_KEY = `${CHECKPOINTS_PREFIX}twin.json`;
+export const HEARTBEATS_PREFIX = "heartbeats/";
 export const TOPICS_PREFIX = "topics/";
 export const MANIFEST_NAME = "manifest.json";
 export const DATA_SUFFIX = ".data";

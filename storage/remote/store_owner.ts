@@ -1,12 +1,10 @@
-/** `store.json`, which records the cluster that may write to a store, and its heartbeat (ADR 41). */
-import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
+/** `store.json`, which records the cluster that may write to a store (ADR 41). */
 import { decodeDocument, encodeDocument } from "./document.ts";
 import { STORE_KEY } from "./layout.ts";
 import type { MetadataStore } from "./remote_io.ts";
 
 /** If the broker that writes the heartbeats fails, another one continues within two intervals. */
 const TIMEOUT_INTERVALS = 2.5;
-const POLLS_PER_TIMEOUT = 10;
 
 /** The assumed bound on the difference between the clocks of two clusters. */
 export const CLOCK_SKEW_MS_MAX = 60_000;
@@ -31,6 +29,14 @@ export interface StoreOwner {
   /** Both are absent if a restore or an earlier version wrote the object. */
   readonly history?: MetadataHistory;
   readonly heartbeat?: Heartbeat;
+  /** Set if a restore has used this store as a copy of another. */
+  readonly original?: {
+    /** The last metadata position that had been copied. */
+    readonly generation: number;
+    readonly offset: number;
+    /** The later generations up to this one were rehearsals. */
+    readonly rehearsedGeneration: number;
+  };
 }
 
 export interface StoredOwner {
@@ -60,23 +66,4 @@ export function heartbeatTimeoutMs({ intervalMs }: Heartbeat): number {
 /** Whether the heartbeat is so old that no further one is expected, even if the clocks differ. */
 export function isExpired(heartbeat: Heartbeat, nowMs: number): boolean {
   return nowMs - heartbeat.timeMs > heartbeatTimeoutMs(heartbeat) + CLOCK_SKEW_MS_MAX;
-}
-
-/**
- * Waits for the owner's next heartbeat, for at most 25 seconds. Returns false immediately if there is no
- * recent one. Throws `StoreError`.
- */
-export async function isOwnerRunning(
-  store: MetadataStore,
-  clock: Clock,
-  wait = sleepKeepingAlive,
-): Promise<boolean> {
-  const stored = await readOwner(store);
-  const heartbeat = stored?.owner.heartbeat;
-  if (heartbeat === undefined || isExpired(heartbeat, clock.now())) return false;
-  for (let polls = 0; polls < POLLS_PER_TIMEOUT; polls++) {
-    await wait(clock, heartbeatTimeoutMs(heartbeat) / POLLS_PER_TIMEOUT);
-    if ((await readOwner(store))?.tag !== stored!.tag) return true;
-  }
-  return false;
 }

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertLessOrEqual } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
-import { DATA_SUFFIX, TOPICS_PREFIX } from "../../../storage/remote/layout.ts";
+import { DATA_SUFFIX, STORE_KEY, TOPICS_PREFIX } from "../../../storage/remote/layout.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
 import { EARLIEST, EARLIEST_LOCAL, LATEST_TIERED } from "./tiered_topic.ts";
 
@@ -122,6 +122,9 @@ TieredCluster.test(
     const wrong = cluster.node(1).store = cluster.newStore();
     await cluster.start(1);
     await topic.write(10);
+    await cluster.untilProblem(/store is empty.*check takhin\.remote\.url/);
+    assertEquals((await topic.fetch(0)).error, "KAFKA_STORAGE_ERROR");
+    wrong.objects.set(STORE_KEY, cluster.store.objects.get(STORE_KEY)!);
     await cluster.untilProblem(/no manifest for t-0.*check takhin\.remote\.url/);
     await cluster.runTasks();
     assertEquals((await topic.fetch(0)).error, "KAFKA_STORAGE_ERROR");

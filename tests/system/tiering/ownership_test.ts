@@ -3,7 +3,12 @@ import { TAKEOVER_KEY } from "../../../cluster/image/incarnation.ts";
 import { runToCompletion } from "../../../lib/async/steps.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { tieringHealthInput, tieringProblems } from "../../../server/monitoring/tiering_health.ts";
-import { MANIFEST_NAME, STORE_KEY, TOPICS_PREFIX } from "../../../storage/remote/layout.ts";
+import {
+  HEARTBEATS_PREFIX,
+  MANIFEST_NAME,
+  STORE_KEY,
+  TOPICS_PREFIX,
+} from "../../../storage/remote/layout.ts";
 import { readOwner, writeOwner } from "../../../storage/remote/store_owner.ts";
 import { NODE_IDS } from "../../sim/core/machine.ts";
 import { ForeignObjects } from "./foreign_objects.ts";
@@ -227,11 +232,10 @@ for (const policy of ["delete", "compact"]) {
       await topic.write(3, { key: "k" });
       await topic.untilUploaded(3);
       const disks = cluster.copyDisks();
-      const owner = cluster.store.objects.get(STORE_KEY)!;
       await topic.write(12, { key: "k" });
       await topic.untilUploaded(15);
       cluster.kill();
-      cluster.store.objects.set(STORE_KEY, owner);
+      await cluster.store.connect().delete(cluster.store.keys(HEARTBEATS_PREFIX));
       cluster.replaceDisks(disks);
       await cluster.start(1);
       await topic.write(1, { key: "k" });
@@ -249,11 +253,11 @@ TieredCluster.test(
     await topic.write(3);
     await topic.untilUploaded(3);
     const clone = cluster.clone(cluster.copyDisks());
-    const [stale, owner] = [topic.in(clone), cluster.store.objects.get(STORE_KEY)!];
+    const stale = topic.in(clone);
     await topic.write(12);
     await topic.untilUploaded(15);
     await cluster.stop(1);
-    cluster.store.objects.set(STORE_KEY, owner);
+    await cluster.store.connect().delete(cluster.store.keys(HEARTBEATS_PREFIX));
     await clone.start(1);
     await clone.until("the partition is held", () => clone.replicaOn(1, "t")!.isHeld);
     cluster.store.isDown = true;

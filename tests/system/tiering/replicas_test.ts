@@ -172,7 +172,8 @@ TieredCluster.test(
   { nodes: 3 },
   async (cluster) => {
     await cluster.stop(2);
-    cluster.node(2).store = cluster.newStore();
+    const copy = cluster.node(2).store = cluster.newStore();
+    for (const [key, object] of cluster.store.objects) copy.objects.set(key, object);
     await cluster.start(2);
     const topic = await cluster.topic("t", {}, [1, 2]);
     await topic.write(16);

@@ -210,7 +210,9 @@ TieredCluster.test(
     await cluster.runTasks(10);
     const before = cluster.store.requests.length;
     await cluster.runTasks(20);
-    const keys = cluster.store.requests.slice(before).map(({ key }) => key);
-    assertEquals(new Set(keys), new Set(["store.json", "cluster/twin.json"]));
+    const keys = cluster.store.requests.slice(before).map(({ key }) =>
+      key.replace(/^(heartbeats\/).*/, "$1")
+    );
+    assertEquals(new Set(keys), new Set(["store.json", "heartbeats/", "cluster/twin.json"]));
   },
 );
