@@ -38,6 +38,10 @@ export interface MirrorGroupsReport {
   readonly skipped: readonly string[];
   /** The skipped groups whose offsets differ from the source's, with the unpromoted topics in which they do. */
   readonly stale?: readonly { readonly group: string; readonly topics: readonly string[] }[];
+  /** Some of the groups that are not copied, because the source denies access to them. */
+  readonly denied?: readonly string[];
+  /** The time since the start of the last copy that this report reflects, or null before the first. */
+  readonly ageMs?: number | null;
   readonly problem: string | null;
 }
 
@@ -52,6 +56,8 @@ export interface MirrorSourceReport {
   readonly localPartitions: number;
   /** The selected topics that have no mirror topic, or one with too few partitions. */
   readonly missing: readonly { readonly topic: string; readonly durationMs: number }[];
+  /** The selected topics that are not copied, because of a promotion or the cutover. */
+  readonly ignored?: readonly string[];
   readonly writtenAfterPromotion: readonly { readonly topic: string; readonly offsets: number }[];
 }
 

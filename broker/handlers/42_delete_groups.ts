@@ -1,6 +1,6 @@
 /** API 42, DeleteGroups: deletes empty groups and their offsets or share state (KIP-229). */
 import { setInSteps } from "../../lib/async/steps.ts";
-import { codeOf } from "../../protocol/errors.ts";
+import { codeOf, KafkaError } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
@@ -17,7 +17,8 @@ async function deleteGroup(groupId: string, { services }: RequestContext) {
     );
     return results?.[0] ?? { groupId, errorCode: await groups.share.deleteGroup(groupId) };
   } catch (error) {
-    return { groupId, errorCode: codeOf(error) };
+    const hasRemedy = error instanceof KafkaError && error.errorName === "POLICY_VIOLATION";
+    return { groupId, errorCode: codeOf(error), errorMessage: hasRemedy ? error.message : null };
   }
 }
 

@@ -46,6 +46,7 @@ import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
 import { table } from "../format/table.ts";
+import { SOURCE_OWNS_OFFSETS } from "../../protocol/data/offset_origin.ts";
 
 const TARGETS = ["to-earliest", "to-latest", "to-time", "shift", "to-offset", "from-file"];
 
@@ -353,6 +354,12 @@ async function deleteByTopic(
   }
 }
 
+/** An OffsetDelete response has no error message. */
+function addRemedy(error: unknown): never {
+  const isMirrored = error instanceof KafkaError && error.errorName === "POLICY_VIOLATION";
+  throw isMirrored ? new KafkaError("POLICY_VIOLATION", SOURCE_OWNS_OFFSETS) : error;
+}
+
 export const groupDeleteOffsets: Command = {
   name: "group delete-offsets",
   summary: "Delete a group's offsets for a topic (dry run without --execute)",
@@ -378,7 +385,7 @@ export const groupDeleteOffsets: Command = {
       const { cluster } = monitored;
       const group = await describe(monitored, groupId);
       const offsets = await selectOffsets(cluster, group, scopes);
-      if (args.has("execute")) await deleteByTopic(cluster, group, offsets);
+      if (args.has("execute")) await deleteByTopic(cluster, group, offsets).catch(addRemedy);
       if (args.has("json")) {
         for (const { topic, partition, offset } of offsets) {
           printJson({ group: groupId, topic, partition, offset, dryRun: !args.has("execute") });

@@ -1,4 +1,5 @@
 /** Fetches, commits and deletes a group's committed offsets. */
+import type { RawTaggedField } from "../../protocol/schema/schema.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
@@ -28,6 +29,7 @@ export interface CommittedOffset extends PartitionOffset {
   /** The leader epoch of the last consumed record, or null if the commit did not include it. */
   readonly leaderEpoch: number | null;
   readonly metadata: string;
+  readonly taggedFields?: RawTaggedField[];
 }
 
 /** Formats a partition as Kafka does: `topic-0`. */
@@ -46,6 +48,8 @@ export interface OffsetFetchOptions {
   readonly requireStable?: boolean;
   /** Default: all that have a committed offset. */
   readonly partitions?: readonly TopicPartition[];
+  /** Sent with each group. The offsets then include their tagged fields. */
+  readonly taggedFields?: readonly RawTaggedField[];
   /** Called for each attempt (default: the client's cached coordinator). */
   readonly findCoordinator?: () => Promise<Node>;
 }
@@ -62,13 +66,16 @@ export async function committedOffsetsOn(
   cluster: ClusterClient,
   node: Node,
   groupIds: readonly string[],
-  { requireStable = false, partitions }: OffsetFetchOptions = {},
+  { requireStable = false, partitions, taggedFields }: OffsetFetchOptions = {},
 ): Promise<FetchedOffsets<CommittedOffset>[]> {
   const topics = partitions === undefined ? null : Array.from(
     Map.groupBy(partitions, ({ topic }) => topic),
     ([name, same]) => ({ name, partitionIndexes: same.map(({ partition }) => partition) }),
   );
-  const request = { groups: groupIds.map((groupId) => ({ groupId, topics })), requireStable };
+  const request = {
+    groups: groupIds.map((groupId) => ({ groupId, topics, unknownTaggedFields: taggedFields })),
+    requireStable,
+  };
   const { groups } = await cluster.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX);
   return groups.map(({ groupId, errorCode, topics }) => {
     const offsets: CommittedOffset[] = [];
@@ -82,6 +89,7 @@ export async function committedOffsetsOn(
           offset: each.committedOffset,
           leaderEpoch: each.committedLeaderEpoch < 0 ? null : each.committedLeaderEpoch,
           metadata: each.metadata ?? "",
+          ...taggedFields && { taggedFields: each.unknownTaggedFields },
         });
       }
     }

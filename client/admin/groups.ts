@@ -302,6 +302,6 @@ export function deleteGroup(cluster: ClusterClient, groupId: string): Promise<vo
     const response = await cluster.sendToCoordinator(groupId, DeleteGroups, {
       groupsNames: [groupId],
     });
-    requireNoError(response.results[0].errorCode);
+    requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
   });
 }

@@ -12,7 +12,7 @@ import {
   consumerGroupsOn,
   type ListedGroup,
 } from "../admin/groups.ts";
-import { shareGroupsOn } from "../admin/share_groups.ts";
+import { shareGroupsOn, shareOffsetsOn } from "../admin/share_groups.ts";
 import { streamsGroupsOn } from "../admin/streams_groups.ts";
 import { coordinatorsUnavailableError } from "../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
@@ -99,24 +99,33 @@ async function describeBatch(
 
 /**
  * Returns the topics of each group that has members. If a member's topics are unknown, those with committed offsets
- * are assumed. Throws if a group cannot be described.
+ * are assumed. Throws if a group cannot be described, unless the caller may not: then it is added to `denied`.
  */
-export async function readActiveGroups(client: ClusterClient): Promise<Map<string, Set<string>>> {
+export async function readActiveGroups(
+  client: ClusterClient,
+  isSelected: (groupId: string) => boolean = () => true,
+  denied = new Set<string>(),
+): Promise<Map<string, Set<string>>> {
   const active = new Map<string, Set<string>>();
-  const batches = await listGroupBatches(client, ({ state }) => !["Empty", "Dead"].includes(state));
+  const batches = await listGroupBatches(
+    client,
+    ({ state, groupId }) => !["Empty", "Dead"].includes(state) && isSelected(groupId),
+  );
   for (const batch of batches) {
     const unknown: string[] = [];
     for (const group of await describeBatch(client, batch)) {
       const { groupId, errorCode, members } = group;
-      if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) continue;
+      if (errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) denied.add(groupId);
+      if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND || denied.has(groupId)) continue;
       // A group is not described at all if one of its topics is hidden from the caller.
-      const isHidden = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED && batch.type !== "Share";
+      const isHidden = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
       if (!isHidden) requireGroup(group);
       if (isHidden || members.length > 0) active.set(groupId, new Set(members.flat()));
       if (isHidden || members.some(({ length }) => length === 0)) unknown.push(groupId);
     }
-    if (unknown.length === 0 || batch.type === "Share") continue;
-    for (const group of await committedOffsetsOn(client, batch.node, unknown)) {
+    if (unknown.length === 0) continue;
+    const offsetsOn = batch.type === "Share" ? shareOffsetsOn : committedOffsetsOn;
+    for (const group of await offsetsOn(client, batch.node, unknown)) {
       requireGroup(group);
       for (const { topic } of group.offsets) active.get(group.groupId)!.add(topic);
     }

@@ -25,6 +25,10 @@ export type { Finding };
 
 export const CLUSTER = "cluster";
 
+export const groupFinding = (groupId: string, message: string): Finding => (
+  { resource: `group:${groupId}`, message }
+);
+
 export function filterTopics(
   topics: Topics,
   test: (topic: MirrorTopic, name: string) => boolean,

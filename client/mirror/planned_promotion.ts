@@ -22,6 +22,8 @@ import {
 } from "./cutover.ts";
 import { isClusterError } from "./logs/layout.ts";
 import { missingFinalCopy, promotionWarnings, sourceObstacles } from "./promotion_checks.ts";
+import { staleGroups, staleGroupsAfterCopy } from "./promotion_groups.ts";
+import { readMirrorReports } from "./reports.ts";
 import { unmirroredTopics } from "./unmirrored.ts";
 import { clearUnverified, compareTopics, describeFailure } from "./verify.ts";
 
@@ -40,6 +42,8 @@ export interface PromotionOptions {
   readonly timeoutMs: number;
   readonly isForced?: boolean;
   readonly isDryRun?: boolean;
+  /** The groups whose offsets may differ from the source's. */
+  readonly acceptedGroups?: readonly string[];
   /** How long the ends of the source must not move; 0 skips the idle period (default: 3,000). */
   readonly idleMs?: number;
   /** Called with the current obstacles while the promotion waits. */
@@ -101,7 +105,7 @@ export class PlannedPromotion {
     const rejected = isDryRun ? [] : await this.unseal(selected);
     const refusals = rejected.concat(await unreachable(this.source));
     if (refusals.length > 0) return refusals;
-    if (isDryRun) return await this.client.withRetries(() => this.findObstacles());
+    if (isDryRun) return await this.dryRun();
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const obstacles = await this.waitUntilIdle();
       if (obstacles.length > 0 || this.pending.size === 0) return obstacles;
@@ -115,6 +119,16 @@ export class PlannedPromotion {
     }
     const message = "the topics' state keeps changing; stop other promotions and rerun the command";
     return [{ resource: CLUSTER, message }];
+  }
+
+  private async dryRun(): Promise<Finding[]> {
+    const { client, options: { acceptedGroups } } = this;
+    const obstacles = await client.withRetries(() => this.findObstacles());
+    return obstacles.length === 0 && this.pending.size > 0
+      ? await staleGroupsAfterCopy(client, this.pending, this.options)
+      : obstacles.concat(
+        staleGroups(await readMirrorReports(client), this.pending, acceptedGroups),
+      );
   }
 
   private async unseal(topics: Topics): Promise<Finding[]> {
@@ -145,7 +159,7 @@ export class PlannedPromotion {
       ...missing,
       ...laggingBrokers(leaders.brokers, pending),
       ...leaders.unsettled,
-      ...await sourceObstacles(source, pending, leaders),
+      ...await sourceObstacles(client, source, pending, leaders),
     ];
     this.ends = endsOf(leaders);
     return obstacles.length > 0 ? obstacles : await this.verifyFlagged();
@@ -261,9 +275,10 @@ export class PlannedPromotion {
       const unsealed = filterTopics(all, (topic, name) => !sealed.has(name) && isUnpromoted(topic));
       return this.refuse([
         ...this.movedSince(idleEnds),
+        ...staleGroups(leaders.brokers, topics, options.acceptedGroups),
         ...findingsOf(unsealed, () => "it was created during the promotion; rerun the command"),
         ...options.topics === null ? await unmirroredTopics(client, source, all) : [],
-        ...await sourceObstacles(source, topics, leaders),
+        ...await sourceObstacles(client, source, topics, leaders),
       ]);
     });
     return isSuperseded ? null : blockers;

@@ -1,6 +1,6 @@
 /** The conditions and warnings of a promotion. These functions change nothing. */
 import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
-import type { MirrorTopic } from "../../config/mirror/model.ts";
+import { type MirrorTopic, SHARED_ACLS } from "../../config/mirror/model.ts";
 import {
   operationText,
   PatternType,
@@ -12,7 +12,6 @@ import {
 import { type AclBinding, describeAcls } from "../admin/acls.ts";
 import { nullOn } from "../admin/requests.ts";
 import type { ClusterClient } from "../cluster.ts";
-import { readActiveGroups } from "./active_members.ts";
 import {
   CLUSTER,
   type Finding,
@@ -23,6 +22,7 @@ import {
   type Topics,
 } from "./cutover.ts";
 import { type Bounds, isClusterError, readBounds, readLayout } from "./logs/layout.ts";
+import { activeInSource, groupWarnings } from "./promotion_groups.ts";
 import { type BrokerReport, type LeaderReport, readMirrorReports } from "./reports.ts";
 import { readMirrorSettings } from "./state.ts";
 
@@ -45,16 +45,12 @@ function partitionProblem(topic: MirrorTopic, ours: LeaderReport, theirs: Bounds
 
 /** Finds the settled topics that differ from the source or are still consumed there. */
 export async function sourceObstacles(
+  client: ClusterClient,
   source: ClusterClient,
   topics: Topics,
   { settled }: Leaders,
 ): Promise<Finding[]> {
-  const members = [...await readActiveGroups(source)].flatMap(([groupId, consumed]) =>
-    [...consumed].filter((name) => topics.has(name)).map((resource) => ({
-      resource,
-      message: `group ${groupId} has active members in the source; stop its consumers`,
-    }))
-  );
+  const members = await activeInSource(client, source, topics);
   // The ends are read last, to leave the least time for an unnoticed write.
   const bounds = await readBounds(source, [...topics.keys()]);
   return members.concat(findingsOf(topics, (topic, name) => {
@@ -118,25 +114,14 @@ async function denyWarnings(client: ClusterClient, topics: Topics): Promise<Find
       ? acl.resourceName
       : `${resourceTypeText(acl.resourceType).toLowerCase()}:${acl.resourceName}`,
     message: `a DENY ACL for ${operationText(acl.operation)} by ${acl.principal} applies here; ` +
-      "if it only served to fence the source, remove it with `takhin acl`: here once all topics " +
-      "are promoted, and until then in the source, because it would be copied again",
+      "if it only served to fence the source, remove it here with `takhin acl remove` after " +
+      "the promotion",
   }));
 }
 
-async function groupWarnings(client: ClusterClient, topics: Topics): Promise<Finding[]> {
-  const reports = (await readMirrorReports(client)).flatMap(({ report }) => report?.groups ?? []);
-  const stale = new Map(
-    reports.flatMap((each) => each.stale ?? [])
-      .map((each) => [each.group, each.topics.filter((name) => topics.has(name))]),
-  );
-  return Array.from(new Set(reports.flatMap(({ skipped }) => skipped)), (group) => ({
-    resource: `group:${group}`,
-    message: "its offsets were not copied, because the group has been used in this cluster" +
-      (stale.get(group)?.length
-        ? `; they differ from the source's in ${stale.get(group)!.join(", ")}, so stop the ` +
-          "group here and set them with `takhin group reset-offsets`"
-        : ""),
-  }));
+async function sharedAclWarnings(client: ClusterClient): Promise<Finding[]> {
+  return (await readMirrorReports(client)).flatMap(({ report }) => report?.controllerProblems ?? [])
+    .filter(({ resource }) => resource === SHARED_ACLS);
 }
 
 /** A check that fails becomes a warning, because it must not prevent a failover. */
@@ -149,6 +134,7 @@ export async function promotionWarnings(client: ClusterClient, topics: Topics): 
   return [
     ...findingsOf(topics, ({ skipped }) => skipped && `records were skipped: ${skipped}`),
     ...await tryCheck("DENY ACLs", denyWarnings),
+    ...await tryCheck("shared ACLs", sharedAclWarnings),
     ...await tryCheck("skipped groups", groupWarnings),
   ];
 }

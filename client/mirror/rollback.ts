@@ -1,11 +1,13 @@
 /** `mirror rollback`: returns promoted topics to the source (ADR 59). It can be rerun after an interruption at any point. */
 import { isSystemTopic } from "../../config/internal_topics.ts";
 import type { MirrorState } from "../../config/mirror/model.ts";
+import { isRetriable } from "../../protocol/errors.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { ProduceRequests } from "../producer/produce_requests.ts";
+import type { SurveyedTail } from "./copy_back/resolve_commit.ts";
 import { restampsRecords } from "./copy_back/source_limits.ts";
 import { SourceTail } from "./copy_back/source_tail.ts";
-import { rewalkTail } from "./copy_back/tail.ts";
+import { rewalkTail, strayCount } from "./copy_back/tail.ts";
 import {
   CLUSTER,
   filterTopics,
@@ -21,8 +23,9 @@ import {
   unstableTopics,
 } from "./cutover.ts";
 import { forEachConcurrently } from "./logs/log_reader.ts";
-import { commitInSource, type SurveyedTail } from "./rollback_groups.ts";
-import { blockOnError, missingRecords, planRollback, type RollbackPlan } from "./rollback_plan.ts";
+import { commitInSource, hasLaterRecords, missingRecords } from "./rollback_groups.ts";
+import { blockOnError, planRollback, type RollbackPlan } from "./rollback_plan.ts";
+import { changeMirrorTopics } from "./state.ts";
 
 export interface RolledBackTopic {
   readonly name: string;
@@ -52,6 +55,13 @@ export interface Rollback {
   readonly warnings: readonly Finding[];
 }
 
+export interface RollbackOptions {
+  readonly topics: readonly string[] | null;
+  readonly execute: boolean;
+  /** Whether to copy after the records that other producers have written to the source. */
+  readonly appends?: boolean;
+}
+
 function shiftOf({ local, promotionOffset, records }: SurveyedTail): number {
   return local.end - promotionOffset - records;
 }
@@ -67,7 +77,12 @@ const TOPIC_WARNINGS: readonly [(tail: SurveyedTail) => boolean, string][] = [
     "the source uses LogAppendTime, so the copied records get new timestamps",
   ],
   [
-    ({ promotionOffset, records, source }) => source.end > promotionOffset + records,
+    (tail) => strayCount(tail) > 0,
+    "the copied records follow stray records in the source, so their offsets are higher; group " +
+    "offsets are translated, but offsets stored elsewhere are not",
+  ],
+  [
+    hasLaterRecords,
     "the source has received other records after the copied ones",
   ],
 ];
@@ -134,11 +149,24 @@ async function copy(source: ClusterClient, { tails, commits }: RollbackPlan): Pr
   return blockers.length > 0 ? blockers : await commitInSource(source, commits);
 }
 
+/** Returns the groups' offsets to the source permanently. An older controller rejects this, which is only a warning. */
+async function recordCompletion(client: ClusterClient, topics: Topics): Promise<Finding[]> {
+  const action = { kind: "copied-back" } as const;
+  const changes = Array.from(topics, ([topic, { revision }]) => ({ topic, revision, action }));
+  return (await changeMirrorTopics(client, changes)).flatMap(({ name, error }) => {
+    if (error === null) return [];
+    if (isRetriable(error.code)) throw error;
+    const message = "failed to record that its rollback is complete, so do not rerun it once " +
+      `clients use the source: ${error.message}`;
+    return [{ resource: name, message }];
+  });
+}
+
 /** Rolls back the named topics, or all promoted ones if `topics` is null. Throws `KafkaError` or `ConnectionError`. */
 export async function rollBackTopics(
   client: ClusterClient,
   source: ClusterClient,
-  options: { readonly topics: readonly string[] | null; readonly execute: boolean },
+  options: RollbackOptions,
 ): Promise<Rollback> {
   const { topics: named, unknown } = await selectTopics(client, options.topics);
   const selected = filterTopics(named, ({ promotionOffsets }) => promotionOffsets !== null);
@@ -151,7 +179,7 @@ export async function rollBackTopics(
   }
   if (refusals.length > 0) return summarize(selected, { blockers: refusals });
   const omitted = options.topics === null ? await localTopics(client, named) : [];
-  const result = await rollBack(client, source, selected, options.execute);
+  const result = await rollBack(client, source, selected, options);
   return { ...result, warnings: [...omitted, ...result.warnings] };
 }
 
@@ -166,15 +194,20 @@ async function rollBack(
   client: ClusterClient,
   source: ClusterClient,
   selected: Topics,
-  execute: boolean,
+  { execute, appends = false }: RollbackOptions,
 ): Promise<Rollback> {
+  const options = { appends, before: selected };
   if (!execute || selected.values().some(({ state }) => state === "promoted")) {
-    const preview = await planRollback(client, source, selected);
+    const preview = await planRollback(client, source, selected, options);
     if (!execute || preview.blockers.length > 0) return summarize(selected, preview);
   }
   const { topics, blockers } = await freeze(client, selected);
   if (blockers.length > 0) return summarize(topics, { blockers });
-  const plan = await planRollback(client, source, topics);
+  const plan = await planRollback(client, source, topics, options);
   if (plan.blockers.length > 0) return summarize(topics, plan);
-  return summarize(topics, { ...plan, blockers: await copy(source, plan) });
+  const failures = await copy(source, plan);
+  if (failures.length > 0) return summarize(topics, { ...plan, blockers: failures });
+  const finished = filterTopics(topics, (_, name) => !plan.unfinished?.has(name));
+  const unrecorded = await client.withRetries(() => recordCompletion(client, finished));
+  return summarize(topics, { ...plan, warnings: plan.warnings.concat(unrecorded) });
 }

@@ -1,5 +1,6 @@
 /** Reads the groups' offsets in rolled-back topics, and commits their translations in the source. */
-import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
+import { decodeOrigin, ORIGIN_TAG } from "../../protocol/data/offset_origin.ts";
+import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
 import { AclOperation } from "../../security/acl.ts";
 import {
@@ -14,42 +15,59 @@ import { nullOn } from "../admin/requests.ts";
 import {
   alterShareOffsets,
   resumeOffset,
+  shareGroupsOn,
   type ShareOffset,
   shareOffsets,
   shareOffsetsOn,
 } from "../admin/share_groups.ts";
 import type { ClusterClient } from "../cluster.ts";
-import { listGroupBatches, readActiveGroups, requireGroup } from "./active_members.ts";
-import type { Tail, TailSummary } from "./copy_back/tail.ts";
-import { translateCommit } from "./copy_back/translate_commit.ts";
-import type { Finding } from "./cutover.ts";
+import {
+  type GroupBatch,
+  listGroupBatches,
+  readActiveGroups,
+  requireGroup,
+} from "./active_members.ts";
+import type { TopicPartition } from "../consumer/fetch.ts";
+import { strayCount, type Tail, type TailSummary } from "./copy_back/tail.ts";
+import {
+  type GroupOffset,
+  resolveCommit,
+  type SurveyedTail,
+  type TranslatedOffset,
+} from "./copy_back/resolve_commit.ts";
+import { type Finding, groupFinding } from "./cutover.ts";
 import { isClusterError } from "./logs/layout.ts";
 import { forEachConcurrently } from "./logs/log_reader.ts";
+import { grantRemedy } from "./source_access.ts";
 
 /** The last version that reports the permissions for a group that does not exist or is not classic. */
 const DESCRIBE_GROUPS_VERSION_MAX = 5;
 
-export interface GroupOffset extends OffsetAndMetadata {
-  readonly groupId: string;
-  readonly isShare: boolean;
-}
+/** A share group keeps this assignment epoch until a client joins it or resets its offsets. */
+const UNUSED_EPOCH = 1;
 
-export interface TranslatedOffset extends GroupOffset {
-  readonly sourceOffset: number;
-}
+const FETCH_OPTIONS = {
+  requireStable: true,
+  taggedFields: [{ tag: ORIGIN_TAG, data: new Uint8Array(0) }],
+};
 
-export interface SurveyedTail extends Tail, TailSummary {
-  readonly isRolledBack: boolean;
-}
+const DENIED_REMEDY = "delete the group here if it is not needed, or " +
+  grantRemedy("Read", "the group", "the principal of --source-config");
 
 export interface Findings {
   readonly blockers: Finding[];
   readonly warnings: Finding[];
 }
 
-export const groupFinding = (groupId: string, message: string): Finding => (
-  { resource: `group:${groupId}`, message }
-);
+const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
+
+export function missingRecords(tail: Tail & TailSummary): number {
+  return Math.max(0, tail.promotionOffset + tail.records + strayCount(tail) - tail.source.end);
+}
+
+export function hasLaterRecords(tail: SurveyedTail): boolean {
+  return tail.source.end > tail.promotionOffset + tail.records + strayCount(tail);
+}
 
 /** A negative bit field means that the broker did not report the permissions. */
 function isDenied(authorizedOperations: number, operation: number): boolean {
@@ -59,13 +77,37 @@ function isDenied(authorizedOperations: number, operation: number): boolean {
 function startOffsets(
   groupId: string,
   offsets: readonly ShareOffset[],
-  ends?: ReadonlyMap<string, number>,
+  tails?: ReadonlyMap<string, Tail>,
 ): OffsetAndMetadata[] {
   return offsets.flatMap((each) => {
     const { topic, partition, errorCode } = each;
     requireGroup({ groupId, errorCode });
-    const offset = resumeOffset(each, ends?.get(partitionName(topic, partition)));
+    const offset = resumeOffset(each, tails?.get(nameOf(each))?.local.end);
     return offset === null ? [] : [{ topic, partition, offset }];
+  });
+}
+
+async function readShareBatch(
+  client: ClusterClient,
+  { node, ids }: GroupBatch,
+  tails: ReadonlyMap<string, Tail>,
+): Promise<GroupOffset[]> {
+  const described = await shareGroupsOn(client, node, ids);
+  const unused = described.filter((each) =>
+    !each.errorCode && each.assignmentEpoch <= UNUSED_EPOCH
+  );
+  return (await shareOffsetsOn(client, node, ids)).flatMap((group) => {
+    requireGroup(group);
+    const { groupId, offsets } = group;
+    const isUnused = unused.some((each) => each.groupId === groupId);
+    return startOffsets(groupId, offsets.filter((each) => tails.has(nameOf(each))), tails).map(
+      (each) => {
+        // Older versions did not record a reset.
+        const isCopy = isUnused && each.offset <= tails.get(nameOf(each))!.promotionOffset;
+        const origin = isCopy ? { isCopy, copiedOffset: each.offset } : undefined;
+        return { ...each, groupId, isShare: true, origin };
+      },
+    );
   });
 }
 
@@ -74,29 +116,25 @@ export async function readGroupOffsets(
   client: ClusterClient,
   partitions: readonly Tail[],
 ): Promise<GroupOffset[]> {
-  const topics = new Set(partitions.map(({ topic }) => topic));
-  const ends = new Map(
-    partitions.map(({ topic, partition, local }) => [partitionName(topic, partition), local.end]),
-  );
+  const tails = new Map(partitions.map((tail) => [nameOf(tail), tail]));
   const all: GroupOffset[] = [];
-  const isSelected = ({ topic }: { topic: string }) => topics.has(topic);
-  for (const { node, type, ids } of await listGroupBatches(client)) {
-    const isShare = type === "Share";
-    const groups = isShare
-      ? (await shareOffsetsOn(client, node, ids)).map((group) => (
-        { ...group, offsets: startOffsets(group.groupId, group.offsets.filter(isSelected), ends) }
-      ))
-      : await committedOffsetsOn(client, node, ids, { requireStable: true });
-    for (let group of groups) {
+  for (const batch of await listGroupBatches(client)) {
+    const { node, type, ids } = batch;
+    if (type === "Share") {
+      for (const each of await readShareBatch(client, batch, tails)) all.push(each);
+      continue;
+    }
+    for (let group of await committedOffsetsOn(client, node, ids, FETCH_OPTIONS)) {
       const { groupId } = group;
       // An application that remains here always has pending offsets, but in other topics.
       if (group.errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT) {
-        const options = { requireStable: true, partitions };
+        const options = { ...FETCH_OPTIONS, partitions };
         [group] = await committedOffsetsOn(client, node, [groupId], options);
       }
       requireGroup(group);
-      for (const each of group.offsets) {
-        if (isSelected(each)) all.push({ ...each, groupId, isShare });
+      for (const { taggedFields, ...each } of group.offsets) {
+        const origin = decodeOrigin(taggedFields);
+        if (tails.has(nameOf(each))) all.push({ ...each, groupId, isShare: false, origin });
       }
     }
   }
@@ -106,9 +144,11 @@ export async function readGroupOffsets(
 /** Returns null if the source has no share groups. */
 async function readSourceOffsets(
   source: ClusterClient,
-  { groupId, isShare }: GroupOffset,
+  partitions: readonly GroupOffset[],
+  requireStable: boolean,
 ): Promise<Map<string, OffsetAndMetadata> | null> {
-  if (!isShare) return await committedOffsets(source, groupId);
+  const [{ groupId, isShare }] = partitions;
+  if (!isShare) return await committedOffsets(source, groupId, { partitions, requireStable });
   const offsets = await source
     .withRetries(async () => startOffsets(groupId, await shareOffsets(source, groupId)))
     .catch(nullOn("UNSUPPORTED_VERSION"));
@@ -124,31 +164,19 @@ async function mayCommit(source: ClusterClient, groupId: string): Promise<boolea
   return !isDenied(groups[0].authorizedOperations, AclOperation.READ);
 }
 
-/** A rerun must not rewind a group that has resumed in the source. */
-function needsCommit(
-  wanted: TranslatedOffset,
-  current: OffsetAndMetadata | undefined,
-  { isRolledBack, promotionOffset, records, source }: SurveyedTail,
-  isActive: boolean,
-): boolean {
-  if (current === undefined || current.offset < wanted.sourceOffset) return true;
-  const hasResumed = isActive || source.end > promotionOffset + records ||
-    (current.offset > promotionOffset && current.offset <= source.end);
-  if (isRolledBack && hasResumed) return false;
-  return current.offset !== wanted.sourceOffset || current.metadata !== wanted.metadata;
-}
-
 /** Runs `task` for each group. A broker's error becomes a blocker of that group. */
-function forEachGroup(
-  offsets: readonly TranslatedOffset[],
+function forEachGroup<T extends GroupOffset>(
+  offsets: readonly T[],
   blockers: Finding[],
-  task: (groupId: string, offsets: TranslatedOffset[]) => Promise<string | null>,
+  task: (groupId: string, offsets: T[]) => Promise<string | null>,
 ): Promise<void> {
   const groups = [...Map.groupBy(offsets, ({ groupId }) => groupId)];
   return forEachConcurrently(groups, async ([groupId, ofGroup]) => {
     const problem = await task(groupId, ofGroup).catch((error) => {
       if (!isClusterError(error)) throw error;
-      return error.message;
+      const isGroupDenied = error instanceof KafkaError &&
+        error.errorName === "GROUP_AUTHORIZATION_FAILED";
+      return isGroupDenied ? DENIED_REMEDY : error.message;
     });
     if (problem === null) return;
     blockers.push(groupFinding(groupId, `cannot commit its offsets in the source: ${problem}`));
@@ -162,28 +190,34 @@ export async function planCommits(
   tails: ReadonlyMap<string, SurveyedTail>,
   { blockers, warnings }: Findings,
 ): Promise<TranslatedOffset[]> {
-  const nameOf = ({ topic, partition }: GroupOffset) => partitionName(topic, partition);
-  const translated = offsets.filter((each) => tails.has(nameOf(each))).map((each) => (
-    { ...each, ...translateCommit(each, tails.get(nameOf(each))!.translated) }
-  ));
-  const active = await source.withRetries(() => readActiveGroups(source));
-  const commits = new Set<TranslatedOffset>();
-  await forEachGroup(translated, blockers, async (groupId, ofGroup) => {
-    const current = await readSourceOffsets(source, ofGroup[0]);
+  const surveyed = offsets.filter((each) => tails.has(nameOf(each)));
+  const ids = new Set(surveyed.map(({ groupId }) => groupId));
+  const active = await source.withRetries(() => readActiveGroups(source, (id) => ids.has(id)));
+  const commits = new Map<GroupOffset, TranslatedOffset>();
+  await forEachGroup(surveyed, blockers, async (groupId, ofGroup) => {
+    const current = await readSourceOffsets(source, ofGroup, !active.has(groupId));
     if (current === null) {
       warnings.push(groupFinding(groupId, "it is omitted, because the source has no share groups"));
       return null;
     }
-    const needed = ofGroup.filter((each) =>
-      needsCommit(each, current.get(nameOf(each)), tails.get(nameOf(each))!, active.has(groupId))
-    );
-    if (needed.length === 0) return null;
-    for (const each of needed) commits.add(each);
+    for (const each of ofGroup) {
+      const tail = tails.get(nameOf(each))!;
+      const mayHaveResumed = tail.isRerun && (active.has(groupId) || hasLaterRecords(tail));
+      const { commit, warning } = resolveCommit(
+        each,
+        current.get(nameOf(each)),
+        tail,
+        mayHaveResumed,
+      );
+      if (commit) commits.set(each, commit);
+      if (warning) warnings.push(groupFinding(groupId, warning));
+    }
+    if (!ofGroup.some((each) => commits.has(each))) return null;
     if (active.has(groupId)) return "the group has active members there; stop them";
     const isAllowed = await source.withRetries(() => mayCommit(source, groupId));
-    return isAllowed ? null : "grant the principal of --source-config Read on the group";
+    return isAllowed ? null : DENIED_REMEDY;
   });
-  return translated.filter((each) => commits.has(each));
+  return surveyed.flatMap((each) => commits.get(each) ?? []);
 }
 
 /** Returns the groups that failed. */
@@ -193,6 +227,12 @@ export async function commitInSource(
 ): Promise<Finding[]> {
   const blockers: Finding[] = [];
   await forEachGroup(commits, blockers, async (groupId, ofGroup) => {
+    // The copy of the records can take long, and OffsetCommit has no condition.
+    const current = await readSourceOffsets(source, ofGroup, true);
+    const hasMoved = ofGroup.some((each) =>
+      ![each.replaces, each.sourceOffset].includes(current?.get(nameOf(each))?.offset)
+    );
+    if (hasMoved) return "a client has just committed there; stop it and rerun the command";
     // Our leader epochs mean nothing in the source.
     const offsets = ofGroup.map((each) => ({
       ...each,

@@ -202,13 +202,15 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       try {
         const group = this.groups.require(groupId);
         group.checkDelete();
+        this.offsets.requireDeletable(groupId);
         // Do not spread: a large group has more records than a call can take arguments.
         for (const record of this.offsets.deleteAll(groupId)) records.push(record);
         records.push(...this.deleteGroup(group));
         return { groupId, errorCode: ErrorCode.NONE };
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        return { groupId, errorCode: codeOf(error) };
+        const remedy = error.errorName === "POLICY_VIOLATION" && { errorMessage: error.message };
+        return { groupId, errorCode: codeOf(error), ...remedy };
       }
     });
     return { records, response, nonAtomic: true };

@@ -3,6 +3,7 @@ import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts"
 import type { Finding } from "../../../client/mirror/cutover.ts";
 import { readMirrorSettings } from "../../../client/mirror/state.ts";
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
+import { printable } from "../../../lib/text/printable.ts";
 import { InputError, JSON_OPTION, noArguments, PROGRAM } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printError } from "../../format/output.ts";
@@ -81,7 +82,7 @@ export function withBothClusters<T>(
 
 export function printFindings(label: string, findings: readonly Finding[]): void {
   for (const { resource, message } of findings.slice(0, FINDINGS_SHOWN_MAX)) {
-    printError(`${label}: ${resource}: ${message}`);
+    printError(printable(`${label}: ${resource}: ${message}`));
   }
   const omitted = findings.length - FINDINGS_SHOWN_MAX;
   if (omitted > 0) printError(`${label}: and ${omitted} more, which --json lists`);

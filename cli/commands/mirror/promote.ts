@@ -57,6 +57,11 @@ export const mirrorPromote: Command = {
   options: {
     ...CUTOVER_OPTIONS,
     force: { summary: "Fail over without the source: lose the lag and abort open transactions" },
+    "accept-group-offsets": {
+      value: "GROUP,...",
+      repeated: true,
+      summary: "Keep these groups' offsets here, even if they differ from the source's",
+    },
     "dry-run": { summary: "Change nothing, and exit with 1 if the promotion would have to wait" },
     timeout: {
       value: "SECONDS",
@@ -75,6 +80,8 @@ export const mirrorPromote: Command = {
       timeoutMs: 1000 * (args.integer("timeout", 0) ?? TIMEOUT_SECONDS),
       isForced,
       isDryRun,
+      // A group ID may contain a comma.
+      acceptedGroups: args.texts("accept-group-offsets").flatMap((ids) => [ids, ...ids.split(",")]),
       onWait: progressPrinter(),
     };
     const result = isForced

@@ -46,6 +46,7 @@ export const mirrorRollback: Command = {
   usage: `mirror rollback ${TOPICS_USAGE}`,
   options: {
     ...CUTOVER_OPTIONS,
+    append: { summary: "Copy after any records that the source has received since the promotion" },
     execute: { summary: "Write to the source (default: only show the plan)" },
   },
   notes: [
@@ -54,7 +55,11 @@ export const mirrorRollback: Command = {
     "also needs Write on the topics and Read on the groups. If it is interrupted, rerun it.",
   ].join("\n"),
   async run(args) {
-    const options = { topics: selectedTopics(args), execute: args.has("execute") };
+    const options = {
+      topics: selectedTopics(args),
+      execute: args.has("execute"),
+      appends: args.has("append"),
+    };
     const result = await withBothClusters(
       args,
       (client, source) => rollBackTopics(client, source, options),

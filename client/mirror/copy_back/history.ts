@@ -28,10 +28,12 @@ export async function historyProblem(
   { promotionOffset: to, local, source }: Tail,
   { gaps }: TailSummary,
   isForced: boolean,
+  wasCompacted = false,
 ): Promise<string | null> {
   if (gaps === 0 && !isForced) return null;
   const from = Math.max(local.start, source.start);
-  const hasCompaction = gaps > 0 || isCompacted(local.configs) || isCompacted(source.configs);
+  const hasCompaction = wasCompacted || gaps > 0 || isCompacted(local.configs) ||
+    isCompacted(source.configs);
   const range = { source: source.log, mirror: local.log, from, to };
   const difference = await (hasCompaction ? compareKeys(range) : compareCommitted(range));
   if (difference === null) return null;

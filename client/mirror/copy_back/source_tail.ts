@@ -16,11 +16,11 @@ import { ProducerIdentity } from "../../producer/producer_identity.ts";
 import { isCompacted } from "../logs/layout.ts";
 import { recordsIn, scanBatches } from "../logs/scan.ts";
 import { codecFor } from "./source_limits.ts";
-import { type Chunk, CopyBackError, type Tail } from "./tail.ts";
+import { afterStrays, type Chunk, CopyBackError, strayCount, type Tail } from "./tail.ts";
 
 /** No cluster assigns IDs this high: Kafka counts from 0, and a mirror from at most 2^52. */
 const PRODUCER_ID_MIN = 2 ** 52 + 2 ** 51;
-const SEQUENCE_END = 2 ** 31;
+export const SEQUENCE_END = 2 ** 31;
 
 const ALREADY_WRITTEN: readonly number[] = [
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -45,10 +45,12 @@ export function rollbackProducerId(topicId: string): number {
   return PRODUCER_ID_MIN + createHash("sha256").update(topicId).digest().readUIntBE(0, 6);
 }
 
-function divergedError(offset: number): CopyBackError {
+export const APPEND_REMEDY =
+  "stop the source's producers, and add --append to copy after their records";
+
+export function divergedError(offset: number): CopyBackError {
   return new CopyBackError(
-    `has another producer's record at offset ${offset} in the source; the records here are ` +
-      "intact, so copy the missing ones with `takhin export` and `takhin import`",
+    `has another producer's record at offset ${offset} in the source; ${APPEND_REMEDY}`,
   );
 }
 
@@ -81,8 +83,10 @@ export class SourceTail {
   }
 
   private async *read(from: number, to: number): AsyncGenerator<StoredRecord, undefined> {
+    const straysEnd = this.tail.strays?.at(-1)?.to ?? 0;
     for await (const { batch } of scanBatches(this.tail.source.log, from, to, "uncommitted")) {
       const { producerId, isTransactional, isLogAppendTime } = batch;
+      if (batch.baseOffset < straysEnd && !this.isFromRollback(batch)) continue;
       for (const record of recordsIn(batch, from, to)) {
         yield { record, producerId, isTransactional, isLogAppendTime };
       }
@@ -92,9 +96,10 @@ export class SourceTail {
   /** Compares the records that the source already has, and returns the rest. */
   async missingOf(chunk: Chunk): Promise<Chunk> {
     const { start, configs } = this.tail.source;
-    const count = Math.max(0, Math.min(chunk.records.length, this.end - chunk.sourceOffset));
+    const copiedEnd = this.end - strayCount(this.tail);
+    const count = Math.max(0, Math.min(chunk.records.length, copiedEnd - chunk.sourceOffset));
     for (let i = 0; i < count; i++) {
-      const [ours, offset] = [chunk.records[i], chunk.sourceOffset + i];
+      const [ours, offset] = [chunk.records[i], afterStrays(this.tail, chunk.sourceOffset + i)];
       const theirs = this.lookahead ??= (await this.stored.next()).value;
       if (theirs?.record.offset !== offset) {
         if (offset >= start && !isCompacted(configs)) throw divergedError(offset);
@@ -116,7 +121,7 @@ export class SourceTail {
     if (next && this.isFromRollback(next)) throw new OtherReplicaError(next.record.offset);
   }
 
-  private isFromRollback({ producerId }: StoredRecord): boolean {
+  private isFromRollback({ producerId }: Pick<StoredRecord, "producerId">): boolean {
     return producerId === rollbackProducerId(this.tail.local.topicId);
   }
 
@@ -125,14 +130,15 @@ export class SourceTail {
     for (;;) {
       chunk = await this.missingOf(chunk);
       if (chunk.records.length === 0) return;
+      const from = afterStrays(this.tail, chunk.sourceOffset);
       try {
         await this.write(source, requests, chunk);
         if (!isCompacted(this.tail.local.configs)) return;
         // The source acknowledges a duplicate by its sequence numbers, even if a run on another replica sent other records.
-        this.compareNext(chunk.sourceOffset, chunk.sourceOffset + chunk.records.length);
+        this.compareNext(from, from + chunk.records.length);
       } catch (error) {
         if (!(error instanceof KafkaError && ALREADY_WRITTEN.includes(error.code))) throw error;
-        await source.withRetries(() => this.followOtherRun(source, chunk.sourceOffset, error));
+        await source.withRetries(() => this.followOtherRun(source, from, error));
       }
     }
   }
@@ -153,8 +159,12 @@ export class SourceTail {
   private write(cluster: ClusterClient, requests: ProduceRequests, chunk: Chunk): Promise<void> {
     const { topic, partition, promotionOffset, local, source } = this.tail;
     const identity = new ProducerIdentity(rollbackProducerId(local.topicId), 0);
-    let offset = chunk.sourceOffset;
-    identity.advanceSequence(topic, partition, (offset - promotionOffset) % SEQUENCE_END);
+    let offset = afterStrays(this.tail, chunk.sourceOffset);
+    identity.advanceSequence(
+      topic,
+      partition,
+      (chunk.sourceOffset - promotionOffset) % SEQUENCE_END,
+    );
     const writer = new BatchWriter({
       cluster,
       topic,

@@ -8,10 +8,10 @@ import {
 } from "../../../protocol/data/streams_commit.ts";
 import { partitionName, type PartitionOffset } from "../../admin/group_offsets.ts";
 import type { ClusterClient } from "../../cluster.ts";
-import type { Finding } from "../cutover.ts";
-import { groupFinding, type GroupOffset } from "../rollback_groups.ts";
+import { type Finding, groupFinding } from "../cutover.ts";
+import type { GroupOffset, SurveyedTail } from "./resolve_commit.ts";
 import { readMirrorTopics } from "../state.ts";
-import type { Tail, TailSummary } from "./tail.ts";
+import type { Tail } from "./tail.ts";
 
 export class StreamsTopics {
   /** Both are keyed by the local `topicKey` of each topic in the rollback. */
@@ -43,14 +43,14 @@ export class StreamsTopics {
   }
 
   /** Returns all offsets. `tails` is keyed by `partitionName`, and lacks a partition only if the rollback is blocked. */
-  translate(tails: ReadonlyMap<string, TailSummary>): GroupOffset[] {
+  translate(tails: ReadonlyMap<string, SurveyedTail>): GroupOffset[] {
     return this.offsets.map((each) => {
       const commit = this.commits.get(each);
       if (commit === undefined) return each;
       const shifted = this.mapEnds(
         each,
         commit,
-        (name, end) => tails.get(name)?.translated.get(end) ?? end,
+        (name, end) => tails.get(name)?.sourceOffsets.get(end) ?? end,
       );
       return { ...each, metadata: encodeStreamsCommit(withTopicKeys(shifted, this.sourceKeys)) };
     });

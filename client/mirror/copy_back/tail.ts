@@ -1,6 +1,6 @@
 /**
  * The records that a partition received after its promotion. The source gets the committed ones at consecutive offsets
- * from the promotion offset, which defines the translation of every offset.
+ * from the promotion offset, which defines the translation of every offset. `afterStrays` then adds other producers' records.
  */
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import type { Record } from "../../../protocol/records/read.ts";
@@ -18,15 +18,35 @@ export interface PartitionSide extends Bounds {
   readonly configs: Configs;
 }
 
+/** A range of source offsets with other producers' records. */
+export interface Strays {
+  readonly from: number;
+  readonly to: number;
+  /** The total number of such offsets below `to`. */
+  readonly shift: number;
+  /** Whether the source has removed records here that an earlier run may have copied. */
+  readonly mayHideCopies?: boolean;
+}
+
 export interface Tail extends TopicPartition {
   readonly promotionOffset: number;
   readonly local: PartitionSide;
   readonly source: PartitionSide;
+  readonly strays?: readonly Strays[];
 }
+
+/** Returns the source offset of a record that would be at `offset` without stray records. */
+export function afterStrays({ strays = [] }: Tail, offset: number): number {
+  let total = 0;
+  for (const { from, shift } of strays) if (offset + total >= from) total = shift;
+  return offset + total;
+}
+
+export const strayCount = ({ strays }: Tail): number => strays?.at(-1)?.shift ?? 0;
 
 export interface Chunk {
   readonly records: Record[];
-  /** The first record's offset in the source. */
+  /** The first record's offset in the source, not counting stray records. */
   readonly sourceOffset: number;
   readonly compression: CompressionId;
 }

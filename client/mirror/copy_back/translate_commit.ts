@@ -13,8 +13,8 @@ export function offsetsOf({ offset, metadata = "" }: Commit): number[] {
 export function translateCommit(
   { offset, metadata }: Commit,
   translated: ReadonlyMap<number, number>,
+  sourceOffset = translated.get(offset)!,
 ): { sourceOffset: number; metadata?: string } {
-  const sourceOffset = translated.get(offset)!;
   const commit = decodeStreamsCommit(metadata ?? "");
   if (commit?.order?.ahead === undefined) return { sourceOffset, metadata };
   const ahead = commit.order.ahead.map((by) => translated.get(offset + by)! - sourceOffset);

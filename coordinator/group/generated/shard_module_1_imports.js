@@ -25,4 +25,4 @@ import "../streams/topology/status.ts";
 import "../../../lib/collections/min_heap.ts";
 import "../../../lib/crypto/xxh3.ts";
 import "../../../lib/text/re2.ts";
-import "../../../protocol/data/consumer_protocol_assignment.ts";
+import "../../../protocol/data/offset_origin.ts";

@@ -1,5 +1,6 @@
 /** Handles OffsetCommit (8): validates the committer and builds the offset records. */
 import type { Steps } from "../../../lib/async/steps.ts";
+import type { OffsetOrigin } from "../../../protocol/data/offset_origin.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -10,6 +11,8 @@ import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { CommitPartitionCheck, Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { NO_EXPIRY, offsetRecord } from "./committed_offset.ts";
+import { commitOrigin } from "./mirror_ownership.ts";
+import type { OffsetStore } from "./offset_store.ts";
 
 /** The side effects that commits have on groups. */
 export interface OffsetHooks {
@@ -80,6 +83,7 @@ function recordOf(
   topicId: string,
   partition: CommitPartition,
   commitTimeMs: number,
+  origin?: OffsetOrigin,
 ): GroupRecord {
   return offsetRecord(groupId, topic, partition.partitionIndex, {
     offset: partition.committedOffset,
@@ -88,6 +92,7 @@ function recordOf(
     commitTimeMs,
     expireTimeMs: retentionTimeMs === BROKER_RETENTION ? NO_EXPIRY : commitTimeMs + retentionTimeMs,
     topicId,
+    origin,
   });
 }
 
@@ -120,6 +125,7 @@ export function* prepareCommit(
  */
 export function commitOffsets(
   environment: GroupEnvironment,
+  store: OffsetStore,
   hooks: OffsetHooks,
   origin: RequestOrigin,
   request: OffsetCommitRequest,
@@ -132,6 +138,7 @@ export function commitOffsets(
     : validateCommit(group, hooks, origin, request);
   if (group === undefined) environment.context.budget?.admitNewId();
   const commitTimeMs = environment.context.now();
+  const image = environment.context.image();
   const records: GroupRecord[] = [];
   const topics = request.topics.map(({ name, topicId, partitions }) => ({
     name,
@@ -142,9 +149,9 @@ export function commitOffsets(
         return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE };
       }
       check(name, topicId, partitionIndex);
-      records.push(
-        prepared?.get(topicId)?.get(each) ?? recordOf(request, name, topicId, each, commitTimeMs),
-      );
+      const offsetOrigin = commitOrigin(image, store, groupId, name, partitionIndex);
+      const encoded = offsetOrigin ? undefined : prepared?.get(topicId)?.get(each);
+      records.push(encoded ?? recordOf(request, name, topicId, each, commitTimeMs, offsetOrigin));
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
   }));

@@ -5,6 +5,11 @@ import {
   type GroupRecordOf,
   groupRecords,
 } from "../../../protocol/group_records/mod.ts";
+import {
+  decodeOrigin,
+  encodeOrigin,
+  type OffsetOrigin,
+} from "../../../protocol/data/offset_origin.ts";
 
 /** The offset records of `__consumer_offsets`. */
 export type OffsetRecord = GroupRecordOf<"OffsetCommit"> | GroupRecordOf<"LegacyOffsetCommit">;
@@ -29,12 +34,15 @@ export interface CommittedOffset {
   readonly topicId: string;
   /** The record's offset in the log. Of two commits, the later record wins. */
   readonly recordOffset: number;
+  /** Only offsets in mirror topics have one. */
+  readonly origin?: OffsetOrigin;
 }
 
 /** Converts the value of the record at `recordOffset`. */
 export function committedOffset(value: OffsetValue, recordOffset: number): CommittedOffset {
   const isLegacy = !("topicId" in value);
-  return {
+  const origin = decodeOrigin(value.unknownTaggedFields);
+  const committed = {
     offset: value.offset,
     leaderEpoch: isLegacy ? NO_LEADER_EPOCH : value.leaderEpoch,
     metadata: value.metadata,
@@ -43,6 +51,7 @@ export function committedOffset(value: OffsetValue, recordOffset: number): Commi
     topicId: isLegacy ? ZERO_UUID : value.topicId,
     recordOffset,
   };
+  return origin ? { ...committed, origin } : committed;
 }
 
 /** The only value version with an expiration time. It has no leader epoch or topic ID. */
@@ -54,7 +63,7 @@ export function offsetRecord(
   group: string,
   topic: string,
   partition: number,
-  { offset, leaderEpoch, metadata, commitTimeMs, expireTimeMs, topicId }: Omit<
+  { offset, leaderEpoch, metadata, commitTimeMs, expireTimeMs, topicId, origin }: Omit<
     CommittedOffset,
     "recordOffset"
   >,
@@ -72,6 +81,7 @@ export function offsetRecord(
       commitTimestamp: commitTimeMs,
       expireTimestamp: expireTimeMs,
       topicId: expires ? ZERO_UUID : topicId,
+      ...origin && !expires && { unknownTaggedFields: encodeOrigin(origin) },
     },
     valueVersion: expires ? EXPIRING_VERSION : LATEST_VERSION,
   };

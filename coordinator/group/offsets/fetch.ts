@@ -1,6 +1,7 @@
 /** Handles OffsetFetch (9). */
 import { mapInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
+import { encodeOrigin, ORIGIN_TAG } from "../../../protocol/data/offset_origin.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupEnvironment, GroupStore } from "../group_store.ts";
 import { type FetchedGroup, noOffset, type RequestedGroup } from "./responses.ts";
@@ -36,18 +37,20 @@ function partitionResponse(
   topicId: string,
   committed: CommittedOffset | undefined,
   isPending: boolean,
+  includesOrigin: boolean,
 ): FetchedPartition {
   if (isPending) return noOffset(partitionIndex, ErrorCode.UNSTABLE_OFFSET_COMMIT);
   if (committed === undefined || hasTopicIdMismatch(topicId, committed)) {
     return noOffset(partitionIndex, ErrorCode.NONE);
   }
-  const { offset, leaderEpoch, metadata } = committed;
+  const { offset, leaderEpoch, metadata, origin } = committed;
   return {
     partitionIndex,
     committedOffset: offset,
     committedLeaderEpoch: leaderEpoch,
     metadata,
     errorCode: ErrorCode.NONE,
+    ...includesOrigin && origin && { unknownTaggedFields: encodeOrigin(origin) },
   };
 }
 
@@ -66,6 +69,8 @@ export function* fetchOffsets(
   const groupExists = validateFetch(groups, request);
   const pending = requireStable ? store.pendingOf(groupId) : undefined;
   const requested = request.topics ?? (groupExists ? committedPartitions(store, groupId) : []);
+  const includesOrigin = request.unknownTaggedFields?.some(({ tag }) => tag === ORIGIN_TAG) ??
+    false;
   const topics: FetchedTopic[] = [];
   for (const { name, topicId, partitionIndexes } of requested) {
     const pendingOfTopic = pending?.get(name);
@@ -79,6 +84,7 @@ export function* fetchOffsets(
         currentId ?? ZERO_UUID,
         groupExists ? store.find(groupId, name, partition) : undefined,
         pendingOfTopic?.has(partition) === true,
+        includesOrigin,
       ));
     topics.push({ name, topicId, partitions });
   }

@@ -1,6 +1,6 @@
 /** Keeps the offsets that a mirror has copied. Their groups are active in the source, but look idle here. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import { awaitsPromotion, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import { type CommittedOffset, NO_LEADER_EPOCH } from "./committed_offset.ts";
 
 /** Promotion times are not stored, so reloading the shard restarts the retention. */
@@ -17,6 +17,8 @@ export class MirrorRetention {
     const earlier = this.promotedAtMs;
     const current = this.promotedAtMs = new Map<string, number>();
     return (topic, { leaderEpoch, topicId }) => {
+      // If a client's commit expired, the mirror would replace it with an older copy.
+      if (awaitsPromotion(mirrorTopicOf(image(), topic))) return true;
       const state = mirrorTopicOf(image(), topic)?.state;
       if (state === undefined || leaderEpoch !== NO_LEADER_EPOCH) return false;
       if (state !== "promoted") return true;

@@ -21,6 +21,7 @@ import type {
   OffsetDeleteResponse,
 } from "../../../protocol/messages/47_offset_delete.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
+import { ClassicGroup } from "../classic/classic_group.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { type FetchedGroup, fetchFailure, type RequestedGroup } from "./responses.ts";
@@ -34,6 +35,7 @@ import {
 } from "./deletion.ts";
 import { expireOffsets, type GroupExpiration } from "./expiration.ts";
 import { fetchOffsets } from "./fetch.ts";
+import { requireDeletable } from "./mirror_ownership.ts";
 import { MirrorRetention } from "./mirror_retention.ts";
 import { OffsetStore } from "./offset_store.ts";
 import type { VisitOffset } from "./offset_table.ts";
@@ -87,7 +89,7 @@ export class OffsetManager {
     request: OffsetCommitRequest,
     prepared?: PreparedCommit,
   ): CoordinatorResult<GroupRecord, OffsetCommitResponse> {
-    return commitOffsets(this.environment, this.hooks, origin, request, prepared);
+    return commitOffsets(this.environment, this.store, this.hooks, origin, request, prepared);
   }
 
   /**
@@ -97,7 +99,7 @@ export class OffsetManager {
     origin: RequestOrigin,
     request: TxnOffsetCommitRequest,
   ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
-    return commitTransactionalOffsets(this.environment, origin, request);
+    return commitTransactionalOffsets(this.environment, this.store, origin, request);
   }
 
   /** See `fetchOffsets`. Validation errors are returned in the response instead of thrown. */
@@ -114,7 +116,18 @@ export class OffsetManager {
   deleteOffsets(
     request: OffsetDeleteRequest,
   ): CoordinatorResult<GroupRecord, OffsetDeleteResponse> {
+    this.requireDeletable(request.groupId, new Set(request.topics.map(({ name }) => name)));
     return deleteOffsets(this.environment.groups, this.store, request);
+  }
+
+  /** See `requireDeletable`. A group that has had members here no longer follows a mirror's source. */
+  requireDeletable(groupId: string, topics?: ReadonlySet<string>): void {
+    const { groups, context } = this.environment;
+    const group = groups.find(groupId);
+    if (!(group instanceof ClassicGroup && group.isSimple) || this.store.pendingOf(groupId)) return;
+    const deleted = Iterator.from(this.store.groupOffsets(groupId))
+      .filter(({ topic }) => topics?.has(topic) ?? true);
+    requireDeletable(context.image(), groupId, deleted);
   }
 
   /** Returns tombstones for all of a group's offsets, including pending ones. */

@@ -5,6 +5,7 @@
  */
 import type { CommittedOffset } from "./committed_offset.ts";
 import { RowIndex } from "./row_index.ts";
+import type { OffsetOrigin } from "../../../protocol/data/offset_origin.ts";
 
 /** A committed offset with its key. */
 export interface OffsetEntry {
@@ -50,6 +51,7 @@ export class OffsetTable {
   private numbers = new Float64Array(0);
   private integers = new Int32Array(0);
   private readonly metadata: string[] = [];
+  private readonly origins = new Map<number, OffsetOrigin>();
   /** The first row of each group, indexed by group number. */
   private readonly first: number[] = [];
   private capacity = 0;
@@ -103,6 +105,8 @@ export class OffsetTable {
     this.integers[integer + TOPIC_ID] = topicId;
     this.metadataLength += offset.metadata.length - (this.metadata[row]?.length ?? 0);
     this.metadata[row] = offset.metadata;
+    if (offset.origin) this.origins.set(row, offset.origin);
+    else this.origins.delete(row);
   }
 
   private add(group: number, topic: number, partition: number): number {
@@ -167,6 +171,7 @@ export class OffsetTable {
     this.topicIds.release(this.integers[row * INTEGERS + TOPIC_ID]);
     this.metadataLength -= this.metadata[row].length;
     this.metadata[row] = "";
+    this.origins.delete(row);
     this.index.remove(row);
     this.free.push(row);
   }
@@ -227,7 +232,8 @@ export class OffsetTable {
   private offsetAt(row: number): CommittedOffset {
     const number = row * NUMBERS;
     const integer = row * INTEGERS;
-    return {
+    const origin = this.origins.get(row);
+    const committed = {
       offset: this.numbers[number + OFFSET],
       leaderEpoch: this.integers[integer + LEADER_EPOCH],
       metadata: this.metadata[row],
@@ -236,6 +242,7 @@ export class OffsetTable {
       topicId: this.topicIds.nameOf(this.integers[integer + TOPIC_ID]),
       recordOffset: this.numbers[number + RECORD_OFFSET],
     };
+    return origin ? { ...committed, origin } : committed;
   }
 }
 

@@ -13,6 +13,8 @@ import type { CommitPartitionCheck, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { isMetadataTooLong } from "./commit.ts";
 import { NO_EXPIRY, offsetRecord } from "./committed_offset.ts";
+import { commitOrigin } from "./mirror_ownership.ts";
+import type { OffsetStore } from "./offset_store.ts";
 
 const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
@@ -50,11 +52,12 @@ function validateCommit(
  */
 export function commitTransactionalOffsets(
   environment: GroupEnvironment,
+  store: OffsetStore,
   origin: RequestOrigin,
   request: TxnOffsetCommitRequest,
 ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
   try {
-    return commit(environment, validateCommit(environment, origin, request), request);
+    return commit(environment, store, validateCommit(environment, origin, request), request);
   } catch (error) {
     throw translateError(error, origin.version);
   }
@@ -62,6 +65,7 @@ export function commitTransactionalOffsets(
 
 function commit(
   environment: GroupEnvironment,
+  store: OffsetStore,
   check: CommitPartitionCheck,
   { groupId, topics }: TxnOffsetCommitRequest,
 ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
@@ -83,6 +87,7 @@ function commit(
         commitTimeMs,
         expireTimeMs: NO_EXPIRY,
         topicId,
+        origin: commitOrigin(environment.context.image(), store, groupId, name, partitionIndex),
       }));
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),

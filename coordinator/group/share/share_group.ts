@@ -3,7 +3,7 @@ import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type { Target } from "../modern/assignment.ts";
-import { ModernGroup } from "../modern/modern_group.ts";
+import { FIRST_EPOCH, ModernGroup } from "../modern/modern_group.ts";
 import { groupTombstones } from "../modern/records.ts";
 import { Subscriptions } from "../modern/subscriptions.ts";
 import type { ShareMember } from "./member.ts";
@@ -64,6 +64,11 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
     if (nowMs < this.stateCheckAtMs) return false;
     this.stateCheckAtMs = nowMs + STATE_CHECK_INTERVAL_MS;
     return true;
+  }
+
+  /** Whether a client has joined the group, or has reset its offsets in a mirror topic. */
+  get isUsed(): boolean {
+    return !this.isEmpty || this.assignmentEpoch > FIRST_EPOCH;
   }
 
   get stateName(): typeof SHARE_GROUP_STATES[number] {

@@ -3,9 +3,12 @@
  * intent, so that a retry on another coordinator finds all state that may exist. A `complete`
  * command records the result. `ShareStateOperations` runs them, one operation per group at a time.
  */
-import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
+import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupEnvironment } from "../group_store.ts";
+import { FIRST_EPOCH } from "../modern/modern_group.ts";
+import { requireDeletable } from "../offsets/mirror_ownership.ts";
 import type { GroupLookup } from "./group_lookup.ts";
 import { epochRecord, ShareGroup } from "./share_group.ts";
 import {
@@ -56,10 +59,24 @@ export class StateChanges {
    * so, because an interrupted request must not cause them to be reset. Throws GROUP_ID_NOT_FOUND or
    * NON_EMPTY_GROUP.
    */
-  beginAlter(groupId: string, topics: TopicEntries): Result<Initialization | null> {
+  beginAlter(
+    groupId: string,
+    topics: TopicEntries,
+    isCopy: boolean,
+  ): Result<Initialization | null> {
     const group = this.lookup.findOrNew(groupId);
     group.checkDelete();
-    return topics.size === 0 ? { records: [], response: null } : this.begin(group, topics);
+    if (topics.size === 0) return { records: [], response: null };
+    const isMirrored = topics.values().some(({ name }) =>
+      mirrorTopicOf(this.env.context.image(), name)
+    );
+    if (isCopy || group.isUsed || !isMirrored) return this.begin(group, topics);
+    // An empty assignment above the first epoch marks the group as used, so the mirror no longer overwrites it.
+    const { records, response } = this.begin(group, topics, FIRST_EPOCH + 1);
+    const used = groupRecords.record("ShareGroupTargetAssignmentMetadata", { groupId }, {
+      assignmentEpoch: response.stateEpoch,
+    });
+    return { records: [...records, used], response };
   }
 
   /** Begins again with initialized partitions whose state has been lost. They stay assigned. */
@@ -78,9 +95,9 @@ export class StateChanges {
    * and a delayed request of an earlier attempt. Kafka uses the group epoch as the state epoch, so
    * the group epoch must not fall behind.
    */
-  private begin(group: ShareGroup, topics: TopicEntries): Result<Initialization> {
+  private begin(group: ShareGroup, topics: TopicEntries, epochMin = 0): Result<Initialization> {
     const { groupId, statePartitions: state } = group;
-    const stateEpoch = Math.max(group.groupEpoch, group.lastStateEpoch + 1);
+    const stateEpoch = Math.max(group.groupEpoch, group.lastStateEpoch + 1, epochMin);
     const records = [statePartitionsRecord(groupId, {
       initializing: union(state.initializing, topics),
       initialized: state.initialized,
@@ -122,6 +139,8 @@ export class StateChanges {
     if (state === NO_STATE_PARTITIONS) return { records: [], response: null };
     const topics = new Map([...topicsWithState(state)].filter(([id]) => topicIds?.has(id) ?? true));
     if (topics.size === 0) return { records: [], response: [] };
+    const deleted = topics.values().map((topic) => ({ topic }));
+    if (!group.isUsed) requireDeletable(this.env.context.image(), groupId, deleted);
     const { records } = this.store(groupId, {
       ...withoutTopics(state, (topicId) => topics.has(topicId)),
       deleting: new Map([...state.deleting, ...topics]),

@@ -182,12 +182,12 @@ export class ShareStateOperations {
 
   /**
    * Handles AlterShareGroupOffsets (91) for existing partitions, by topic ID. Throws
-   * GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP or a coordinator error. Nothing changes unless `isAllowed` returns true.
+   * GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP or a coordinator error. A mirror passes `mayCopy`, which can veto the change.
    */
   alterOffsets(
     groupId: string,
     topics: ReadonlyMap<string, TopicOffsets>,
-    isAllowed: (shard: GroupShard) => boolean = () => true,
+    mayCopy?: (shard: GroupShard) => boolean,
   ): Promise<PartitionErrors> {
     return this.exclusively(groupId, (write) => {
       const entries: TopicEntries = new Map(
@@ -202,7 +202,9 @@ export class ShareStateOperations {
         groupId,
         write,
         (state, shard) =>
-          isAllowed(shard) ? state.beginAlter(groupId, entries) : withoutRecords(null),
+          mayCopy?.(shard) === false
+            ? withoutRecords(null)
+            : state.beginAlter(groupId, entries, mayCopy !== undefined),
         offsetOf,
       );
     });

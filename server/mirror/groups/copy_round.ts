@@ -1,12 +1,14 @@
 /** One copy of the source's offsets, for the groups that this broker coordinates. */
 import type { Services } from "../../../broker/dispatch/services.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { grantRemedy } from "../../../client/mirror/source_access.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
+import { mirrorSettingsOf, mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
+import { groupSelector } from "../../../config/mirror/topic_selection.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { OffsetLimits } from "./offset_limits.ts";
 import { OFFSETS_PER_STEP, OffsetWriter } from "./offset_writer.ts";
@@ -22,6 +24,7 @@ import {
 import { StreamsCommits } from "./streams_commits.ts";
 
 const GROUPS_PER_REQUEST = 100;
+const DENIED_GROUPS_MAX = 10;
 
 /**
  * The search for pending first commits names every sealed partition for every group. Above this many pairs, a group
@@ -30,7 +33,9 @@ const GROUPS_PER_REQUEST = 100;
 const NAMED_OFFSETS_MAX = 100_000;
 
 const REMEDIES: Readonly<Record<number, string>> = {
-  [ErrorCode.GROUP_AUTHORIZATION_FAILED]: "; grant the source principal Describe on the group",
+  [ErrorCode.GROUP_AUTHORIZATION_FAILED]: `; omit it with --exclude-groups, or ${
+    grantRemedy("Describe", "the group")
+  }`,
   [ErrorCode.UNSTABLE_OFFSET_COMMIT]: "; wait for its open transaction in the source to end",
 };
 
@@ -42,6 +47,8 @@ export class CopyRound {
   readonly partitions = new Set<number>();
   /** Set if the copy is incomplete. While topics are sealed, only their partitions count. */
   problem: string | null = null;
+  /** Some of the groups that the source lists but denies, and that are taken to be another tenant's. */
+  readonly denied: string[] = [];
   private readonly topics = new Set<string>();
   private readonly sealed = new Set<string>();
   private readonly endOffsets = new Map<GroupShard, number>();
@@ -95,12 +102,19 @@ export class CopyRound {
       })
     );
     if (this.partitions.size === 0) return;
-    const hasGroups = this.endOffsets.keys().some(({ groups }) => groups.size > 0);
-    const listing = await listSourceGroups(this.source, this.isFinal, hasGroups);
-    if (listing.problem !== null) this.fail("list the source's groups", listing.problem);
-    const owned = listing.groups.filter(({ groupId }) =>
-      this.partitions.has(groups.partitionOf(groupId)!)
+    const isSelected = groupSelector(mirrorSettingsOf(image) ?? {});
+    const localIds = this.endOffsets.keys().flatMap(({ groups }) => groups.all).map(({ groupId }) =>
+      groupId
     );
+    const listing = await listSourceGroups(this.source, this.isFinal, localIds);
+    if (listing.problem !== null) this.fail("list the source's groups", listing.problem);
+    const owned: SourceGroup[] = [];
+    await scheduler.run(forEachInSteps(listing.groups, (group) => {
+      const { groupId } = group;
+      if (this.partitions.has(groups.partitionOf(groupId)!) && isSelected(groupId)) {
+        owned.push(group);
+      }
+    }));
     const stable = this.stablePartitions(owned.length);
     for (
       const batch of Map.groupBy(owned, (each) => `${each.coordinator.id} ${each.isShare}`).values()
@@ -151,6 +165,12 @@ export class CopyRound {
     let offsetsInStep = 0;
     for (const group of found) {
       const { groupId } = group;
+      if (
+        group.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED && !await this.isRequired(groupId)
+      ) {
+        if (this.denied.length < DENIED_GROUPS_MAX) this.denied.push(groupId);
+        continue;
+      }
       const offsets = this.cappedOffsets(group);
       if (offsets.length > 0) {
         const write = isShare
@@ -165,6 +185,12 @@ export class CopyRound {
       await scheduler.yield();
     }
     await Promise.all(writes);
+  }
+
+  /** Whether the operator has selected the group explicitly, or its earlier copy would become outdated. */
+  private async isRequired(groupId: string): Promise<boolean> {
+    return mirrorSettingsOf(this.image)?.includeGroups != null ||
+      await this.writer.hasOffsets(groupId, this.isFinal ? this.sealed : this.topics);
   }
 
   private cappedOffsets({ groupId, errorCode, offsets }: GroupOffsets): SourceOffset[] {

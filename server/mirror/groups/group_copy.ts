@@ -23,6 +23,8 @@ export class GroupCopy implements MirrorLoop {
   private readonly warning: RateLimitedWarning;
   private readonly copiedAt = new Map<number, number>();
   private skipped: CopyRound["skipped"] = new Map();
+  private denied: readonly string[] = [];
+  private roundStartMs: number | null = null;
   private problem: string | null = null;
   private failures = 0;
   /** Null while a round runs. */
@@ -58,16 +60,20 @@ export class GroupCopy implements MirrorLoop {
   }
 
   report(): Partial<MirrorReport> {
-    const { image, nodeId } = this.context.services;
+    const { image, nodeId, groups } = this.context.services;
     const partitions = image.topicsByName.get(GROUP_METADATA_TOPIC)?.partitions;
     const copiedAt = Object.fromEntries(
       this.copiedAt.entries().filter(([partition]) => partitions?.[partition]?.leader === nodeId),
     );
-    const stale = [...this.skipped].filter(([, topics]) => topics.size > 0)
+    const led = [...this.skipped].filter(([group]) =>
+      partitions?.[groups.partitionOf(group)!]?.leader === nodeId
+    );
+    const skipped = led.map(([group]) => group);
+    const stale = led.filter(([, topics]) => topics.size > 0)
       .map(([group, topics]) => ({ group, topics: [...topics] }));
-    return {
-      groups: { copiedAt, skipped: [...this.skipped.keys()], stale, problem: this.problem },
-    };
+    const { denied, problem, roundStartMs } = this;
+    const ageMs = roundStartMs === null ? null : this.context.clock.monotonic() - roundStartMs;
+    return { groups: { copiedAt, skipped, stale, denied, ageMs, problem } };
   }
 
   private schedule(delayMs: number): void {
@@ -80,18 +86,21 @@ export class GroupCopy implements MirrorLoop {
     this.timer = null;
     this.isDue = false;
     this.topics = round.image.topicsByName;
+    const startMs = this.context.clock.monotonic();
     await round.run();
     if (this.source.isClosed) return;
     this.record(round);
+    if (round.problem === this.problem) this.roundStartMs = startMs;
     const delayMsMax = round.isFinal ? FINAL_DELAY_MS_MAX : INTERVAL_MS;
     const retryMs = Math.min(DELAY_MS_MIN * 2 ** (this.failures - 1), delayMsMax);
     this.schedule(this.isDue ? DELAY_MS_MIN : this.failures > 0 ? retryMs : INTERVAL_MS);
   }
 
-  private record({ problem, skipped, partitions, image, isFinal }: CopyRound): void {
+  private record({ problem, skipped, denied, partitions, image, isFinal }: CopyRound): void {
     if (problem === null) {
       for (const partition of partitions) this.copiedAt.set(partition, image.offset);
       this.skipped = skipped;
+      this.denied = denied;
       this.failures = 0;
       this.problem = null;
       return;

@@ -8,14 +8,15 @@ import { mirrorTopicOf } from "../../../cluster/image/mirror_topics.ts";
 import { ClassicGroup } from "../../../coordinator/group/classic/classic_group.ts";
 import type { Group } from "../../../coordinator/group/group.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
-import { FIRST_EPOCH } from "../../../coordinator/group/modern/modern_group.ts";
 import {
   NO_EXPIRY,
   NO_LEADER_EPOCH,
   offsetRecord,
 } from "../../../coordinator/group/offsets/committed_offset.ts";
+import { isCopy } from "../../../coordinator/group/offsets/mirror_ownership.ts";
 import { ShareGroup } from "../../../coordinator/group/share/share_group.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { SourceOffset } from "./source_groups.ts";
@@ -29,7 +30,7 @@ export const OFFSETS_PER_STEP = 1_000;
 function isUsedLocally(group: Group | undefined, isShare: boolean): boolean {
   if (group === undefined) return false;
   if (!isShare) return !(group instanceof ClassicGroup && group.isSimple);
-  return !(group instanceof ShareGroup && group.isEmpty && group.assignmentEpoch <= FIRST_EPOCH);
+  return !(group instanceof ShareGroup) || group.isUsed;
 }
 
 export class OffsetWriter {
@@ -54,15 +55,20 @@ export class OffsetWriter {
         for (const { topic, partition, offset, metadata } of chunk) {
           if (!this.isUnchanged(topic)) continue;
           const topicId = this.idOf(topic);
-          const local = shard.offsets.find(groupId, topic, partition);
+          const stored = shard.offsets.find(groupId, topic, partition);
+          // An offset can outlive an earlier topic with this name.
+          const local = stored && [topicId, ZERO_UUID].includes(stored.topicId)
+            ? stored
+            : undefined;
           const isSame = local?.offset === offset;
-          if (isSame && local.metadata === metadata && local.topicId === topicId) continue;
-          const isOvertaken = (local !== undefined && local.recordOffset >= endOffset) ||
-            shard.offsets.hasPending(groupId, topic, partition);
-          if (isUsed || isOvertaken) {
-            if (!isSame) this.skip(groupId).add(topic);
+          const isPending = shard.offsets.hasPending(groupId, topic, partition);
+          if (isUsed || isPending || (local && !isCopy(local))) {
+            const stale = this.skip(groupId);
+            if (!isSame || isPending) stale.add(topic);
             continue;
           }
+          if (isSame && local.metadata === metadata && local.origin) continue;
+          if (stored && stored.recordOffset >= endOffset) continue;
           records.push(offsetRecord(groupId, topic, partition, {
             offset,
             leaderEpoch: NO_LEADER_EPOCH,
@@ -70,12 +76,41 @@ export class OffsetWriter {
             commitTimeMs: clock.now(),
             expireTimeMs: NO_EXPIRY,
             topicId,
+            origin: { isCopy: true, copiedOffset: offset },
           }));
         }
         return { records, response: undefined, nonAtomic: true };
       });
       if (chunk.length === OFFSETS_PER_STEP) await this.services.scheduler.yield();
     }
+    await groups.read(groupId, (shard) => this.findUnmatchedCommits(shard, groupId, offsets));
+  }
+
+  /** A commit here also differs if the source's group consumes the topic, but has no offset for that partition. */
+  private findUnmatchedCommits(
+    { offsets }: GroupShard,
+    groupId: string,
+    source: readonly SourceOffset[],
+  ): void {
+    const partitions = new Map<string, Set<number>>();
+    for (const { topic, partition } of source) {
+      partitions.getOrInsertComputed(topic, () => new Set()).add(partition);
+    }
+    offsets.visitGroup(groupId, (topic, partition, offset) => {
+      if (offset === 0 || partitions.get(topic)?.has(partition) !== false) return;
+      const local = offsets.find(groupId, topic, partition)!;
+      if (local.topicId === this.idOf(topic) && !isCopy(local)) this.skip(groupId).add(topic);
+    });
+  }
+
+  hasOffsets(groupId: string, topics: ReadonlySet<string>): Promise<boolean> {
+    return this.services.groups.read(groupId, ({ groups, offsets }) => {
+      const group = groups.find(groupId);
+      let isFound = group instanceof ShareGroup &&
+        group.statePartitions.initialized.values().some(({ name }) => topics.has(name));
+      offsets.visitGroup(groupId, (topic) => isFound ||= topics.has(topic));
+      return isFound;
+    });
   }
 
   async writeStartOffsets(groupId: string, offsets: readonly SourceOffset[]): Promise<void> {

@@ -56,11 +56,11 @@ interface Listing {
   readonly problem: string | null;
 }
 
-/** @param hasCopiedGroups Shows that the source has an offsets topic, even if it lists no group now. */
+/** @param localIds The groups here. They show that the source has an offsets topic, even if it lists no group now. */
 export async function listSourceGroups(
   source: ClusterClient,
   isFinal: boolean,
-  hasCopiedGroups: boolean,
+  localIds: IteratorObject<string>,
 ): Promise<Listing> {
   const groups = new Map<string, SourceGroup>();
   let problem: string | null = null;
@@ -77,9 +77,11 @@ export async function listSourceGroups(
   };
   const { isVerified } = await list();
   if (isFinal && problem === null) {
+    // A tenant may look up only the coordinators of its own groups.
+    const unlisted = localIds.filter((id) => !groups.has(id)).take(PROBE_IDS.length).toArray();
     // FindCoordinator would create a missing offsets topic in the source.
-    if (!isVerified && (hasCopiedGroups || groups.size > 0)) {
-      problem = await probeCoordinators(source);
+    if (!isVerified && (unlisted.length > 0 || groups.size > 0)) {
+      problem = await probeCoordinators(source, [...PROBE_IDS, ...unlisted]);
     }
     // Neither coordinator may list a group while it moves between them.
     await list();
@@ -88,8 +90,11 @@ export async function listSourceGroups(
 }
 
 /** Detects an offline coordinator if the principal may not describe the offsets topic. */
-async function probeCoordinators(source: ClusterClient): Promise<string | null> {
-  const { coordinators } = await source.request(FindCoordinator, { coordinatorKeys: PROBE_IDS });
+async function probeCoordinators(
+  source: ClusterClient,
+  coordinatorKeys: string[],
+): Promise<string | null> {
+  const { coordinators } = await source.request(FindCoordinator, { coordinatorKeys });
   const failed = coordinators.find(({ errorCode }) =>
     errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED
   );

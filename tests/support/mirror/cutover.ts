@@ -77,8 +77,16 @@ export function promote(
   });
 }
 
-export function rollBack({ mirror, source }: Sides, topic: string): Promise<Rollback> {
-  return rollBackTopics(mirror.client, source.client, { topics: [topic], execute: true });
+export function rollBack(
+  { mirror, source }: Sides,
+  topic: string,
+  options?: { appends: boolean },
+): Promise<Rollback> {
+  return rollBackTopics(mirror.client, source.client, {
+    topics: [topic],
+    execute: true,
+    ...options,
+  });
 }
 
 export function assertFinding(findings: readonly Finding[], text: string): void {

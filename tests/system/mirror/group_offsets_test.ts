@@ -2,6 +2,7 @@
 import type { Services } from "../../../broker/dispatch/services.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { alterShareOffsets, shareOffsets } from "../../../client/admin/share_groups.ts";
+import { createPartitions } from "../../../client/admin/topics.ts";
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { readMirrorReports } from "../../../client/mirror/reports.ts";
@@ -9,6 +10,7 @@ import { systemClock } from "../../../lib/async/clock.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { until, waitFor } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
+import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { LeaveGroup } from "../../../protocol/messages/13_leave_group.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
@@ -97,6 +99,60 @@ Deno.test("mirror groups: offsets are copied without epochs, capped, backward, a
   const before = await logEnd();
   await copy(pair);
   assertEquals(await logEnd(), before);
+});
+
+function initProducer(client: ClusterClient) {
+  const transactionalId = "t";
+  return client.withRetries(async () => {
+    await client.coordinator(transactionalId, "transaction");
+    const response = await client.request(InitProducerId, {
+      transactionalId,
+      transactionTimeoutMs: 60_000,
+    });
+    requireNoError(response.errorCode);
+    return { transactionalId, ...response };
+  }, 30_000);
+}
+
+Deno.test("mirror groups: no kind of commit by a non-member is replaced after a restart, unless it was aborted", async () => {
+  await using pair = await startPair();
+  const { source, mirror, mirror: { client } } = pair;
+  const groups = ["plain", "large", "expiring", "committed", "aborted"];
+  const advance = async (offset: number) => {
+    for (const group of groups) await commit(source, group, "a", offset);
+    await alterShareOffsets(source.client, "share", [{ topic: "a", partition: 0, offset }]);
+    return await copy(pair);
+  };
+  await advance(3);
+  const offset = { topic: "a", partition: 0, offset: 6 };
+  const topics = [{ name: "a", partitions: [{ partitionIndex: 0, committedOffset: 6 }] }];
+  await commitOffsets(client, "plain", [offset]);
+  await commitOffsets(client, "large", Array(1_500).fill(offset));
+  await alterShareOffsets(client, "share", [offset]);
+  const expiring = { groupId: "expiring", retentionTimeMs: 3_600_000, topics };
+  await client.sendToCoordinator("expiring", OffsetCommit, expiring, 2);
+  for (const groupId of ["aborted", "committed"]) {
+    const producer = await initProducer(client);
+    await client.sendToCoordinator(groupId, TxnOffsetCommit, { ...producer, groupId, topics }, 5);
+    await client.request(EndTxn, { ...producer, committed: groupId === "committed" });
+    await committedOffsets(client, groupId, { requireStable: true });
+  }
+  await mirror.restart();
+  const { skipped } = await advance(4);
+  assertEquals(await Promise.all(groups.map((group) => offsetOf(mirror, group))), [6, 6, 6, 6, 4]);
+  assertEquals((await shareOffsets(client, "share"))[0].startOffset, 6);
+  assertEquals(new Set(skipped.keys()), new Set(groups.with(-1, "share")));
+});
+
+Deno.test("mirror groups: a commit for a partition without an offset in the source is a difference", async () => {
+  await using pair = await MirrorPair.start();
+  await addTopic(pair.source.client, "a");
+  await createPartitions(pair.source.client, "a", 2);
+  await commit(pair.source, "g", "a", 0);
+  await pair.startMirror();
+  await pair.caughtUp();
+  await commitOffsets(pair.mirror.client, "g", [{ topic: "a", partition: 1, offset: 1 }]);
+  assertEquals((await copy(pair)).skipped, new Map([["g", new Set(["a"])]]));
 });
 
 async function joinAndLeave(client: ClusterClient): Promise<void> {
@@ -208,16 +264,7 @@ Deno.test("mirror groups: the final copy is incomplete while a listing fails or 
   assertMatch(`${round.problem}`, /Failed to list the source's groups/);
 
   const { client } = source;
-  const transactionalId = "t";
-  const producer = await client.withRetries(async () => {
-    await client.coordinator(transactionalId, "transaction");
-    const response = await client.request(InitProducerId, {
-      transactionalId,
-      transactionTimeoutMs: 60_000,
-    });
-    requireNoError(response.errorCode);
-    return { transactionalId, ...response };
-  }, 30_000);
+  const producer = await initProducer(client);
   const topics = [{ name: "a", partitions: [{ partitionIndex: 0, committedOffset: 6 }] }];
   for (const groupId of ["g", "new"]) {
     await client.sendToCoordinator(groupId, TxnOffsetCommit, { ...producer, groupId, topics }, 5);

@@ -16,7 +16,7 @@ import {
 import { MirrorPair } from "../../../support/mirror/mirror_pair.ts";
 import { addTopics } from "../../../support/topics.ts";
 
-const POINTS = IS_FULL_SIZE ? 150 : 5;
+const POINTS = IS_FULL_SIZE ? 150 : 6;
 const WRITES = ["IncrementalAlterConfigs", "Produce", "OffsetCommit"];
 
 /** Each of these values needs a separate Produce request. */

@@ -141,7 +141,7 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
       allow(ResourceType.TOPIC, AclOperation.DESCRIBE_CONFIGS),
       allow(ResourceType.GROUP, AclOperation.DESCRIBE),
     ]);
-    await assertRefused(pair, topic, "grant Write");
+    await assertRefused(pair, topic, "grant it Write");
     await assertRefused(pair, topic, "Read on the group");
   },
 };

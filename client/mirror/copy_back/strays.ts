@@ -1,0 +1,55 @@
+/** Locates the records that other producers wrote to the source after the promotion, before or between the copied ones. */
+import { SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
+import { recordsIn, scanBatches } from "../logs/scan.ts";
+import { divergedError, rollbackProducerId, SEQUENCE_END } from "./source_tail.ts";
+import { CopyBackError, type Strays, type Tail } from "./tail.ts";
+
+/**
+ * The sequence numbers of the copy show how far it is shifted, so a rerun needs no state. Only the last entry can lack
+ * a copied record after it. Each run adds at most one other entry, because a stray record ends the run.
+ */
+export async function findStrays(
+  { topic, promotionOffset, local, source }: Tail,
+  appends: boolean,
+): Promise<Strays[]> {
+  const producerId = rollbackProducerId(local.topicId);
+  const start = Math.max(promotionOffset, source.start);
+  const strays: Strays[] = [];
+  let [from, shift, seen] = [promotionOffset, 0, 0];
+  for await (const { batch } of scanBatches(source.log, start, source.end, "uncommitted")) {
+    const { baseOffset, nextOffset, baseSequence } = batch;
+    if (batch.producerId !== producerId) {
+      if (!appends) break;
+      seen += nextOffset - baseOffset;
+      const mayConflict = topic === SCHEMAS_TOPIC && from - shift < local.end;
+      if (mayConflict && recordsIn(batch, start, source.end).some(({ value }) => value !== null)) {
+        throw new CopyBackError(
+          "has changed in both clusters, so schema IDs may conflict; omit it from --topics, and " +
+            "register the new schemas in the source",
+        );
+      }
+      continue;
+    }
+    const added = (baseOffset - shift - promotionOffset - baseSequence) % SEQUENCE_END;
+    if (added > 0) {
+      if (!appends) throw divergedError(from);
+      strays.push({ from, to: baseOffset, shift: shift += added });
+    }
+    [from, seen] = [nextOffset, 0];
+  }
+  const count = source.end - from;
+  if (!appends || count === 0) return strays;
+  return [...strays, { from, to: source.end, shift: shift + count, mayHideCopies: seen < count }];
+}
+
+/** Returns the offset of the first stray record that a group would skip by moving from `current` to `wanted`. */
+export function firstUnreadStray(
+  { strays = [], source }: Tail,
+  current: number,
+  wanted: number,
+): number | undefined {
+  const unread = Math.max(current, source.start);
+  const next = strays.find(({ to }) => to > unread);
+  const offset = Math.max(unread, next?.from ?? Infinity);
+  return offset < wanted ? offset : undefined;
+}
