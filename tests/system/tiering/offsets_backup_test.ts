@@ -100,14 +100,16 @@ TieredCluster.test(
   "groups continue in an outage although their log has lost its end",
   {},
   async (cluster) => {
-    await cluster.topic("t");
+    await (await cluster.topic("t")).writeAndEvict(11);
     await commit(cluster, 1);
-    const disks = cluster.copyDisks();
+    const { directory, segments: { active } } = cluster.replicaOn(1, GROUP_METADATA_TOPIC)!.log;
+    const shorter = cluster.node(1).disk.readFile(active.logPath).slice();
     await commit(cluster, 2);
     await cluster.runTasks();
-    await cluster.stop(1);
-    disks[0].writeFile(`/data/${GROUP_METADATA_TOPIC}-0/${UNVERIFIED_MARKER}`, new Uint8Array(0));
-    cluster.replaceDisks(disks);
+    cluster.kill();
+    const { disk } = cluster.node(1);
+    disk.writeFile(active.logPath, shorter);
+    disk.writeFile(`${directory}/${UNVERIFIED_MARKER}`, new Uint8Array(0));
     cluster.store.isDown = true;
     await cluster.start(1);
     assert(cluster.replicaOn(1, GROUP_METADATA_TOPIC)!.isHeld);
