@@ -1,7 +1,6 @@
 /** The location of a node's object store for tiered storage, derived from its configuration. */
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { crc32c } from "../lib/crypto/crc32c.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import type { BrokerConfig } from "./broker_config.ts";
 import { membershipOf } from "./membership.ts";
@@ -23,11 +22,6 @@ export function remoteStoreOf(config: BrokerConfig): StoreLocation | null {
     locations.set(config, location);
   }
   return location;
-}
-
-/** Returns a checksum of the store's URL. It omits the endpoint, which may differ between nodes. */
-export function storeUrlIdOf(config: BrokerConfig): number {
-  return crc32c(new TextEncoder().encode(remoteStoreOf(config)?.url.replace(/\/+$/, "")));
 }
 
 function locate(config: BrokerConfig): StoreLocation | null {

@@ -2,8 +2,9 @@
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
-import { remoteStoreOf, storeUrlIdOf } from "../../config/remote_store.ts";
+import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -41,6 +42,11 @@ export function firstIncarnationRecords(
 export function heartbeatIntervalMs(config: BrokerConfig): number {
   const taskMs = config.number("remote.log.manager.task.interval.ms");
   return Math.min(Math.max(taskMs, HEARTBEAT_MS_MIN), HEARTBEAT_MS_MAX);
+}
+
+/** Returns a checksum of the store's URL. It omits the endpoint, which may differ between nodes. */
+export function storeUrlIdOf(config: BrokerConfig): number {
+  return crc32c(new TextEncoder().encode(remoteStoreOf(config)?.url.replace(/\/+$/, "")));
 }
 
 export function writesToStore(config: BrokerConfig): boolean {

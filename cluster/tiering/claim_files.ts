@@ -1,7 +1,7 @@
 /** The files in which a broker records its relation to the object store, in each log directory (ADR 41). */
-import { storeUrlIdOf } from "../../config/remote_store.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { decodeDocument, encodeDocument } from "../../storage/remote/document.ts";
+import { storeUrlIdOf } from "../controller/topic_tiering.ts";
 import type { Incarnation } from "../image/incarnation.ts";
 import type { TieringOptions } from "./context.ts";
 import { type Claimant, isClone, type Whereabouts } from "./ownership.ts";

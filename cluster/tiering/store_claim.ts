@@ -1,5 +1,4 @@
 /** Checks before any write that this cluster owns the store, and writes the cluster's heartbeat there. */
-import { storeUrlIdOf } from "../../config/remote_store.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
@@ -13,7 +12,7 @@ import {
   type StoreOwner,
   writeOwner,
 } from "../../storage/remote/store_owner.ts";
-import { heartbeatIntervalMs } from "../controller/topic_tiering.ts";
+import { heartbeatIntervalMs, storeUrlIdOf } from "../controller/topic_tiering.ts";
 import {
   type Incarnation,
   incarnationOf,
