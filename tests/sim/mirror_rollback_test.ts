@@ -23,10 +23,9 @@ function startRollback(pair: Pair): CommandRun {
   return new CommandRun(pair, "rollback", (client, to) => rollBackTopics(client, to, options));
 }
 
-/** Promotes the topic, and writes to it until the leader and the followers have different records. */
-async function promoteAndWrite(pair: Pair): Promise<void> {
+/** Writes to the topic until the leader and the followers have different records. */
+async function writeUntilCompacted(pair: Pair): Promise<void> {
   const { sim, mirror } = pair;
-  await promoteByForce(pair, topics);
   const writer = pair.createWriter(mirror, { name: "writer", topics, transactionVersion: null });
   await awaitResolved(sim, async () => {
     await writer.write();
@@ -65,6 +64,7 @@ for (const compacted of ["old", "new"]) {
       await pair.sourceTopics.create(COMPACTED);
       await startMirror(pair);
       await awaitCopiedOrReported(pair);
+      await promoteByForce(pair, topics);
       await pair.mirror.untilReplicated(topics);
       const { node, partition } = pair.mirror.leaderOf(target)!;
       const undo = overrideMethod(
@@ -77,7 +77,7 @@ for (const compacted of ["old", "new"]) {
           },
       )();
       try {
-        await promoteAndWrite(pair);
+        await writeUntilCompacted(pair);
         await rollBackAcrossElection(pair, pair.mirror.node(node));
       } finally {
         undo();

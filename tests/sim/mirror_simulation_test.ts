@@ -2,7 +2,7 @@
 import { verifyTopics } from "../../client/mirror/verify.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { IS_FULL_SIZE, seedsOf } from "../../lib/testing/runs.ts";
-import { MIRROR_BUGS } from "./bugs/mirror_bugs.ts";
+import { MIRROR_BUGS, OWNERSHIP_BUGS } from "./bugs/mirror_bugs.ts";
 import { findBug } from "./bugs/planted_bug.ts";
 import { type EventCounts, Simulation } from "./core/simulation.ts";
 import { awaitCopiedOrReported } from "./workloads/mirror/checks.ts";
@@ -10,6 +10,7 @@ import { CommandRun } from "./workloads/mirror/commands.ts";
 import { readEntries } from "./workloads/mirror/entries.ts";
 import { whileSeparated } from "./workloads/mirror/faults.ts";
 import { runOnPair, simulateMirror, startMirror } from "./workloads/mirror/history.ts";
+import { simulateOwnership } from "./workloads/mirror/ownership/history.ts";
 import { awaitResolved } from "./workloads/mirror/site.ts";
 import { COMPACTED } from "./workloads/mirror/source_topics.ts";
 
@@ -24,6 +25,7 @@ const EXPECTED_EVENTS = [
   ...SEEDS.length >= FULL_RUNS
     ? [
       "group offset compared",
+      "group resumed before a stray record",
       "log start offset followed",
       "offsets skipped",
       "promote --force interrupted after change 1",
@@ -42,6 +44,32 @@ Deno.test("mirror simulation: the mirror has the source's records or reports a f
   const counts: EventCounts = new Map();
   for (const seed of SEEDS) await simulateMirror(seed, counts);
   for (const event of EXPECTED_EVENTS) assert(counts.get(event), `no history had: ${event}`);
+});
+
+const OWNERSHIP_EVENTS = [
+  "ACL followed the source",
+  "offset followed the source",
+  "local ACL change after the move",
+  ...SEEDS.length >= FULL_RUNS
+    ? [
+      "DeleteGroups acknowledged",
+      "group offsets accepted",
+      "local ACL change before the move",
+      "local ACL change rejected",
+      "local commit rolled back",
+      "local config change rejected",
+      "local offset change before the move",
+      "local topic change after the move",
+      "source commit retained by a rollback",
+      "topic promoted again",
+    ]
+    : [],
+];
+
+Deno.test("mirror simulation: each topic, ACL and offset has one owner across the cutover", async () => {
+  const counts: EventCounts = new Map();
+  for (const seed of SEEDS) await simulateOwnership(seed, counts);
+  for (const event of OWNERSHIP_EVENTS) assert(counts.get(event), `no history had: ${event}`);
 });
 
 Deno.test("mirror verify: an open transaction that the source has since compacted is not a difference", async () => {
@@ -78,6 +106,7 @@ Deno.test("mirror verify: an open transaction that the source has since compacte
 if (IS_FULL_SIZE) {
   Deno.test("mirror simulation: a seed determines its history", async () => {
     assertEquals(await simulateMirror(SEEDS[0]), await simulateMirror(SEEDS[0]));
+    assertEquals(await simulateOwnership(SEEDS[0]), await simulateOwnership(SEEDS[0]));
   });
 }
 
@@ -85,4 +114,8 @@ for (const [name, bug] of Object.entries(MIRROR_BUGS)) {
   Deno.test(`mirror simulation: detects that ${name}`, async (t) => {
     await findBug(t, bug, (seed) => simulateMirror(seed, new Map(), bug.scenario));
   });
+}
+
+for (const [name, bug] of Object.entries(OWNERSHIP_BUGS)) {
+  Deno.test(`mirror simulation: detects that ${name}`, (t) => findBug(t, bug, simulateOwnership));
 }

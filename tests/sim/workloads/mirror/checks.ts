@@ -160,12 +160,13 @@ export async function checkOffsetsInRange(pair: Pair): Promise<void> {
 
 /** The source has the records that were committed after the promotion, once and in order, and groups resume exactly. */
 export async function checkRolledBack(pair: Pair, topics: readonly string[]): Promise<void> {
-  const addedTo = (site: Site, each: TopicPartition): Entry[] => {
+  const isStray = ({ key }: Entry): boolean => key?.startsWith(pair.source.name) ?? false;
+  const tailOf = (site: Site, each: TopicPartition): Entry[] => {
     const { highWatermark } = site.leaderOf(each)!.partition.log;
-    const ledger = pair.ledgers[site.name].of(each);
-    return resolveTransactions(ledger.entries(promotionOffsetOf(pair, each), highWatermark))
-      .committed;
+    return pair.ledgers[site.name].of(each).entries(promotionOffsetOf(pair, each), highWatermark);
   };
+  const addedTo = (site: Site, each: TopicPartition): Entry[] =>
+    resolveTransactions(tailOf(site, each)).committed.filter((entry) => !isStray(entry));
   pair.check();
   for (const each of pair.mirror.partitionsOf(topics)) {
     const [actual, expected] = [pair.source, pair.mirror]
@@ -181,10 +182,11 @@ export async function checkRolledBack(pair: Pair, topics: readonly string[]): Pr
     const consumed = addedTo(pair.mirror, each).filter(({ offset }) => offset < each.offset)
       .map(({ content }) => content);
     const copied = addedTo(pair.source, each).filter(({ content }) => consumed.includes(content));
-    return {
-      ...each,
-      offset: Math.min(each.offset, promotionOffsetOf(pair, each)!) + copied.length,
-    };
+    const offset = Math.min(each.offset, promotionOffsetOf(pair, each)!);
+    // Stray records precede the copied ones, and no group may skip them.
+    const hasStrays = tailOf(pair.source, each).some(isStray);
+    if (hasStrays) pair.sim.count("group resumed before a stray record");
+    return { ...each, offset: hasStrays ? offset : offset + copied.length };
   });
   await checkOffsets(pair.source, translated);
 }

@@ -8,7 +8,7 @@ import type { Site } from "./site.ts";
 
 /** These map to different partitions of `__consumer_offsets`. */
 const GROUPS = ["g0", "g1"] as const;
-const GROUP_KEY_TYPE = 0;
+export const GROUP_KEY_TYPE = 0;
 const THINK_TIME_MS_MAX = 600;
 
 export interface GroupOffset extends TopicPartition {
@@ -62,7 +62,7 @@ export class Groups {
     return offsets.filter(({ topic }) => topics.includes(topic));
   }
 
-  private async readGroup(groupId: string): Promise<GroupOffset[]> {
+  async readGroup(groupId: string): Promise<GroupOffset[]> {
     const { client } = this;
     for (;;) {
       const node = await client.coordinatorOf(GROUP_KEY_TYPE, groupId);

@@ -176,10 +176,18 @@ async function leaveSource(
   return await promoteAsPlanned(pair);
 }
 
-/** A forgotten producer may still write while the command makes the topics read-only. */
+/** Forgotten producers may write to the source beforehand, and here while the command makes the topics read-only. */
 async function rollBack(pair: Pair, topics: readonly string[]): Promise<void> {
   const { sim, source, mirror } = pair;
-  const command: Command = (client, to) => rollBackTopics(client, to, { topics, execute: true });
+  const options = { topics, execute: true, appends: sim.chance(40) };
+  const command: Command = (client, to) => rollBackTopics(client, to, options);
+  if (options.appends) {
+    const transactionVersion = sim.pick([null, 1, 2] as const);
+    const writer = pair.createWriter(source, { name: "stray", topics, transactionVersion });
+    await writer.write();
+    await writer.init();
+    await source.untilReplicated(topics);
+  }
   if (sim.chance(40)) {
     const transactionVersion = sim.pick([null, 1, 2] as const);
     const writer = pair.createWriter(mirror, { name: "late", topics, transactionVersion });
@@ -239,10 +247,11 @@ export async function runOnPair(
   sim: Simulation,
   replay: string,
   script: (pair: Pair) => Promise<void>,
+  config: Readonly<Record<string, string>> = {},
 ): Promise<string> {
   // An import takes real time, which would make the history depend on more than its seed.
   await Promise.all([loadMirror(), loadMirrorRules()]);
-  const pair = new Pair(sim);
+  const pair = new Pair(sim, config);
   try {
     return await runHistory(sim, replay, script(pair), HISTORY_MS_MAX);
   } finally {

@@ -30,15 +30,18 @@ export class Pair implements LedgerListener {
   private readonly seen = new Map<string, { readonly id: string; readonly state: MirrorTopic }>();
   private checkedOffset = -1;
 
-  constructor(readonly sim: Simulation) {
+  /** `config` applies to both clusters. */
+  constructor(readonly sim: Simulation, config: Readonly<Record<string, string>> = {}) {
     this.network = new Network(sim);
     this.network.latencyMsMax = sim.pick([1, 3, 3, 10]);
     this.source = new Site("source", this.network, SOURCE_IDS, {
+      ...config,
       "cluster.id": SOURCE_CLUSTER_ID,
       "log.initial.task.delay.ms": "3600000",
     });
     // Only the mirror checks retention, so it would delete expired records before the source does.
     this.mirror = new Site("mirror", this.network, NODE_IDS, {
+      ...config,
       "log.initial.task.delay.ms": "0",
       "log.retention.check.interval.ms": "1000",
     });

@@ -14,7 +14,7 @@ import type { Pair } from "./pair.ts";
 import { prepareUncleanElection, regrow } from "./source_losses.ts";
 import { COMPACTED, PLAIN, TOPICS } from "./source_topics.ts";
 
-const PROMOTION_TIMEOUT_MS = 40_000;
+export const PROMOTION_TIMEOUT_MS = 40_000;
 
 /** This is enough for a promotion that should have been refused. */
 const REFUSAL_TIMEOUT_MS = 6000;
