@@ -60,7 +60,8 @@ export async function describeUsers(
   names?: readonly string[],
 ): Promise<ScramUser[]> {
   const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
-    users: names?.map((name) => ({ name })) ?? null,
+    // Null also selects all users, but Kafka then never responds if it denies the request.
+    users: names?.map((name) => ({ name })) ?? [],
   });
   requireNoError(errorCode, errorMessage);
   return results.map(({ user, credentialInfos }) => ({

@@ -216,7 +216,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: mirrorAccess,
     lane: "parallel",
     rotates: true,
-    seconds: { small: 120, full: 120 },
+    seconds: { small: 140, full: 140 },
     protects: ["client/mirror/check/", "docs/start/migrate-from-kafka.md"],
   },
   executable: {

@@ -87,9 +87,9 @@ async function migrate(report: Report, name: string, source: Source): Promise<vo
   await using moving = new Applications(directory, { user: "billing", topic: "orders" });
   await using staying = new Applications(directory, { user: "payroll", topic: "salaries" });
   const operator = new Operator(takhin.reader, MIGRATION_GUIDE, kafka.bootstrap, directory);
+  const kafkaLog = () => Deno.readTextFileSync(`${directory}/kafka-1.log`);
   const denials = (): string[] =>
-    Deno.readTextFileSync(`${directory}/kafka-1.log`)
-      .match(/User:(billing|payroll|admin) is Denied.*/g) ?? [];
+    kafkaLog().match(/User:(billing|payroll|admin) is Denied.*/g) ?? [];
   let intended: string[] = [];
   await report.checkInOrder({
     async [`${name}: the guide mirrors and verifies the topics under load`]() {
@@ -99,6 +99,8 @@ async function migrate(report: Report, name: string, source: Source): Promise<vo
       await operator.follow("Mirror a running cluster");
       await source.start(operator);
       await operator.follow("4. Verify the copy");
+      // Kafka does not respond to such a request, so the command would wait for its timeout.
+      assertEquals(kafkaLog().match(/NullPointerException.*/g), null);
     },
     async [`${name}: one team moves, and the source has denied no client`]() {
       await moving.stop();
