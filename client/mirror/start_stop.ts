@@ -25,6 +25,8 @@ const RECOPIED =
   "need it, repeat the command with --exclude, and delete it";
 const NOT_RECOPIED = "the topic was promoted and deleted here, so it is not copied; to copy it " +
   "again, repeat the command once with --exclude for it, and once without";
+const CUTOVER_ENDED = "this command ends the cutover, so the source's new topics and ACLs are " +
+  `copied again; to prevent that, repeat it with --exclude '.*' --without-acls`;
 
 /** Returns false on a timeout. */
 async function awaitBrokers(
@@ -81,6 +83,9 @@ export async function startMirror(
   const warnings = [...result.warnings, ...removedOptions(previous, request)];
   const settings = { ...request, sourceClusterId: result.sourceClusterId! };
   const ownership = await mirror.withRetries(() => readOwnership(mirror));
+  if (ownership.isCutOver && previous?.sourceClusterId === settings.sourceClusterId) {
+    warnings.push({ resource: "settings", message: CUTOVER_ENDED });
+  }
   const isRecopied = recopySelector(ownership, previous, settings);
   const local = await mirror.withRetries(() => topicMetadata(mirror, null));
   const expected = new Set(result.topics);

@@ -1,6 +1,6 @@
 /**
  * Deleting a mirror topic restarts its copy. A running client would auto-create a local topic with that
- * name first, so the names are stored in a hidden config until the copy, the cutover or `mirror stop`.
+ * name first, so the names are stored in a hidden config until the copy, a poll after the cutover, or `mirror stop`.
  */
 import { joinValue, splitValue } from "../../config/mirror/stored_values.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";

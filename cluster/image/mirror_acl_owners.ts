@@ -30,6 +30,8 @@ const claimedIn = cachedByConfigs((configs) => new Set(joinValue(CLAIMED, config
 
 export class AclOwners {
   private readonly promoted: TopicNames;
+  private readonly retired: ReadonlySet<string>;
+  private readonly sourceOwned: TopicNames;
   private readonly unpromoted: ReadonlySet<string>;
   private readonly principals: ReadonlySet<string>;
   /** Null if no ACLs are copied. */
@@ -37,9 +39,16 @@ export class AclOwners {
   private readonly claimed: ReadonlySet<string>;
   private readonly newClaims = new Set<string>();
 
-  private constructor(private readonly image: MetadataImage, readonly ownership: Ownership) {
+  private constructor(
+    private readonly image: MetadataImage,
+    readonly ownership: Ownership,
+    newTopics: readonly string[],
+  ) {
     const settings = mirrorSettingsOf(image);
-    const { promoted, principals, following, deleted } = ownership;
+    const { principals, following, returned, deleted } = ownership;
+    this.retired = new Set(ownership.retired);
+    const promoted = ownership.promoted.filter((name) => !this.retired.has(name));
+    this.sourceOwned = new TopicNames(following.concat(returned, deleted, newTopics));
     this.promoted = new TopicNames(promoted);
     this.unpromoted = new Set(following.concat(deleted));
     this.principals = new Set(promoted.length === 0 ? [] : [ANY_USER, ...principals]);
@@ -48,9 +57,9 @@ export class AclOwners {
   }
 
   /** Returns null unless the cluster has had a mirror. */
-  static of(image: MetadataImage): AclOwners | null {
+  static of(image: MetadataImage, newTopics: readonly string[] = []): AclOwners | null {
     const ownership = ownershipOf(image);
-    return ownership && new AclOwners(image, ownership);
+    return ownership && new AclOwners(image, ownership, newTopics);
   }
 
   /** This is the stored ID of a copy, so it must never change. Another source's copies have other IDs. */
@@ -73,8 +82,12 @@ export class AclOwners {
   hasMoved(acl: SourceAcl): boolean {
     const isTopic = acl.resourceType === ResourceType.TOPIC;
     if (isTopic && !isPattern(acl) && this.unpromoted.has(acl.resourceName)) return false;
-    return this.ownership.isCutOver ||
-      (isTopic ? this.promoted.isCovered(acl) : this.principals.has(acl.principal));
+    if (this.ownership.isCutOver || this.promoted.isCovered(acl)) return true;
+    if (isTopic && !isPattern(acl) && this.retired.has(acl.resourceName)) return true;
+    // This DENY also restricts the principals whose ALLOWs are still copied.
+    if (isTopic && isDeny(acl) && acl.principal === ANY_USER) return false;
+    // A moved client also needs its ACLs for the topics that it creates here.
+    return this.principals.has(acl.principal) && !this.sourceOwned.isCovered(acl);
   }
 
   /** Returns why the ACL cannot be deleted here, or null. */

@@ -23,11 +23,15 @@ interface StoredOwnership extends Omit<TopicOwnership, "deleted"> {
   readonly sourceClusterId: string;
   /** The principals that could read or write a topic at its promotion. */
   readonly principals: readonly string[];
+  /** The promoted topics that were deleted before all others were rolled back. Only their literal ACLs stay moved. */
+  readonly retired: readonly string[];
 }
 
 export interface Ownership extends StoredOwnership, TopicOwnership {
   /** The existing topics that await their promotion. */
   readonly following: readonly string[];
+  /** The existing topics that were rolled back. */
+  readonly returned: readonly string[];
 }
 
 const storedIn = cachedByConfigs((configs): StoredOwnership | null =>
@@ -65,10 +69,10 @@ function ownershipFor(image: MetadataImage, sourceClusterId: string): Ownership 
     isCutOver: isLastPromotion || (retained?.isCutOver ?? false),
     promoted: [...promoted, ...added],
     principals: [...new Set(retained?.principals).union(principals)],
-    deleted: isLastPromotion
-      ? []
-      : [...deletedMirrorTopicsOf(image)].filter((name) => !image.topicsByName.has(name)),
+    retired: [...retained === null ? promoted : promoted.intersection(new Set(retained.retired))],
+    deleted: [...deletedMirrorTopicsOf(image)].filter((name) => !image.topicsByName.has(name)),
     following,
+    returned,
   };
 }
 
@@ -95,7 +99,7 @@ export function ownershipRecords(
   image: MetadataImage,
   ownership = ownershipOf(image),
 ): MetadataRecord[] {
-  const fields = ["sourceClusterId", "promoted", "principals", "isCutOver"];
+  const fields = ["sourceClusterId", "promoted", "principals", "retired", "isCutOver"];
   return ownershipValueRecords(
     image,
     MIRROR_OWNERSHIP,

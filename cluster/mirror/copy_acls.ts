@@ -51,6 +51,21 @@ function isFence(acl: SourceAcl): boolean {
     acl.operation === AclOperation.WRITE;
 }
 
+function coversName({ patternType, resourceName }: SourceAcl, name: string): boolean {
+  if (patternType === PatternType.PREFIXED) return name.startsWith(resourceName);
+  return resourceName === WILDCARD || resourceName === name;
+}
+
+/** Whether a request may match both ACLs. An ALLOW of another operation can imply Describe or DescribeConfigs. */
+function restricts(deny: SourceAcl, allow: SourceAcl): boolean {
+  const { ALL, DESCRIBE, DESCRIBE_CONFIGS } = AclOperation;
+  const operations = [allow.operation, ALL, DESCRIBE, DESCRIBE_CONFIGS];
+  return deny.resourceType === allow.resourceType &&
+    (allow.principal === ANY_USER || [allow.principal, ANY_USER].includes(deny.principal)) &&
+    (allow.operation === ALL || operations.includes(deny.operation)) &&
+    (coversName(deny, allow.resourceName) || coversName(allow, deny.resourceName));
+}
+
 export class AclCopy {
   private readonly owners: AclOwners;
   private readonly unpromoted: TopicNames;
@@ -59,11 +74,13 @@ export class AclCopy {
   private readonly existing = new Map<string, Acl>();
   private readonly wanted = new Map<string, SourceAcl>();
   private readonly differing: SourceAcl[] = [];
+  /** The source's group and transactional ID DENYs that are not copied, because their principals have moved. */
+  private readonly withheld: SourceAcl[] = [];
   private problem: string | null = null;
   private lacksDeny = false;
 
   constructor(private readonly source: SourceAcls, private readonly image: MetadataImage) {
-    this.owners = AclOwners.of(image)!;
+    this.owners = AclOwners.of(image, source.newTopics)!;
     this.unpromoted = new TopicNames(this.owners.ownership.following.concat(source.newTopics));
     this.unpromotedPrincipals = this.unpromoted.principalsIn(source.acls);
   }
@@ -83,6 +100,8 @@ export class AclCopy {
       const id = owners.copyId(acl);
       if (!owners.isInScope(acl, id) || opensTopic(acl, source.isLocalTopic)) continue;
       const hasMoved = owners.hasMoved(acl);
+      const isWithheld = hasMoved && isDeny(acl) && !this.existing.has(id);
+      if (isWithheld && acl.resourceType !== ResourceType.TOPIC) this.withheld.push(acl);
       if (hasMoved && !this.isShared(acl)) continue;
       const unsupported = unsupportedAclProblem(acl);
       this.problem ??= unsupported;
@@ -96,13 +115,11 @@ export class AclCopy {
   /** Selects the part of each new shared ACL that neither opens a promoted topic nor denies its clients. */
   private *narrow(shared: readonly SourceAcl[]): Steps<void> {
     const { owners, wanted } = this;
-    const subjectOf = (acl: SourceAcl): string => `${acl.resourceType} ${acl.principal}`;
-    const denied = new Set(shared.filter(isDeny).map(subjectOf));
     let narrowed = 0;
     for (const acl of shared) {
       yield;
       const isTopic = acl.resourceType === ResourceType.TOPIC;
-      if (isTopic || denied.has(subjectOf(acl))) this.differing.push(acl);
+      if (isTopic || isDeny(acl)) this.differing.push(acl);
       else wanted.set(owners.copyId(acl), acl);
       for (const resourceName of isFence(acl) ? [] : this.unpromoted.coveredBy(acl)) {
         yield;
@@ -139,7 +156,9 @@ export class AclCopy {
       yield;
       if (existing.has(id) || opensTopic(acl, isUnmirrored)) continue;
       const record = metadataRecord("AccessControlEntryRecord", 0, { ...acl, id });
-      (isDeny(acl) ? addDeny : addAllow).push(record);
+      if (isDeny(acl)) addDeny.push(record);
+      else if (this.withheld.some((deny) => restricts(deny, acl))) differing.push(acl);
+      else addAllow.push(record);
     }
     // While a DENY cannot be copied, access may only be narrowed.
     const ordered = this.lacksDeny

@@ -80,8 +80,8 @@ export interface PollHistory {
 export const NO_HISTORY: PollHistory = { pollCount: 0, problems: [], absentSinceMs: new Map() };
 
 /** Whether topics have been promoted, and no existing topic follows the source. */
-function isAllPromoted({ promoted, following }: Ownership): boolean {
-  return promoted.length > 0 && following.length === 0;
+function isAllPromoted({ promoted, retired, following }: Ownership): boolean {
+  return promoted.length > retired.length && following.length === 0;
 }
 
 function sharedAclsNote(differing: readonly SourceAcl[]): MirrorProblem {

@@ -248,3 +248,64 @@ Deno.test("ownership: a local ACL that is deleted between two mirrors is not cop
   await mirror.poll();
   assertAcls(mirror, A.slice(1));
 });
+
+Deno.test("ownership: a moved team retains its ACLs for topics that are not mirrored", async () => {
+  for (const isRestarted of [false, true]) {
+    const own = ["a all topic app-", "a all topic dlq", "* read topic app-"]
+      .map((text) => acl(`allow ${text}`));
+    const mirror = await twoTeams(...own, acl("allow a read topic later"));
+    await promote(mirror, "a-1");
+    if (isRestarted) {
+      await promote(mirror, "b-1");
+      mirror.configure({});
+    }
+    mirror.createTopic("app-changelog");
+    mirror.topics.set("later", { id: 3 });
+    const onNewTopic = acl("deny a write topic later");
+    mirror.acls = [...B, onNewTopic, acl("deny a all topic app-")];
+    assertEquals(await mirror.poll(), []);
+    assertAcls(mirror, [...A, ...B, ...own, onNewTopic]);
+    assertEquals(mirror.deleteAcl(own[0]), "NONE");
+  }
+});
+
+Deno.test("ownership: after a full rollback, a deleted promoted topic retains only its literal ACLs", async () => {
+  const mirror = await twoTeams(acl("allow c read topic *"), acl("allow * read group g"));
+  for (const topic of topicsOf(mirror)) await promote(mirror, topic);
+  mirror.deleteTopic("a-1");
+  mirror.change("b-1", { kind: "roll-back" });
+  mirror.deleteTopic("b-1");
+  await mirror.poll();
+  mirror.acls = B;
+  assertEquals([await mirror.poll(), topicsOf(mirror)], [[], ["b-1"]]);
+  assertAcls(mirror, [A[0], ...B]);
+});
+
+Deno.test("ownership: a new ALLOW is not copied without the DENY that restricts it", async () => {
+  for (const [denied, allowed] of ["*b", "*c", "cc", "c*", "a*"]) {
+    for (const [inner, outer] of [["s-1", "*"], ["s-1", "s-"], ["s-", "s-1"], ["s", "s"]]) {
+      const mirror = await twoTeams(acl("allow c read topic *"));
+      await promote(mirror, "a-1");
+      const copied = [...mirror.acls, acl("allow b read group x"), acl("allow b delete group *")];
+      const deny = acl(`deny ${denied} read group ${inner}`);
+      mirror.acls = [...copied, deny, acl(`allow ${allowed} all group ${outer}`)];
+      assertEquals(await mirror.poll(), ["shared ACLs"]);
+      assertAcls(mirror, copied);
+      mirror.createAcl(deny);
+      assertEquals(await mirror.poll(), []);
+      assertAcls(mirror, mirror.acls);
+    }
+  }
+});
+
+Deno.test("ownership: a topic that is deleted just before the cutover is copied again", async () => {
+  for (const isForced of [false, true]) {
+    const mirror = await twoTeams();
+    mirror.change("a-1", { kind: "seal", isForced: false });
+    await mirror.poll();
+    mirror.deleteTopic("b-1");
+    if (isForced) mirror.change("a-1", { kind: "seal", isForced });
+    mirror.change("a-1", { kind: "promote", endOffsets: [0] });
+    assertEquals([await mirror.poll(), topicsOf(mirror)], [[], ["a-1", "b-1"]]);
+  }
+});

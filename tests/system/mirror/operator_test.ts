@@ -34,15 +34,7 @@ Deno.test("mirror: commands explain an operator's mistakes", async (t) => {
   });
 
   await t.step("a repeated start names the options that it removes", async () => {
-    const options = [
-      "--include",
-      "o.*",
-      "--exclude",
-      "x",
-      "--throttle",
-      "1000000",
-      "--without-acls",
-    ];
+    const options = "--include o.* --exclude x --throttle 1000000 --without-acls".split(" ");
     await pair.startMirror(...options);
     assert(!(await warnings("start", ...options)).includes("no longer apply"));
     const text = await warnings("start");
@@ -53,8 +45,13 @@ Deno.test("mirror: commands explain an operator's mistakes", async (t) => {
     assert((await mirror.run("mirror", "stop")).err.includes("--exclude"));
   });
 
-  await t.step("a second mirror ignores the topics of the first source", async () => {
+  await t.step("start warns if it ends the cutover", async () => {
+    assert(!(await warnings("start")).includes("ends the cutover"));
     await mirror.succeed("mirror", "promote", "--all-topics", "--force");
+    assert((await warnings("start")).includes("ends the cutover"));
+  });
+
+  await t.step("a second mirror ignores the topics of the first source", async () => {
     await mirror.succeed("mirror", "stop");
     await mirror.succeed("mirror", "start", "--source", second.address);
     for (const command of [["verify"], ["promote", "--force"], ["rollback"]]) {
