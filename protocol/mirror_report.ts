@@ -38,6 +38,7 @@ export interface MirrorGroupsReport {
   readonly skipped: readonly string[];
   /** The skipped groups whose offsets differ from the source's, with the unpromoted topics in which they do. */
   readonly stale?: readonly { readonly group: string; readonly topics: readonly string[] }[];
+  readonly unfollowed?: readonly UnfollowedGroup[];
   /** Some of the groups that are not copied, because the source denies access to them. */
   readonly denied?: readonly string[];
   /** The time since the start of the last copy that this report reflects, or null before the first. */
@@ -74,4 +75,11 @@ export interface MirrorReport {
   readonly source?: MirrorSourceReport;
   /** Why the controller cannot copy some topics, configs or ACLs. */
   readonly controllerProblems?: readonly { readonly resource: string; readonly message: string }[];
+}
+
+/** A group with copied offsets in unpromoted topics, which the filter now excludes or the source no longer lists. */
+export interface UnfollowedGroup {
+  readonly group: string;
+  readonly topics: readonly string[];
+  readonly isExcluded: boolean;
 }

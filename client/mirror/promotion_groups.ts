@@ -1,5 +1,6 @@
 /** The conditions and warnings of a promotion that concern groups. These functions change nothing. */
 import { groupSelector } from "../../config/mirror/topic_selection.ts";
+import type { UnfollowedGroup } from "../../protocol/mirror_report.ts";
 import { committedOffsetsOn } from "../admin/group_offsets.ts";
 import { shareOffsetsOn } from "../admin/share_groups.ts";
 import type { ClusterClient } from "../cluster.ts";
@@ -60,12 +61,33 @@ function staleTopics(brokers: readonly BrokerReport[], topics: Topics): Map<stri
   return new Map(lists.filter(([, names]) => names !== ""));
 }
 
+function unfollowedGroups(brokers: readonly BrokerReport[], topics: Topics): UnfollowedGroup[] {
+  return groupReports(brokers).flatMap(({ unfollowed }) => unfollowed ?? [])
+    .filter((each) => each.topics.some((name) => topics.has(name)));
+}
+
+function outdatedCopy({ group, isExcluded }: UnfollowedGroup, remedy: string): Finding {
+  const cause = isExcluded
+    ? "the mirror's group filter now omits it"
+    : "the source no longer lists it (deleted, expired or denied)";
+  return groupFinding(group, `its copied offsets may be outdated, because ${cause}; ${remedy}`);
+}
+
 export function staleGroups(
   brokers: readonly BrokerReport[],
   topics: Topics,
   accepted: readonly string[] = [],
 ): Finding[] {
   const stale = [...staleTopics(brokers, topics)].filter(([group]) => !accepted.includes(group));
+  const excluded = unfollowedGroups(brokers, topics)
+    .filter(({ group, isExcluded }) => isExcluded && !accepted.includes(group))
+    .map((each) =>
+      outdatedCopy(
+        each,
+        "select it with `takhin mirror start`, delete the group here if it is not needed, " +
+          `or keep the offsets with --accept-group-offsets ${each.group}`,
+      )
+    );
   return stale.map(([group, names]) =>
     groupFinding(
       group,
@@ -74,7 +96,7 @@ export function staleGroups(
         "offsets in promoted or local topics, set the source's with `takhin group reset-offsets` " +
         `instead), or keep the offsets here with --accept-group-offsets ${group}`,
     )
-  );
+  ).concat(excluded);
 }
 
 /** A dry run causes no final copy, so it waits for the next periodic one. Older brokers report no age. */
@@ -115,6 +137,9 @@ export async function groupWarnings(client: ClusterClient, topics: Topics): Prom
             : ""),
       ),
   );
+  for (const each of unfollowedGroups(brokers, topics)) {
+    warnings.push(outdatedCopy(each, "`takhin group reset-offsets` can change them"));
+  }
   for (const { problem } of reports) {
     if (problem !== null) warnings.push({ resource: CLUSTER, message: problem });
   }

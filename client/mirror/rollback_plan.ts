@@ -2,6 +2,7 @@
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { groupSelector } from "../../config/mirror/topic_selection.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
+import { NEVER_COPIED } from "../../protocol/data/offset_origin.ts";
 import { isAuthorized, topicMetadata } from "../admin/topics.ts";
 import { partitionName } from "../admin/group_offsets.ts";
 import type { ClusterClient } from "../cluster.ts";
@@ -192,7 +193,11 @@ class Planner implements Findings {
       "it is omitted by the mirror's group filter; to move its offsets, select it with " +
       "`takhin mirror start` and rerun the command";
     return [...Map.groupBy(offsets, ({ groupId }) => groupId)].flatMap(([groupId, ofGroup]) => {
-      if (isSelected(groupId)) return ofGroup;
+      // The filter may have changed since the group moved here.
+      const hasMoved = ofGroup.some(({ origin }) =>
+        origin?.isCopy === false && origin.copiedOffset !== NEVER_COPIED
+      );
+      if (hasMoved || isSelected(groupId)) return ofGroup;
       for (const { topic } of ofGroup) this.unfinished.add(topic);
       this.warnings.push(groupFinding(groupId, message));
       return [];

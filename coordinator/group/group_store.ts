@@ -12,6 +12,8 @@ export type GroupClass<G extends Group> = new (groupId: string) => G;
 const GROUP_BYTES = 1024;
 
 export class GroupStore {
+  /** The groups that a mirror has copied, but that its last round did not find or select. */
+  unfollowedCopies: ReadonlySet<string> = new Set();
   /** The estimated size of the groups, without their records and offsets. */
   bytes = 0;
   private readonly groups = new Map<string, Group>();

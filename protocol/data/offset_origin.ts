@@ -9,7 +9,7 @@ export interface OffsetOrigin {
   readonly copiedOffset: number;
 }
 
-type TaggedFields = { readonly tag: number; readonly data: Uint8Array }[];
+export type TaggedFields = { readonly tag: number; readonly data: Uint8Array }[];
 
 export const NEVER_COPIED = -1;
 

@@ -68,13 +68,21 @@ export function resolveCommit(
     ? undefined
     : `it resumes at the stray record at offset ${stray} of ${name} in the source, so it ` +
       `receives later records again; to skip the stray records instead, ${remedy}`;
+  // A share group can have a copy although the source never reported a start offset.
+  if (current === undefined && (tail.isCopiedBack || (ours.origin?.isCopy && !ours.isShare))) {
+    return { warning: `it has no offset of ${name} in the source (deleted or expired); ${remedy}` };
+  }
   if (theirs === undefined) return { commit, warning };
   const isKept = isNewer(theirs, sourceOffset, ours, tail, mayHaveResumed);
   if (theirs === sourceOffset) {
     const isUnchanged = isKept || current!.metadata === metadata;
     return isUnchanged ? { warning } : { commit, warning };
   }
-  if (!isKept) return { commit, warning };
+  const mayBeCopy = !ours.origin && !ours.isShare && (ours.leaderEpoch ?? -1) < 0 &&
+    ours.offset <= tail.promotionOffset;
+  const replaced = `its offset ${theirs} of ${name} in the source becomes ${sourceOffset}, which ` +
+    "may be an older copy; if you reset the group there, repeat that after the rollback";
+  if (!isKept) return { commit, warning: mayBeCopy ? replaced : warning };
   return {
     warning: `it keeps offset ${theirs} of ${name} in the source, which may be newer than its ` +
       `offset ${ours.offset} here; ${remedy}`,

@@ -3,6 +3,7 @@ import {
   type EncodedRecord,
   UnknownCoordinatorRecordError,
 } from "../../../protocol/coordinator_record.ts";
+import type { TaggedFields } from "../../../protocol/data/offset_origin.ts";
 import { groupRecords } from "../../../protocol/group_records/mod.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import type { RestoredLogs } from "./restored_log.ts";
@@ -19,6 +20,7 @@ export interface CommitKey {
 export interface CommitValue {
   readonly offset: number;
   readonly metadata: string;
+  readonly unknownTaggedFields?: TaggedFields;
 }
 
 export interface Commit {
@@ -50,7 +52,7 @@ export function decodeCommit({ key, value }: Record): Commit | null {
 
 export function encodeCommit(
   key: CommitKey,
-  { offset, metadata }: CommitValue,
+  { offset, metadata, unknownTaggedFields }: CommitValue,
   logs: RestoredLogs,
   nowMs: number,
 ): EncodedRecord {
@@ -58,6 +60,7 @@ export function encodeCommit(
   const value = {
     offset,
     metadata,
+    unknownTaggedFields,
     leaderEpoch: -1,
     commitTimestamp: nowMs,
     ...topicId && { topicId },

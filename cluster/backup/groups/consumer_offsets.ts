@@ -19,6 +19,8 @@ interface Position {
   readonly covered: CommitValue | undefined;
 }
 
+const idOf = ({ topic, partition, group }: CommitKey) => `${topic}/${partition}/${group}`;
+
 export class ConsumerOffsets {
   private readonly positions = new Map<string, Position>();
 
@@ -31,12 +33,18 @@ export class ConsumerOffsets {
   }
 
   replay({ key, value }: Commit): void {
-    const id = `${key.topic}/${key.partition}/${key.group}`;
+    const id = idOf(key);
     if (value === null) return void this.positions.delete(id);
     const { startOffset, endOffset } = this.rangeOf(key);
     const isCovered = value.offset >= startOffset && value.offset <= endOffset;
     const covered = isCovered ? value : this.positions.get(id)?.covered;
     this.positions.set(id, { key, latest: value, covered });
+  }
+
+  /** Without its origin tag, a mirror would take a client's commit for a copy, and replace it. */
+  withOrigin(correction: Correction): Correction {
+    const { unknownTaggedFields } = this.positions.get(idOf(correction.key))?.latest ?? {};
+    return { ...correction, unknownTaggedFields };
   }
 
   /**
@@ -49,7 +57,12 @@ export class ConsumerOffsets {
       if (latest.offset <= endOffset) continue;
       const hasState = covered !== undefined && covered.metadata !== latest.metadata;
       const offset = hasState ? covered.offset : endOffset;
-      yield { key, offset, metadata: covered?.metadata ?? "", from: latest.offset };
+      yield this.withOrigin({
+        key,
+        offset,
+        metadata: covered?.metadata ?? "",
+        from: latest.offset,
+      });
     }
   }
 }

@@ -95,10 +95,11 @@ class GroupReconciliation {
       if (topics === null) continue;
       const rollback = new StreamsRollback(id, topics, history, logs);
       await rollback.run();
-      await this.commit(log, rollback.corrections);
-      await this.commit(log, rollback.afterUndo);
+      const corrections = rollback.corrections.map((each) => consumers.withOrigin(each));
+      await this.commit(log, corrections);
+      await this.commit(log, rollback.afterUndo.map((each) => consumers.withOrigin(each)));
       await invalidateLocalState(topics, randomUuid(this.options.random));
-      for (const value of rollback.corrections) consumers.replay({ key: value.key, value });
+      for (const value of corrections) consumers.replay({ key: value.key, value });
       this.warnings.push(...rollback.warnings);
     }
     await this.commit(log, [...consumers.corrections()]);

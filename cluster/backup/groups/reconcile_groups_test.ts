@@ -6,6 +6,7 @@ import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { scaled } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
+import { decodeOrigin, encodeOrigin } from "../../../protocol/data/offset_origin.ts";
 import {
   decodeStreamsCommit,
   encodeStreamsCommit,
@@ -230,6 +231,17 @@ Deno.test("restored groups: a consumer beyond the end never keeps the metadata o
     const { offset, metadata } = model.offsets().get("in-0")!;
     assertEquals(`${offset}:${metadata}`, expected, commits);
   }
+});
+
+Deno.test("restored groups: a lowered offset keeps its origin", async () => {
+  const model = new Model(new SeededRandom(1), false);
+  const origin = { isCopy: false, copiedOffset: 2 };
+  const key = { group: "billing", topic: "in", partition: 0 };
+  const value = { offset: 9, metadata: "", unknownTaggedFields: encodeOrigin(origin) };
+  model.produce(OFFSETS, 0, encodeCommit(key, value, new Map(), 0));
+  await model.restore(0, false);
+  const { offset, unknownTaggedFields } = model.offsets().get("in-0")!;
+  assertEquals([offset, decodeOrigin(unknownTaggedFields)], [0, origin]);
 });
 
 Deno.test("restored groups: state stays unchanged if its input cannot rebuild it", async () => {

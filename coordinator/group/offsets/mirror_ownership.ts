@@ -9,6 +9,7 @@ import {
   SOURCE_OWNS_OFFSETS,
 } from "../../../protocol/data/offset_origin.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import type { GroupEnvironment } from "../group_store.ts";
 import { type CommittedOffset, NO_EXPIRY, NO_LEADER_EPOCH } from "./committed_offset.ts";
 import type { OffsetStore } from "./offset_store.ts";
 
@@ -27,17 +28,21 @@ export function commitOrigin(
   topic: string,
   partition: number,
 ): OffsetOrigin | undefined {
-  if (mirrorTopicOf(image, topic) === null || mirrorSettingsOf(image) === null) return undefined;
+  if (mirrorTopicOf(image, topic) === null) return undefined;
   const copiedOffset = store.find(groupId, topic, partition)?.origin?.copiedOffset ?? NEVER_COPIED;
+  // A rollback needs the last copy even after the mirror has stopped.
+  if (copiedOffset === NEVER_COPIED && mirrorSettingsOf(image) === null) return undefined;
   return { isCopy: false, copiedOffset };
 }
 
 /** Throws POLICY_VIOLATION if the mirror would undo a deletion. Deleting a client's commit returns it to the source. */
 export function requireDeletable(
-  image: MetadataImage,
+  { context, groups }: GroupEnvironment,
   groupId: string,
   deleted: Iterable<{ readonly topic: string; readonly offset?: CommittedOffset }>,
 ): void {
+  if (groups.unfollowedCopies.has(groupId)) return;
+  const image = context.image();
   const settings = mirrorSettingsOf(image);
   if (settings === null || !selectors.getOrInsertComputed(settings, groupSelector)(groupId)) return;
   const followed = [...deleted].filter(({ topic }) => {

@@ -116,18 +116,21 @@ export class OffsetManager {
   deleteOffsets(
     request: OffsetDeleteRequest,
   ): CoordinatorResult<GroupRecord, OffsetDeleteResponse> {
-    this.requireDeletable(request.groupId, new Set(request.topics.map(({ name }) => name)));
+    this.requireDeletable(request.groupId, request.topics);
     return deleteOffsets(this.environment.groups, this.store, request);
   }
 
   /** See `requireDeletable`. A group that has had members here no longer follows a mirror's source. */
-  requireDeletable(groupId: string, topics?: ReadonlySet<string>): void {
-    const { groups, context } = this.environment;
-    const group = groups.find(groupId);
+  requireDeletable(groupId: string, topics?: OffsetDeleteRequest["topics"]): void {
+    const group = this.environment.groups.find(groupId);
     if (!(group instanceof ClassicGroup && group.isSimple) || this.store.pendingOf(groupId)) return;
-    const deleted = Iterator.from(this.store.groupOffsets(groupId))
-      .filter(({ topic }) => topics?.has(topic) ?? true);
-    requireDeletable(context.image(), groupId, deleted);
+    const deleted = topics?.values().flatMap(({ name: topic, partitions }) =>
+      partitions.map((each) => ({
+        topic,
+        offset: this.store.find(groupId, topic, each.partitionIndex),
+      }))
+    ).filter(({ offset }) => offset);
+    requireDeletable(this.environment, groupId, deleted ?? this.store.groupOffsets(groupId));
   }
 
   /** Returns tombstones for all of a group's offsets, including pending ones. */

@@ -140,7 +140,7 @@ export class StateChanges {
     const topics = new Map([...topicsWithState(state)].filter(([id]) => topicIds?.has(id) ?? true));
     if (topics.size === 0) return { records: [], response: [] };
     const deleted = topics.values().map((topic) => ({ topic }));
-    if (!group.isUsed) requireDeletable(this.env.context.image(), groupId, deleted);
+    if (!group.isUsed) requireDeletable(this.env, groupId, deleted);
     const { records } = this.store(groupId, {
       ...withoutTopics(state, (topicId) => topics.has(topicId)),
       deleting: new Map([...state.deleting, ...topics]),

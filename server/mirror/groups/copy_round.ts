@@ -10,8 +10,9 @@ import { chunks } from "../../../lib/collections/chunks.ts";
 import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
 import { groupSelector } from "../../../config/mirror/topic_selection.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import type { UnfollowedGroup } from "../../../protocol/mirror_report.ts";
 import { OffsetLimits } from "./offset_limits.ts";
-import { OFFSETS_PER_STEP, OffsetWriter } from "./offset_writer.ts";
+import { copiedTopics, OFFSETS_PER_STEP, OffsetWriter } from "./offset_writer.ts";
 import {
   type GroupOffsets,
   listSourceGroups,
@@ -49,6 +50,7 @@ export class CopyRound {
   problem: string | null = null;
   /** Some of the groups that the source lists but denies, and that are taken to be another tenant's. */
   readonly denied: string[] = [];
+  readonly unfollowed: UnfollowedGroup[] = [];
   private readonly topics = new Set<string>();
   private readonly sealed = new Set<string>();
   private readonly endOffsets = new Map<GroupShard, number>();
@@ -115,6 +117,7 @@ export class CopyRound {
         owned.push(group);
       }
     }));
+    if (listing.problem === null) await this.findUnfollowed(owned, isSelected);
     const stable = this.stablePartitions(owned.length);
     for (
       const batch of Map.groupBy(owned, (each) => `${each.coordinator.id} ${each.isShare}`).values()
@@ -125,6 +128,28 @@ export class CopyRound {
         this.fail(`copy group offsets from source broker ${batch[0].coordinator.id}`, error);
       }
     }
+  }
+
+  private async findUnfollowed(
+    owned: readonly SourceGroup[],
+    isSelected: (groupId: string) => boolean,
+  ): Promise<void> {
+    const followed = new Set(owned.map(({ groupId }) => groupId));
+    const all = this.endOffsets.keys().flatMap((shard) =>
+      Array.from(shard.groups.all, (group) => ({ shard, group }))
+    );
+    await this.services.scheduler.run(forEachInSteps(all, ({ shard, group }) => {
+      if (followed.has(group.groupId)) return;
+      const topics = [...copiedTopics(shard, group).intersection(this.topics)];
+      if (topics.length === 0) return;
+      this.unfollowed.push({
+        group: group.groupId,
+        topics,
+        isExcluded: !isSelected(group.groupId),
+      });
+    }));
+    const ids = new Set(this.unfollowed.map(({ group }) => group));
+    for (const { groups } of this.endOffsets.keys()) groups.unfollowedCopies = ids;
   }
 
   private stablePartitions(groupCount: number): StablePartitions | null {

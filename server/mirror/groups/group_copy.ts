@@ -24,6 +24,7 @@ export class GroupCopy implements MirrorLoop {
   private readonly copiedAt = new Map<number, number>();
   private skipped: CopyRound["skipped"] = new Map();
   private denied: readonly string[] = [];
+  private unfollowed: CopyRound["unfollowed"] = [];
   private roundStartMs: number | null = null;
   private problem: string | null = null;
   private failures = 0;
@@ -65,15 +66,15 @@ export class GroupCopy implements MirrorLoop {
     const copiedAt = Object.fromEntries(
       this.copiedAt.entries().filter(([partition]) => partitions?.[partition]?.leader === nodeId),
     );
-    const led = [...this.skipped].filter(([group]) =>
-      partitions?.[groups.partitionOf(group)!]?.leader === nodeId
-    );
+    const isLed = (group: string) => partitions?.[groups.partitionOf(group)!]?.leader === nodeId;
+    const led = [...this.skipped].filter(([group]) => isLed(group));
+    const unfollowed = this.unfollowed.filter(({ group }) => isLed(group));
     const skipped = led.map(([group]) => group);
     const stale = led.filter(([, topics]) => topics.size > 0)
       .map(([group, topics]) => ({ group, topics: [...topics] }));
     const { denied, problem, roundStartMs } = this;
     const ageMs = roundStartMs === null ? null : this.context.clock.monotonic() - roundStartMs;
-    return { groups: { copiedAt, skipped, stale, denied, ageMs, problem } };
+    return { groups: { copiedAt, skipped, stale, unfollowed, denied, ageMs, problem } };
   }
 
   private schedule(delayMs: number): void {
@@ -96,10 +97,13 @@ export class GroupCopy implements MirrorLoop {
     this.schedule(this.isDue ? DELAY_MS_MIN : this.failures > 0 ? retryMs : INTERVAL_MS);
   }
 
-  private record({ problem, skipped, denied, partitions, image, isFinal }: CopyRound): void {
+  private record(
+    { problem, skipped, unfollowed, denied, partitions, image, isFinal }: CopyRound,
+  ): void {
     if (problem === null) {
       for (const partition of partitions) this.copiedAt.set(partition, image.offset);
       this.skipped = skipped;
+      this.unfollowed = unfollowed;
       this.denied = denied;
       this.failures = 0;
       this.problem = null;

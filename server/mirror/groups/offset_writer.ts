@@ -33,6 +33,19 @@ function isUsedLocally(group: Group | undefined, isShare: boolean): boolean {
   return !(group instanceof ShareGroup) || group.isUsed;
 }
 
+/** Returns the topics in which a group that has had no member here has copied offsets. */
+export function copiedTopics({ offsets }: GroupShard, group: Group): Set<string> {
+  const topics = new Set<string>();
+  if (isUsedLocally(group, group instanceof ShareGroup)) return topics;
+  if (group instanceof ShareGroup) {
+    for (const { name } of group.statePartitions.initialized.values()) topics.add(name);
+  }
+  offsets.visitGroup(group.groupId, (topic, partition) => {
+    if (isCopy(offsets.find(group.groupId, topic, partition)!)) topics.add(topic);
+  });
+  return topics;
+}
+
 export class OffsetWriter {
   /** The groups that were not copied, with the topics in which their offsets differ from the source's. */
   readonly skipped = new Map<string, Set<string>>();

@@ -11,6 +11,7 @@ import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.t
 import { until, waitFor } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
+import { OffsetDelete } from "../../../protocol/messages/47_offset_delete.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { LeaveGroup } from "../../../protocol/messages/13_leave_group.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
@@ -144,7 +145,7 @@ Deno.test("mirror groups: no kind of commit by a non-member is replaced after a 
   assertEquals(new Set(skipped.keys()), new Set(groups.with(-1, "share")));
 });
 
-Deno.test("mirror groups: a commit for a partition without an offset in the source is a difference", async () => {
+Deno.test("mirror groups: a commit for a partition without an offset in the source is a difference, and a copy is deletable only after its source", async () => {
   await using pair = await MirrorPair.start();
   await addTopic(pair.source.client, "a");
   await createPartitions(pair.source.client, "a", 2);
@@ -153,6 +154,13 @@ Deno.test("mirror groups: a commit for a partition without an offset in the sour
   await pair.caughtUp();
   await commitOffsets(pair.mirror.client, "g", [{ topic: "a", partition: 1, offset: 1 }]);
   assertEquals((await copy(pair)).skipped, new Map([["g", new Set(["a"])]]));
+
+  const request = { groupId: "g", topics: [{ name: "a", partitions: [{ partitionIndex: 0 }] }] };
+  const deleteCopy = () => pair.mirror.client.sendToCoordinator("g", OffsetDelete, request);
+  assertEquals((await deleteCopy()).errorCode, ErrorCode.POLICY_VIOLATION);
+  await pair.source.succeed("group", "delete", "g");
+  await copy(pair);
+  await until(async () => (await deleteCopy()).errorCode === ErrorCode.NONE);
 });
 
 async function joinAndLeave(client: ClusterClient): Promise<void> {

@@ -52,6 +52,11 @@ function deny({ client }: Side, resourceType: number, resourceName: string): Pro
   }]);
 }
 
+async function excludeGroups({ client }: Side, excludeGroups: string): Promise<void> {
+  const settings = (await readMirrorSettings(client))!;
+  await writeMirrorSettings(client, { ...settings, excludeGroups }, null);
+}
+
 /** Each case has its own topic with four records, and a group of that name whose offset 2 has been copied. */
 const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> = {
   async "a different offset blocks the promotion until it is deleted or accepted"(pair, topic) {
@@ -162,8 +167,7 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
 
   async "an excluded group is not copied, awaited or rolled back"(pair, topic) {
     const { source, mirror } = pair;
-    const settings = (await readMirrorSettings(mirror.client))!;
-    await writeMirrorSettings(mirror.client, { ...settings, excludeGroups: "other" }, null);
+    await excludeGroups(mirror, "other");
     await commit(source, "other", topic, 1);
     await join(source, "other", topic);
     assertEquals((await promote(pair, [topic], { timeoutMs: 0 })).blockers, []);
@@ -171,6 +175,31 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
     await commit(mirror, "other", topic, 3);
     assertFinding((await rollBack(pair, topic)).warnings, "group:other: it is omitted");
     assertEquals(await committed(source, "other", topic), 1);
+  },
+
+  async "a group that was excluded after its copy blocks the promotion, and is rolled back"(
+    pair,
+    topic,
+  ) {
+    await excludeGroups(pair.mirror, topic);
+    assertFinding((await promote(pair, [topic])).blockers, `--accept-group-offsets ${topic}`);
+    assertEquals((await promote(pair, [topic], { acceptedGroups: [topic] })).blockers, []);
+    await commit(pair.mirror, topic, topic, 3);
+    await rollBack(pair, topic);
+    assertEquals(await committed(pair.source, topic, topic), 3);
+  },
+
+  async "a group that the source has deleted is a warning, and a rollback does not recreate it"(
+    pair,
+    topic,
+  ) {
+    await pair.source.succeed("group", "delete", topic);
+    assertFinding((await promote(pair, [topic])).warnings, "no longer lists");
+    await commit(pair.mirror, "restarted", topic, 3);
+    assertFinding((await rollBack(pair, topic)).warnings, `group:${topic}: it has no offset`);
+    assertEquals(await committed(pair.source, topic, topic), undefined);
+    await pair.source.succeed("group", "delete", "restarted");
+    assertEquals((await rollBack(pair, topic)).groups, []);
   },
 
   async "an unrelated group that the source denies is only a warning"(pair, topic) {
@@ -221,4 +250,24 @@ Deno.test("mirror cutover of groups", async (t) => {
     await until(async () => await committed(pair.mirror, topic, topic) === 2);
     await t.step(name, () => run(pair, topic));
   }
+});
+
+Deno.test("a rollback after `mirror stop` applies a reset, and warns if an offset's origin is unknown", async () => {
+  await using pair = await MirrorPair.start();
+  const { source, mirror } = pair;
+  await addTopic(source.client, "t");
+  await write(source, "t", ..."abcd");
+  await commit(source, "reset", "t", 2);
+  await pair.startMirror();
+  await pair.caughtUp();
+  assertEquals((await promote(pair, ["t"])).blockers, []);
+  await mirror.succeed("mirror", "stop");
+  await commit(mirror, "reset", "t", 1);
+  await commitOffsets(mirror.client, "unknown", [{ topic: "t", partition: 0, offset: 3 }]);
+  await commit(source, "unknown", "t", 1);
+  await pair.startMirror("--exclude", "t");
+  const { blockers, warnings } = await rollBack(pair, "t");
+  assertEquals(blockers, []);
+  assertEquals(await committed(source, "reset", "t"), 1);
+  assertFinding(warnings, "group:unknown: its offset 1 of t-0");
 });
