@@ -33,6 +33,6 @@ export class NameConflicts {
         `--exclude ${SCHEMAS_TOPIC} and "takhin schema import". Otherwise, delete the local topic. ` +
         LIFT_PROTECTION;
     }
-    return `the name is in use: the local topic ${existing} already exists; delete it, or use --exclude`;
+    return `the name is in use: the local topic ${existing} already exists; use --exclude, or delete it if you do not need its records`;
   }
 }
