@@ -167,6 +167,8 @@ test("a missing segment expires with its successor", async (cluster, ids) => {
   await fill(cluster, ids);
   await cluster.sim.sleep(20_000);
   await whileStopped(cluster, () => ids.forEach((id) => remove(cluster, id, [2])));
+  // After a restart, leadership may still move, and nothing expires until the brokers have compared clocks.
+  await cluster.sim.sleep(3000);
   await untilLost(cluster);
   const { log } = cluster.replicaOn(cluster.leaderOf("t")!, "t")!;
   const { segment } = log.segments.locate(10);
