@@ -1,6 +1,8 @@
 /** The consumers that run during fault injection: a consumer group and a transactional copier. */
 import type { ClusterClient } from "../../client/cluster.ts";
+import { LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import type { Random } from "../../lib/random.ts";
 import { readCommitted } from "../support/committed_records.ts";
 import type { ReadRecord } from "../support/records.ts";
@@ -77,6 +79,7 @@ export class Consumers {
     const contents = (records: readonly ReadRecord[]) =>
       records.map(({ key, value, headers }) => JSON.stringify([key, value, headers]));
     for (const [partition, records] of written.entries()) {
+      await this.untilStable(partition);
       const copied = (await readCommitted(this.clients[0], copy, partition, 0)).records;
       const [actual, expected] = [contents(copied), contents(records)];
       const at = expected.findIndex((each, i) => each !== actual[i]);
@@ -88,6 +91,19 @@ export class Consumers {
     }
     const { committed, aborted } = this.copier;
     console.log(`${committed} transactions were committed, ${aborted} aborted`);
+  }
+
+  /** EndTxn returns before the markers are written, and until then, the last transaction is invisible. */
+  private async untilStable(partition: number): Promise<void> {
+    const { clients: [client], options: { copy } } = this;
+    const endOf = async (isolation: "committed" | "uncommitted") =>
+      (await listOffsets(client, copy, [partition], LATEST, isolation)).get(partition)!;
+    const end = await endOf("uncommitted");
+    await waitUntil(
+      async () => await endOf("committed") >= end,
+      `${copy}-${partition} has no open transaction`,
+      { timeoutMs: TIMEOUT_MS },
+    );
   }
 
   close(): void {
