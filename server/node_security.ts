@@ -14,6 +14,7 @@ import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { Authorizer } from "../security/authorizer.ts";
 import { DirectAuthenticator } from "../security/direct_authenticator.ts";
 import { initialUserRecords, parseInitialUsers } from "../security/initial_users.ts";
+import { ReloadFailures } from "../security/reload_failures.ts";
 import { HashQueue } from "../security/sasl/hash_queue.ts";
 import type { MechanismSources } from "../security/sasl/mechanisms.ts";
 import { ActiveValidators } from "../security/sasl/oauth/active_validators.ts";
@@ -74,6 +75,7 @@ export class NodeSecurity {
   /** Null if `takhin.audit.topic` is not set. */
   readonly auditTopic: AuditTopic | null;
   readonly authenticationLog: AuthenticationLog;
+  readonly reloadFailures = new ReloadFailures();
   private readonly sources: MechanismSources;
   private readonly users: MetadataScramUsers;
   private readonly nodeUsers: NodeUsers;

@@ -103,6 +103,7 @@ export function* healthInput(view: NodeView) {
     clock: clockHealthInput(view),
     tieredStorage,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
+    reloadFailures: view.security.reloadFailures.list(),
     internalTopics: view.internalTopics.problems(),
     deadLetters: deadLetterHealthInput(view),
     connect: connectHealthInput(view.connect.localTasks()),
@@ -128,5 +129,8 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const connect = facts.connect && connectWithoutNames(facts.connect);
   const repairs = { ...facts.repairs, damaged: [], lostStarts: [] };
   const transactions = { ...facts.transactions, hanging: [], inDoubt: [] };
-  return { ...facts, directories, repairs, transactions, tieredStorage, deadLetters, connect };
+  const reloadFailures = facts.reloadFailures
+    .map(({ credential }) => ({ credential, reason: "see the node's log" }));
+  const redacted = { directories, repairs, transactions, tieredStorage, deadLetters, connect };
+  return { ...facts, ...redacted, reloadFailures };
 }

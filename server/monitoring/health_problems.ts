@@ -27,6 +27,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...lostStartProblems(facts.repairs),
     ...diskProblems(facts.disks),
     ...storageProblems(facts),
+    ...credentialProblems(facts),
     ...transactionProblems(facts.transactions),
     ...clockProblems(facts.clock),
     ...facts.tieredStorage === null ? [] : tieringProblems(facts.tieredStorage),
@@ -86,6 +87,16 @@ function* storageProblems({ directories, disks, missingKeys }: NodeHealthInput):
       remedy: "Add the key to takhin.encryption.keys.file. Until then, the records cannot be read.",
     };
   }
+}
+
+function credentialProblems({ reloadFailures }: NodeHealthInput): Problem[] {
+  return reloadFailures.map(({ credential, reason }) => ({
+    code: "credentialReloadFailed",
+    values: { credential },
+    problem: `Failed to reload ${credential}, so the node keeps the old version. Cause: ${reason}`,
+    remedy: "Correct the file, setting or endpoint before you restart the node: a restart " +
+      "discards the old version and loads the invalid one.",
+  }));
 }
 
 function* controllerProblems({ controller, state }: NodeHealthInput): Iterable<Problem> {

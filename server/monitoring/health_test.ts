@@ -90,6 +90,7 @@ const healthy: NodeHealthInput = {
   clock: null,
   tieredStorage: null,
   missingKeys: [],
+  reloadFailures: [],
   internalTopics: [],
   deadLetters: null,
   connect: null,
@@ -116,6 +117,8 @@ Deno.test("health: each problem is reported with a remedy", () => {
   const { partitions, directories: [directory] } = healthy;
   assertEquals(found({}), "");
   assertMatch(found({ toRecover: [{ path: "/d", logs: 2, bytes: 70 }] }), /70 bytes remaining/);
+  const reloadFailures = [{ credential: "the keytab", reason: "it is empty" }];
+  assertMatch(found({ reloadFailures }), /reload the keytab.*it is empty/);
   assertMatch(found({ missingKeys: ["2026"] }), /the key 2026/);
   assertMatch(found({ notReadyBecause: "it is fenced" }), /not serving clients: it is fenced/);
   const failed = { ...directory, isOffline: true, cause: "EIO", freeBytes: null, sizeBytes: null };
