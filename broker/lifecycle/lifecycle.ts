@@ -6,6 +6,7 @@ import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
 import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
+import { ENCRYPT_NEW_TOPICS } from "../../config/broker/encryption.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -136,7 +137,7 @@ export class BrokerLifecycle implements RaftListener {
         incarnationId,
         zkMigrationReady: false,
         listeners,
-        features: FEATURES,
+        features: this.features,
       }),
     );
   }
@@ -152,7 +153,7 @@ export class BrokerLifecycle implements RaftListener {
       const response = await controller.request(BrokerRegistration, {
         ...this.description,
         listeners,
-        features: FEATURES,
+        features: this.features,
       });
       if (response.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return null;
       throwIfError(response);
@@ -172,10 +173,16 @@ export class BrokerLifecycle implements RaftListener {
    * call is safe: the clean-shutdown marker names an older epoch than the first registration's.
    */
   async withdrawCleanShutdown(): Promise<void> {
-    const { description, listeners, options: { controller } } = this;
+    const { description, listeners, features, options: { controller } } = this;
     if (description.previousBrokerEpoch < 0) return;
-    const request = { ...description, listeners, features: FEATURES, previousBrokerEpoch: -1 };
+    const request = { ...description, listeners, features, previousBrokerEpoch: -1 };
     throwIfError(await controller.request(BrokerRegistration, request, this.registrationMs));
+  }
+
+  /** Every controller accepts and stores an unknown feature with level 0, so one can carry a setting (ADR 10). */
+  private get features(): typeof FEATURES {
+    const marker = { name: ENCRYPT_NEW_TOPICS, minSupportedVersion: 0, maxSupportedVersion: 0 };
+    return this.options.config.boolean(ENCRYPT_NEW_TOPICS) ? [...FEATURES, marker] : FEATURES;
   }
 
   /** The fields of a registration request, except listeners and features. */

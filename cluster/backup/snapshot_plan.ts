@@ -21,6 +21,7 @@ import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
 import type { VerifiedSnapshot } from "../../storage/backup/verify.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { LOG_SUFFIX } from "../../storage/segment/file_names.ts";
+import { ENCRYPTION, isEncryptedByDefault } from "../controller/topic_encryption.ts";
 import { applyRecords } from "../image/apply.ts";
 import {
   ConfigResourceType,
@@ -90,7 +91,8 @@ export class SnapshotPlan {
     this.nextProducerId = highestOwnProducerId(manifest.nextProducerId, producerIdMax + 1, random) +
       PRODUCER_ID_GAP;
     this.firstSchemaId = this.planSchemaId();
-    this.topics = this.withSchemaId(selected.map((topic) => this.withRetention(topic)));
+    this.topics = this.withSchemaId(selected.map((topic) => this.withRetention(topic)))
+      .map((topic) => this.withEncryption(topic));
     if (this.expiring.length === 0) return;
     this.warnings.push(
       "To keep those records, start the node with --set log.initial.task.delay.ms=86400000, " +
@@ -218,6 +220,16 @@ export class SnapshotPlan {
       }
     }
     return expired;
+  }
+
+  private withEncryption(topic: SnapshotTopic): SnapshotTopic {
+    const { name, configs, partitions } = topic;
+    const target = { image: EMPTY_IMAGE, config: this.options.config };
+    if (ENCRYPTION in configs || !isEncryptedByDefault(name, target)) return topic;
+    if (partitions.some(({ records }) => records > 0)) {
+      this.warnings.push(`${name} encrypts new records, but its restored records stay plaintext.`);
+    }
+    return { ...topic, configs: { ...configs, [ENCRYPTION]: "true" } };
   }
 
   private planSchemaId(): number | null {

@@ -14,7 +14,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
 import { mirrorConfigsOf } from "../image/mirror_topics.ts";
-import { ENCRYPTION, encryptionProblem } from "./topic_encryption.ts";
+import { ENCRYPTION, encryptionProblem, isEncryptedByDefault } from "./topic_encryption.ts";
 import { isCordoningSupported, isElrEnabled } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { isSchemasTopic } from "../image/used_schema_ids.ts";
@@ -144,6 +144,13 @@ export function configChangeRecords(
   const all = withoutMirrorKeys(existing);
   const records: MetadataRecord[] = [];
   const put = (name: string, requested: string | null) => {
+    // Declarative tools remove the configs that they did not set, which must not end encryption.
+    const isReset = requested === null && name === ENCRYPTION &&
+      resource.type === ConfigResourceType.TOPIC;
+    if (isReset && isEncryptedByDefault(resource.name, context)) {
+      if (existing.get(name) === "true") return;
+      requested = "true";
+    }
     const value = resource.type === ConfigResourceType.TOPIC
       ? internalConfigValue(resource.name, name, requested, context)
       : requested;

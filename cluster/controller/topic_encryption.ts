@@ -1,12 +1,34 @@
-/** Validates the topic config that enables encryption at rest. */
+/** The default and the validation of the topic config that enables encryption at rest. */
+import { ENCRYPT_NEW_TOPICS } from "../../config/broker/encryption.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { hasEncryptionKeys } from "../../config/internal_topics.ts";
-import { canonicalValue } from "../../config/parse.ts";
+import { canonicalValue, ConfigError } from "../../config/parse.ts";
 import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
+import type { ControllerContext } from "./operation.ts";
 
 export const ENCRYPTION = "takhin.encryption";
 const KEYS_FILE = "takhin.encryption.keys.file";
+
+/** One node with the setting is enough, so that the result does not depend on which controller is active. */
+export function isEncryptedByDefault(
+  topic: string,
+  { image, config }: Pick<ControllerContext, "image" | "config">,
+): boolean {
+  if (isInternalTopic(topic)) return false;
+  return config.boolean(ENCRYPT_NEW_TOPICS) ||
+    [...image.brokers.values(), ...image.controllers.values()]
+      .some(({ features }) => features.some(({ name }) => name === ENCRYPT_NEW_TOPICS));
+}
+
+/** Throws `ConfigError` if this node could not write to the topics that its setting encrypts. */
+export function requireKeyForNewTopics(config: BrokerConfig, currentKeyId: string | null): void {
+  const needsKey = config.boolean(ENCRYPT_NEW_TOPICS) &&
+    config.list("process.roles").includes("broker");
+  if (!needsKey || currentKeyId !== null) return;
+  const problem = `this broker has no encryption key; add one to ${KEYS_FILE}`;
+  throw new ConfigError(ENCRYPT_NEW_TOPICS, `${ENCRYPT_NEW_TOPICS}: ${problem}`);
+}
 
 /**
  * Returns an error message if the topic cannot use this value, otherwise null. Throws `ConfigError`

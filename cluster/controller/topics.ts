@@ -31,6 +31,7 @@ import { checkMirrorPartitions, requireNotImported } from "./imported_topics.ts"
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { hasUncordonedDirectory, placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
+import { ENCRYPTION, isEncryptedByDefault } from "./topic_encryption.ts";
 import { isTieredByDefault, REMOTE_STORAGE } from "./topic_tiering.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 
@@ -114,6 +115,7 @@ function* createTopic(
     const names = nulls.join(",");
     throw new KafkaError("INVALID_CONFIG", `Null value not supported for topic configs: ${names}`);
   }
+  if (isEncryptedByDefault(topic.name, context)) configs.set(ENCRYPTION, "true");
   for (const { name, value } of topic.configs) configs.set(name, value!);
   if (isTieredByDefault(topic.name, configs, context.config)) configs.set(REMOTE_STORAGE, "true");
   const changes = new Map([...configs].map(([name, value]) => [name, { set: value }]));

@@ -18,7 +18,11 @@ import {
   RECORDS_PER_REQUEST_MAX,
 } from "../controller/operation.ts";
 import { placeReplicas } from "../controller/placement.ts";
-import { ENCRYPTION, encryptionProblem } from "../controller/topic_encryption.ts";
+import {
+  ENCRYPTION,
+  encryptionProblem,
+  isEncryptedByDefault,
+} from "../controller/topic_encryption.ts";
 import { isTieredByDefault, REMOTE_STORAGE } from "../controller/topic_tiering.ts";
 import { partitionRecord } from "../controller/topics.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
@@ -123,6 +127,7 @@ function* creationRecords(
   const { image, config, random } = context;
   rejectIf(topicNameProblem(name) ?? conflicts.problemOf(name));
   const configs = new Map(topic.configs);
+  if (isEncryptedByDefault(name, context)) configs.set(ENCRYPTION, "true");
   if (configs.has(ENCRYPTION)) rejectIf(encryptionProblem(name, "true", config));
   if (isTieredByDefault(name, configs, config)) configs.set(REMOTE_STORAGE, "true");
   checkTopicConfigs(configs, new Map(), config);

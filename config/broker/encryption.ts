@@ -1,5 +1,7 @@
 /** Takhin-specific broker configs for encryption at rest. */
-import { type ConfigKeys, password, string } from "../define.ts";
+import { boolean, type ConfigKeys, password, string } from "../define.ts";
+
+export const ENCRYPT_NEW_TOPICS = "takhin.encryption.new.topics";
 
 export const ENCRYPTION_CONFIGS = {
   "takhin.encryption.keys.file": string(null, {
@@ -12,6 +14,11 @@ export const ENCRYPTION_CONFIGS = {
   "takhin.encryption.keys": password(null, {
     doc: "Comma-separated encryption keys, as an alternative to takhin.encryption.keys.file. " +
       "Intended for the TAKHIN_ENCRYPTION_KEYS environment variable.",
+    internal: true,
+  }),
+  [ENCRYPT_NEW_TOPICS]: boolean(false, {
+    doc: "Whether new topics get takhin.encryption=true unless they set it. It applies to the " +
+      "whole cluster if any node sets it. The coordinators' internal topics are not affected.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

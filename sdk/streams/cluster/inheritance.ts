@@ -81,7 +81,7 @@ export function unknownSourceWarnings(
   const names = created.join(", ");
   if (unknown === "" || names === "" || sources.some(isEncrypted)) return [];
   return [
-    `Created ${names} without encryption at rest. If a source topic is encrypted, set ${ENCRYPTION}=true ` +
+    `Created ${names} without inheriting encryption at rest. If a source topic is encrypted, set ${ENCRYPTION}=true ` +
     `on them. Grant DescribeConfigs on ${unknown}, so that the application can check.`,
   ];
 }

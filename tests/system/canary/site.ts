@@ -105,7 +105,7 @@ export class Site implements AsyncDisposable {
     };
   }
 
-  async start(): Promise<void> {
+  async start(overrides: Configs = {}): Promise<void> {
     for (const name of ["files", "secrets", "logs"]) Deno.mkdirSync(this.directory.join(name));
     const environment = {
       ...secretVariables(this.canaries),
@@ -113,12 +113,13 @@ export class Site implements AsyncDisposable {
       CONNECTOR_SECRET: this.canaries.plant("provided secret", "env"),
     };
     this.record("input", "environment", JSON.stringify(environment));
+    const configs = { ...this.configs(), ...overrides };
     this.node = NodeProcess.launch({
       dataDirectory: this.directory.join("data"),
       settings: { "listeners": null, "takhin.http.address": null },
       arguments: [
         "--config",
-        this.input("server.properties", formatProperties(Object.entries(this.configs()))),
+        this.input("server.properties", formatProperties(Object.entries(configs))),
       ],
       environment,
     });

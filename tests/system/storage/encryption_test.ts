@@ -13,10 +13,14 @@ import {
   valuesIn,
 } from "../../support/wire_records.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
-import { LoopDeadline } from "../../../lib/testing/wait.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { run } from "../../../cli/testing/run.ts";
+import { LoopDeadline, waitUntil } from "../../../lib/testing/wait.ts";
 
 const SECRET = "plaintext that must not leak";
 const [FIRST, SECOND] = [1, 2].map((byte) => new Uint8Array(32).fill(byte).toBase64());
+const BY_DEFAULT = { "takhin.encryption.new.topics": "true" };
 const ENCRYPTED = { configs: { "takhin.encryption": "true" } };
 
 const withKeys = (keys: string): Configs => ({ "takhin.encryption.keys": keys });
@@ -150,7 +154,7 @@ Deno.test("encryption: a key that is added to the file takes effect without a re
     node.broker.renewKeys();
     await produceBatch(client, "secret", batchOf(["3"]));
     assertEquals(await readValues(client, "secret"), ["1", "2", "3"]);
-    const [{ fields }] = node.logger.of("reloaded encryption keys");
+    const { fields } = node.logger.of("reloaded encryption keys").at(-1)!;
     assertEquals(fields, { current: "b", keys: ["a", "b"] });
     const failure = "failed to reload encryption keys; keeping the previous keys";
     assertEquals(node.logger.of(failure).length, 1);
@@ -160,4 +164,68 @@ Deno.test("encryption: a key that is added to the file takes effect without a re
   } finally {
     await Deno.remove(path);
   }
+});
+
+Deno.test("encryption by default: a broker does not start without a key", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const empty = directory.join("keys");
+  await Deno.writeTextFile(empty, "", { mode: 0o600 });
+  const cases: Configs[] = [{}, withKeys(""), { "takhin.encryption.keys.file": empty }];
+  for (const keys of cases) {
+    const start = () => TestBroker.start({ ...BY_DEFAULT, ...keys });
+    await assertRejects(start, ConfigError, "takhin.encryption.keys.file");
+  }
+});
+
+for (const role of ["broker", "controller"]) {
+  Deno.test(`encryption by default: applies if only the ${role} has the setting`, async () => {
+    const address = `${HOST}:${freePort()}`;
+    const start = (roles: string, configs: Configs) =>
+      TestBroker.start({
+        "cluster.id": "SBPLDKBhRv-bnLLGkySCcg",
+        "process.roles": roles,
+        "controller.quorum.voters": `1@${address}`,
+        "controller.listener.names": "CONTROLLER",
+        ...roles === role && BY_DEFAULT,
+        ...configs,
+      });
+    await using _controller = await start("controller", {
+      "node.id": "1",
+      "listeners": `CONTROLLER://${address}`,
+    });
+    await using node = await start("broker", { "node.id": "2", ...withKeys(`a=${FIRST}`) });
+    const client = await node.connect();
+    await createTopic(client, "t");
+    const isWritten = async () =>
+      (await produceBatch(client, "t", batchOf([SECRET]))).errorCode === ErrorCode.NONE;
+    await waitUntil(isWritten, "the broker to lead the partition");
+    assertEquals(await readValues(client, "t"), [SECRET]);
+    assertEquals(await filesWith(`${node.directory}/t-0`, SECRET), []);
+  });
+}
+
+Deno.test("encryption by default: a topic from a plaintext snapshot encrypts new records", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const [snapshot, data] = [directory.join("snapshot"), directory.join("data")];
+  await using source = await TestBroker.start();
+  await createTopic(await source.connect(), "t", { configs: { "retention.ms": "-1" } });
+  await produceBatch(await source.connect(), "t", batchOf(["old"]));
+  await source.broker.close();
+  await run("snapshot", "create", "--all-topics", "--log-dirs", source.directory, "--to", snapshot);
+  const { out, err } = await run(
+    "snapshot",
+    "restore",
+    snapshot,
+    "--to",
+    data,
+    "--set=takhin.encryption.new.topics=true",
+  );
+  assertMatch(out + err, /t encrypts new records, but its restored records stay plaintext/);
+  await using node = await TestBroker.start({ "log.dirs": data, ...withKeys(`a=${FIRST}`) });
+  await produceBatch(await node.connect(), "t", batchOf([SECRET]));
+  const client = await node.connect();
+  assertEquals(await readValues(client, "t"), ["old"]);
+  const [{ records }] = await fetchPartitions(client, [{ topic: "t", offset: 1 }]);
+  assertEquals(valuesIn(records), [SECRET]);
+  assertEquals(await filesWith(`${data}/t-0`, SECRET), []);
 });
