@@ -164,7 +164,7 @@ export const UNUSED = {
   tokenRenewal: "Tokens and signing keys are fetched when authentication needs them.",
   scopes: "Takhin does not use a token's scope.",
   earlyStart: "Controller listeners always start first.",
-  certificates: "A certificate can be replaced by any other that matches its private key.",
+  certificates: "Names can change if the new certificate is valid for the same roles.",
   remotePlugins: "Tiered storage is built in and needs no plugin; see takhin.remote.url.",
   metrics: "Takhin exports cumulative counters, from which Prometheus computes rates.",
   outgoing: "Connections to other nodes have a fixed setup timeout of 2 seconds.",

@@ -114,7 +114,7 @@ export class Broker {
     this.scheduler.renewTimer();
     this.dataClock = new CorroboratedClock(clock);
     this.monitoring = new Monitoring(config, environment);
-    this.encryption = new NodeEncryption(config, environment);
+    this.encryption = new NodeEncryption(config, environment, security.reloadFailures);
     // Each part may use the parts above it immediately, and the parts below it only in callbacks.
     this.logs = this.createLogManager(descriptors.segmentFiles);
     this.logs.onDirectoryOffline(() => this.handleOfflineDirectory());
@@ -402,7 +402,7 @@ export class Broker {
       if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.heartbeatNow();
     });
     await this.logs.start();
-    this.encryption.start();
+    this.encryption.start(() => loader.image, this.peers.brokers);
     await this.replicas.directoriesReported();
     if (this.tiering !== null && "checkStore" in this.tiering) await this.tiering.checkStore();
     await lifecycle.unfence();
@@ -562,7 +562,8 @@ export class Broker {
 
   /** Reloads keys, certificates and credentials from their files. */
   renewKeys(): void {
-    this.security.reconfigure();
+    const { logger } = this.environment;
+    void this.security.reconfigure().then(() => logger.info("finished reloading credentials"));
     this.encryption.reload();
   }
 

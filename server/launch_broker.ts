@@ -2,6 +2,7 @@
 import { warnOfCleartextCredentials } from "../broker/authentication/cleartext_listeners.ts";
 import { saslModule } from "../broker/authentication/listener_mechanisms.ts";
 import { hasSasl } from "../broker/network/listeners.ts";
+import { requireKeyForNewTopics } from "../cluster/controller/topic_encryption.ts";
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
 import { type FileSystem, isDiskFailure, isOutOfSpace, systemFiles } from "../lib/fs/files.ts";
@@ -125,7 +126,8 @@ async function prepareNode(
   const exposed = checked.specs.filter(({ host }) => !isLoopback(host));
   warnOfCleartextCredentials(checked.config, exposed, environment.logger);
   // The constructor reads and validates the encryption keys.
-  new NodeEncryption(checked.config, environment);
+  const { cipher } = new NodeEncryption(checked.config, environment);
+  requireKeyForNewTopics(checked.config, cipher.keysInUse.currentId);
   return {
     ...checked,
     security: await NodeSecurity.open(checked.config, checked.specs, environment),
@@ -143,6 +145,7 @@ async function startNode(
     if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
   }
   guardDynamicSecurity(config, specs, environment);
+  config.onValidate(async (proposed, written) => await security.tls?.validate(proposed, written));
   const { clock, random } = environment;
   const disks = createDisks(config, environment, options.temporary === true);
   const directories = openDirectories(settings, {

@@ -22,7 +22,7 @@ import { JwksRegistry } from "../security/sasl/oauth/jwks_registry.ts";
 import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../broker/network/https_listeners.ts";
 import { ListenerMechanisms } from "../broker/authentication/listener_mechanisms.ts";
 import { guardsModule } from "../broker/dispatch/api_table.ts";
-import type { ListenerTls } from "../broker/authentication/listener_tls.ts";
+import type { NodeTls } from "../broker/authentication/node_tls.ts";
 import type { RejectRequest } from "../broker/authentication/authentication_gate.ts";
 import { AuthenticationLog } from "../broker/authentication/authentication_log.ts";
 import { NodeUsers } from "../broker/authentication/node_users.ts";
@@ -31,7 +31,7 @@ import { MetadataScramUsers } from "../broker/authentication/scram_users.ts";
 import { isMultiNode, PeerSecurity } from "../broker/authentication/peer_security.ts";
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
-import { hasTls, type ListenerSpec } from "../broker/network/listeners.ts";
+import { hasTls, type ListenerSpec, peerListeners } from "../broker/network/listeners.ts";
 import { ClusterPeers } from "../broker/authentication/cluster_peers.ts";
 import { AuditLog } from "../broker/audit/audit_log.ts";
 import { DenialLog } from "../broker/authorization/denial_log.ts";
@@ -39,7 +39,7 @@ import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
 import type { AuditTopic } from "./audit/audit_topic.ts";
 
-export const tlsModule = new LazyModule(() => import("../broker/authentication/listener_tls.ts"));
+export const tlsModule = new LazyModule(() => import("../broker/authentication/node_tls.ts"));
 export const auditTopicModule = new LazyModule(() => import("./audit/audit_topic.ts"));
 /** A node with a SASL listener loads every module before it starts. */
 export const gateModule = new LazyModule(() =>
@@ -81,8 +81,8 @@ export class NodeSecurity {
   private readonly nodeUsers: NodeUsers;
   private readonly mechanisms: ListenerMechanisms;
   private readonly revoked: RevokedConnections;
-  /** The TLS state of each listener that uses TLS. */
-  private readonly tls = new Map<string, ListenerTls>();
+  /** Null unless the node uses TLS. */
+  tls: NodeTls | null = null;
   private readonly timers: Timer[] = [];
   /** Verifies the passwords and tokens of HTTP clients. */
   readonly httpCredentials: DirectAuthenticator;
@@ -103,7 +103,13 @@ export class NodeSecurity {
     const jwks = new JwksRegistry(clock, logger);
     this.sources = { clock, random, files, users, jwks, validators: new ActiveValidators(clock) };
     const nodeUsers = this.nodeUsers = new NodeUsers(config, files, image);
-    this.mechanisms = new ListenerMechanisms(config, specs, this.sources, nodeUsers);
+    this.mechanisms = new ListenerMechanisms(
+      config,
+      specs,
+      this.sources,
+      nodeUsers,
+      this.reloadFailures,
+    );
     const hasUsers = () => image().scramCredentials.size > 0;
     this.httpCredentials = new DirectAuthenticator({
       users,
@@ -121,7 +127,8 @@ export class NodeSecurity {
     const denialLog = new DenialLog(audit.output, clock);
     const hasUser = (name: string) => this.httpCredentials.hasUser(name);
     this.authorization = { authorizer: createAuthorizer(config), denialLog, audit, hasUser };
-    this.peers = new PeerSecurity(config, environment);
+    const tlsOf = (listener: string) => this.tls?.inUse.get(listener.toUpperCase())?.client;
+    this.peers = new PeerSecurity(config, environment, this.reloadFailures, tlsOf, nodeUsers);
     const { authorizer } = this.authorization;
     this.peerIdentity = new ClusterPeers(config, authorizer, image);
     this.revoked = new RevokedConnections({
@@ -143,26 +150,14 @@ export class NodeSecurity {
     if (config.string("takhin.audit.topic") !== "") await auditTopicModule.load();
     const security = new NodeSecurity(config, specs, environment);
     if (security.authorization.authorizer !== null) await guardsModule.load();
-    for (const spec of specs) {
-      if (!hasTls(spec.securityProtocol)) continue;
-      const listenerConfig = ListenerConfig.of(config, spec.name);
-      const { ListenerTls } = await tlsModule.load();
-      security.tls.set(
-        spec.name,
-        await ListenerTls.open(spec, listenerConfig, environment, security.authenticationLog),
-      );
-    }
-    for (const { spec, protocols } of httpsListeners(config)) {
-      const listenerConfig = ListenerConfig.of(config, HTTP_LISTENER);
-      const { ListenerTls } = await tlsModule.load();
-      const tls = await ListenerTls.open(
-        spec,
-        listenerConfig,
-        environment,
-        security.authenticationLog,
-        protocols,
-      );
-      security.tls.set(spec.name, tls);
+    const usesTls = [...specs, ...Object.values(peerListeners(config))]
+      .some((each) => each !== null && hasTls(each.securityProtocol));
+    if (usesTls || httpsListeners(config).length > 0) {
+      const { NodeTls } = await tlsModule.load();
+      const { authorization: { authorizer }, reloadFailures: failures } = security;
+      const image = () => security.image?.();
+      security.tls = new NodeTls({ ...environment, config, authorizer, failures, image });
+      await security.tls.open(specs, security.authenticationLog);
     }
     await security.mechanisms.prepare(environment.logger);
     if (isMultiNode(config)) await security.peers.check();
@@ -176,7 +171,7 @@ export class NodeSecurity {
   follow(loader: MetadataLoader): void {
     this.image = () => loader.image;
     loader.onImage((image) => this.users.onImage(image));
-    this.config.onChange(() => this.reconfigure());
+    this.config.onChange(() => void this.reconfigure());
     const { authorizer } = this.authorization;
     if (authorizer === null) return;
     loader.onImage((image, { acls }) => authorizer.acls.update(image.acls, acls));
@@ -191,20 +186,18 @@ export class NodeSecurity {
   /** Starts polling key and certificate files, and removing expired delegation tokens. */
   start(controller: Controller): void {
     const { clock } = this.environment;
-    if (this.tls.size > 0) {
-      void this.reloadKeys();
-      this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.reloadKeys()));
-    }
+    this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.reconfigure()));
     if (tokenSecret(this.config) === null) return;
     const sweepMs = this.config.number("delegation.token.expiry.check.interval.ms");
     this.timers.push(every(clock, sweepMs, () => this.sweepTokens(controller)));
   }
 
   /** Applies changed dynamic configs and files. Invalid changes are ignored. */
-  reconfigure(): void {
+  async reconfigure(): Promise<void> {
     this.nodeUsers.reconfigure();
     this.mechanisms.reconfigure(this.environment.logger);
-    void this.reloadKeys();
+    await this.tls?.reload();
+    await this.peers.invalidate();
   }
 
   private sweepTokens(controller: Controller): void {
@@ -215,17 +208,6 @@ export class NodeSecurity {
     });
   }
 
-  /** Reloads the keys and certificates whose files have changed. */
-  async reloadKeys(): Promise<void> {
-    this.peers.invalidate();
-    for (const tls of this.tls.values()) await tls.reload(this.environment);
-  }
-
-  /** Returns the expiry time of each listener's certificate, as Unix time in milliseconds. */
-  certificateExpiries(): [listener: string, endMs: number][] {
-    return Array.from(this.tls, ([listener, tls]) => [listener, tls.certificateExpiresMs]);
-  }
-
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
     this.revoked.close();
@@ -234,7 +216,7 @@ export class NodeSecurity {
 
   /** Returns the TLS transport for a connection, or null for a plaintext listener. */
   transportOf(socket: Socket, client: Client): Transport | null {
-    const tls = this.tls.get(client.listener);
+    const tls = this.tls?.listeners.get(client.listener);
     if (tls === undefined) return null;
     if (this.mechanisms.of(client.listener) === undefined) this.revoked.watchCertificate(client);
     return tls.transportOf(socket, client);
@@ -242,11 +224,11 @@ export class NodeSecurity {
 
   /** Wraps a connection to an `https:` address in TLS. */
   readonly encryptHttp = (socket: Socket, client: Client): Transport =>
-    this.tls.get(HTTP_LISTENER)!.transportOf(socket, client);
+    this.tls!.listeners.get(HTTP_LISTENER)!.transportOf(socket, client);
 
   /** Wraps a gRPC connection in TLS. */
   readonly encryptGrpc = (socket: Socket, client: Client): Transport =>
-    this.tls.get(GRPC_LISTENER)!.transportOf(socket, client);
+    this.tls!.listeners.get(GRPC_LISTENER)!.transportOf(socket, client);
 
   /**
    * Returns a processor that requires SASL authentication first, or null if the listener does not

@@ -13,10 +13,13 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import type { Random } from "../../lib/random.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
+import { ReloadFailures } from "../../security/reload_failures.ts";
+import type { LastToken } from "../../security/sasl/token_source.ts";
 import type { ClientSecurity, SecurityFailure } from "../../security/secure_connect.ts";
 import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
+import type { NodeUsers } from "./node_users.ts";
 
 export const securePeersModule = new LazyModule(() => import("./secure_peers.ts"));
 
@@ -53,11 +56,16 @@ export class PeerSecurity {
 
   /** The settings that were last read without an error. */
   private readonly lastValid = new Map<PeerKind, ClientSecurity>();
+  private readonly tokens: Partial<Record<PeerKind, LastToken>> = {};
   private readonly failures: PeerFailureLog;
 
   constructor(
     private readonly config: BrokerConfig,
     private readonly environment: PeerEnvironment,
+    private readonly reloadFailures = new ReloadFailures(),
+    /** Returns the verified TLS settings of a listener. Without them, the files are read here. */
+    private readonly tlsOf?: (listener: string) => ClientSecurity["tls"] | undefined,
+    private readonly nodeUsers?: NodeUsers,
   ) {
     this.failures = new PeerFailureLog(environment.logger, environment.clock);
   }
@@ -70,19 +78,20 @@ export class PeerSecurity {
 
   /** A file that is being replaced must not isolate this node from the cluster. */
   private async reload(kind: PeerKind): Promise<ClientSecurity> {
+    const credential = `the credentials for connecting to ${kind}`;
     try {
       const security = await this.read(kind);
+      this.reloadFailures.clear(credential);
       this.lastValid.set(kind, security);
       return security;
     } catch (error) {
       const previous = this.lastValid.get(kind);
       if (previous === undefined) throw error;
+      const reason = (error as Error).message;
+      if (!this.reloadFailures.report(credential, reason)) return previous;
       this.environment.logger.warn(
         "failed to reload the security settings for peers; keeping the old ones",
-        {
-          peers: kind,
-          reason: (error as Error).message,
-        },
+        { peers: kind, reason },
       );
       return previous;
     }
@@ -109,8 +118,19 @@ export class PeerSecurity {
       files,
       clock,
     };
-    const { readClientSecurity } = await securePeersModule.load();
-    return await readClientSecurity(source, hasTls(securityProtocol), mechanism);
+    const { LastToken, readClientSecurity } = await securePeersModule.load();
+    const tls = this.tlsOf?.(name);
+    const security = await readClientSecurity(source, hasTls(securityProtocol) && !tls, mechanism);
+    let { credentials } = security;
+    const retained = this.nodeUsers?.retained.get(name);
+    if (retained) credentials = () => ({ ...retained, user: retained.name });
+    if (mechanism === "OAUTHBEARER") {
+      const token = this.tokens[kind] ??= new LastToken(clock);
+      token.setSource(async () => (await security.credentials!()).password);
+      this.reloadFailures.watched.set(`the OAuth token for ${kind}`, () => token.failure);
+      credentials = async () => ({ mechanism, user: "", password: await token.get() });
+    }
+    return { tls: tls ?? security.tls, credentials };
   }
 
   /** Throws `ConfigError` if the settings for connecting to other nodes are invalid. */
@@ -120,9 +140,10 @@ export class PeerSecurity {
     await this.of("controllers");
   }
 
-  /** Makes new connections reload keys and certificates. */
-  invalidate(): void {
+  /** Reloads the settings now, so that a failure is reported before a connection needs them. */
+  async invalidate(): Promise<void> {
     this.cached.clear();
+    for (const kind of this.lastValid.keys()) await this.of(kind);
   }
 
   /** Wraps `connect` with the TLS and SASL settings for this kind of peer. */

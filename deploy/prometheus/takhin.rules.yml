@@ -19,6 +19,22 @@ groups:
           summary: "Node {{ $labels.instance }} is running but not serving clients."
           action: "It is recovering logs or is stuck in shutdown. Check /health, and do not restart it."
 
+      - alert: TakhinCertificateExpiring
+        expr: takhin_certificate_remaining_seconds < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate chain of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          action: "Renew the certificate or its CA; the node's log says which one expires."
+
+      - alert: TakhinCredentialReloadFailed
+        expr: takhin_credential_reload_failures > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} failed to reload a credential, and keeps the old one."
+          action: "/health has the cause. Correct it before the node restarts, because a restart loads the invalid credential."
+
       - alert: TakhinRestarts
         expr: changes(process_start_time_seconds{job="takhin"}[1h]) > 2
         labels: { severity: warning }

@@ -16,13 +16,19 @@ export const certificateExpiryMs = (certificate: string | Uint8Array): number =>
   Date.parse(new X509Certificate(certificate).validTo);
 
 /** `certificate` is PEM. `host` is the listener's advertised host, or empty if it is unknown. */
-export function certificateWarnings(certificate: string, host: string, nowMs: number): string[] {
+export function certificateWarnings(
+  certificate: string,
+  host: string,
+  nowMs: number,
+  expiryMs = certificateExpiryMs(certificate),
+): string[] {
   const x509 = new X509Certificate(certificate);
   const { validTo, subjectAltName = "no name" } = x509;
   const warnings: string[] = [];
-  const expiryMs = Date.parse(validTo);
-  if (expiryMs <= nowMs) warnings.push(`it expired on ${validTo}`);
-  else if (expiryMs - nowMs < EXPIRY_WARNING_MS) warnings.push(`it expires on ${validTo}`);
+  const isLeaf = expiryMs === Date.parse(validTo);
+  const [name, date] = isLeaf ? ["it", validTo] : ["its CA", new Date(expiryMs).toUTCString()];
+  if (expiryMs <= nowMs) warnings.push(`${name} expired on ${date}`);
+  else if (expiryMs - nowMs < EXPIRY_WARNING_MS) warnings.push(`${name} expires on ${date}`);
   if (host !== "" && hostProblem(parseCertificate(x509.raw), host) !== null) {
     warnings.push(
       `it does not match the advertised host ${host}; it is valid for ${subjectAltName}`,

@@ -8,6 +8,7 @@ import {
 } from "../../lib/crypto/password_encryption.ts";
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[^-]|-(?!----))+)-----END \1-----/g;
+const UNFINISHED_BLOCK = /-----B|\n-{1,5}$/;
 
 const CONVERT = "convert it with: openssl pkcs8 -topk8 -v2 aes-256-cbc -in OLD.key -out NEW.key";
 
@@ -25,8 +26,12 @@ function decode({ label, body }: { label: string; body: string }): Uint8Array {
 }
 
 /** Returns the certificates in a PEM string, as DER. Throws `SyntaxError`. */
-export const pemCertificates = (text: string): Uint8Array[] =>
-  parsePemBlocks(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
+export function pemCertificates(text: string): Uint8Array[] {
+  if (UNFINISHED_BLOCK.test(text.replace(BLOCK, ""))) {
+    throw new SyntaxError("it is truncated: a PEM block has no END line");
+  }
+  return parsePemBlocks(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
+}
 
 /** The runtime has some algorithms that `decryptPrivateKey` lacks, such as scrypt. */
 function parseWithRuntime(key: string, passphrase?: string): string | null {

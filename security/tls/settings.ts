@@ -166,11 +166,12 @@ export async function readTlsSettings(source: TlsSource): Promise<TlsSettings> {
   };
 }
 
-/** Reads the TLS settings for outgoing connections. Throws `ConfigError`, which names the key. */
+/** Reads the TLS settings for outgoing connections, with the key of `server` if given. Throws `ConfigError`. */
 export async function readClientTls(
   source: Pick<TlsSource, "config" | "files">,
+  server: TlsSettings | null = null,
 ): Promise<TlsClientSettings> {
-  const keys = await readKeys(source);
+  const keys = server ? { ...server, certificates: [server.certificates] } : await readKeys(source);
   return {
     authorities: await readAuthorities(source),
     identity: keys === null ? null : { key: keys.key, certificates: keys.certificates.join("") },

@@ -92,7 +92,6 @@ function* storageProblems({ directories, disks, missingKeys }: NodeHealthInput):
 function credentialProblems({ reloadFailures }: NodeHealthInput): Problem[] {
   return reloadFailures.map(({ credential, reason }) => ({
     code: "credentialReloadFailed",
-    values: { credential },
     problem: `Failed to reload ${credential}, so the node keeps the old version. Cause: ${reason}`,
     remedy: "Correct the file, setting or endpoint before you restart the node: a restart " +
       "discards the old version and loads the invalid one.",

@@ -1,7 +1,7 @@
 /** Importing this file loads every `LazyModule` of a node. */
 import * as gate from "../../broker/authentication/authentication_gate.ts";
 import { saslModule } from "../../broker/authentication/listener_mechanisms.ts";
-import * as tls from "../../broker/authentication/listener_tls.ts";
+import * as tls from "../../broker/authentication/node_tls.ts";
 import { securePeersModule } from "../../broker/authentication/peer_security.ts";
 import * as securePeers from "../../broker/authentication/secure_peers.ts";
 import "../../broker/dispatch/preload_handlers.ts";

@@ -554,7 +554,6 @@ import "../../../security/initial_users.ts";
 import "../../../security/jaas_config.ts";
 import "../../../security/principal.ts";
 import "../../../security/redact.ts";
-import "../../../security/reload_failures.ts";
 import "../../../security/revocations.ts";
 import "../../../security/sasl/client_exchange.ts";
 import "../../../security/sasl/exchange.ts";

@@ -22,9 +22,10 @@ export const SECURITY_METRICS = {
     "listener",
     "networkProcessor",
   ]),
+  reloadFailures: gauge("takhin_credential_reload_failures", "Credentials that failed to reload."),
   certificate: gauge(
     "takhin_certificate_remaining_seconds",
-    "Time until the listener's certificate expires.",
+    "Time until the first certificate in the listener's chain expires, including the trusted CA.",
     ["listener"],
   ),
 };
@@ -49,11 +50,12 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
   return [
     rows(SECURITY_METRICS.auditDropped, drops, ([sink]) => labels({ sink }), ([, total]) => total),
     single(SECURITY_METRICS.auditSuppressed, audit.output.suppressed),
+    single(SECURITY_METRICS.reloadFailures, security.reloadFailures.list().length),
     authenticationFamily("succeeded"),
     authenticationFamily("failed"),
     rows(
       SECURITY_METRICS.certificate,
-      security.certificateExpiries(),
+      [...security.tls?.expiries ?? []],
       ([listener]) => labels({ listener }),
       ([, endMs]) => (endMs - clock.now()) / 1000,
     ),

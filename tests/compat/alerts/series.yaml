@@ -8,6 +8,14 @@ TakhinNotServing:
   fires: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "2x11" }
   silent: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "1 2x8 3x20 6" }
 
+TakhinCertificateExpiring:
+  fires: { 'takhin_certificate_remaining_seconds{instance="a",listener="SSL"}': "172800x9" }
+  silent: { 'takhin_certificate_remaining_seconds{instance="a",listener="SSL"}': "2592000x9" }
+
+TakhinCredentialReloadFailed:
+  fires: { 'takhin_credential_reload_failures{instance="a"}': "0 1x9" }
+  silent: { 'takhin_credential_reload_failures{instance="a"}': "0 1 1 0x9" }
+
 TakhinRestarts:
   fires: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x3 400" }
   silent: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x70 400" }

@@ -82,8 +82,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "此节点的元数据日志已损坏。",
     remedy: "请启动所有 Controller 并检查磁盘；节点会自动修复。",
   }),
-  credentialReloadFailed: ({ credential }, english) => ({
-    message: `凭证（${credential}）重新加载失败，节点保留了旧版本。${causeOf(english)}`,
+  credentialReloadFailed: (_, english) => ({
+    message: `凭证重新加载失败，节点保留了旧版本。${causeOf(english)}`,
     remedy: "请先更正文件、配置或端点，再重启节点：重启会丢弃旧版本并加载无效的版本。",
   }),
   clockStepped: () => ({

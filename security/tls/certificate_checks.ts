@@ -1,0 +1,95 @@
+/** Verifies a node's own certificate chain for the roles that it serves (ADR 15). */
+import {
+  type Certificate,
+  decodePemCertificates,
+  isSignedBy,
+  parseCertificate,
+} from "../../lib/tls/tls_certificate.ts";
+import { chainProblem } from "../../lib/tls/tls_chain.ts";
+import { hostProblem } from "../../lib/tls/tls_host_names.ts";
+
+export interface OwnChain {
+  /** Leaf first. */
+  readonly chain: readonly Certificate[];
+  /** The node's truststore, as DER. */
+  readonly trusted: readonly Uint8Array[];
+}
+
+export interface Roles {
+  readonly purposes: readonly ("server" | "client")[];
+  /** The host that clients verify: empty if it is unknown, and null if they verify none. */
+  readonly host: string | null;
+  /** Whether other nodes verify the chain. The truststores of applications are unknown. */
+  readonly isInterNode: boolean;
+}
+
+export const parseOwnChain = (certificates: string, authorities: string): OwnChain => ({
+  chain: decodePemCertificates(certificates).map(parseCertificate),
+  trusted: decodePemCertificates(authorities),
+});
+
+/** Parses only the certificates that name an issuer, because all public CAs would block the event loop. */
+const anchorsOf = ({ chain, trusted }: OwnChain): Certificate[] =>
+  trusted.filter((der) => chain.some(({ issuer }) => der.toHex().includes(issuer)))
+    .map(parseCertificate);
+
+const isTrusted = (own: OwnChain, nowMs: number): boolean =>
+  chainProblem(own.chain, anchorsOf(own), { purpose: "server", host: null, nowMs }) === null;
+
+const hasIssuer = ({ chain }: OwnChain): boolean => chain.some((ca) => isSignedBy(chain[0], ca));
+
+/** When the longest-lived trusted path expires or, without such a path, the first certificate does. */
+export function chainExpiryMs(own: OwnChain): number {
+  const times = [...own.chain, ...anchorsOf(own)].map(({ x509 }) => Date.parse(x509.validTo));
+  return times.toSorted((a, b) => b - a).find((ms) => isTrusted(own, ms)) ??
+    Math.min(...times.slice(0, own.chain.length));
+}
+
+/** Returns one result for each check, in an order that depends only on `roles`; null if it passes. */
+export function roleProblems(own: OwnChain, roles: Roles, nowMs: number): (string | null)[] {
+  const { chain, chain: [leaf] } = own;
+  const anchors = anchorsOf(own);
+  // Above the leaf's issuer, a client may know another path, as with a cross-signed CA.
+  const issuers = [...chain, ...anchors].filter((ca) => isSignedBy(leaf, ca));
+  const stores = [issuers.length > 0 ? issuers : [leaf], ...roles.isInterNode ? [anchors] : []];
+  return stores.flatMap((store) =>
+    roles.purposes.map((purpose) => chainProblem(chain, store, { purpose, host: null, nowMs }))
+  );
+}
+
+/** A truststore that lists the certificates of the other nodes need not list this node's. */
+export const pinsPeers = ({ chain: [leaf], trusted }: OwnChain): boolean =>
+  leaf.subject === leaf.issuer && trusted.slice(0, 1).map(parseCertificate)
+    .some(({ isCa, x509 }) => !isCa || Boolean(x509.subjectAltName));
+
+/** A lone leaf may come from a root that only clients know, so the old chain has to decide. */
+function missingIssuer(old: OwnChain, next: OwnChain, nowMs: number): string | null {
+  if (isTrusted(next, nowMs)) return null;
+  const hadIntermediate = old.chain.slice(1).some(({ subject, issuer }) => subject !== issuer);
+  const isMissing = (hadIntermediate && hasIssuer(old) && !hasIssuer(next)) ||
+    isTrusted({ ...next, chain: [...next.chain, ...old.chain] }, nowMs);
+  const issuer = next.chain.at(-1)!.x509.issuer?.replaceAll("\n", ",");
+  return isMissing ? `the chain is incomplete; append the certificate of ${issuer}` : null;
+}
+
+/** If the host is unknown, at least one of the old DNS names must remain. */
+function lostName(old: Certificate, next: Certificate, host: string): string | null {
+  const problems = (host === "" ? old.dnsNames.filter((name) => !name.includes("*")) : [host])
+    .filter((name) => hostProblem(old, name) === null).map((name) => hostProblem(next, name));
+  return problems.includes(null) ? null : problems[0] ?? null;
+}
+
+/** Returns the first check that `old` passes and `next` fails; null if there is none. */
+export function renewalProblem(
+  old: OwnChain,
+  next: OwnChain,
+  roles: Roles,
+  nowMs: number,
+): string | null {
+  // An expired certificate serves no role, so there is nothing to lose.
+  if (Date.parse(old.chain[0].x509.validTo) < nowMs) return null;
+  const before = roleProblems(old, roles, nowMs);
+  const lost = roleProblems(next, roles, nowMs).find((problem, i) => problem && !before[i]);
+  return missingIssuer(old, next, nowMs) ?? lost ??
+    (roles.host === null ? null : lostName(old.chain[0], next.chain[0], roles.host));
+}
