@@ -7,7 +7,8 @@ import type { SaslMechanism } from "./sasl_server_authenticator.ts";
 import { userNamed } from "./principal.ts";
 import { redactSecrets } from "./redact.ts";
 import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exchange.ts";
-import type { HashQueue } from "./sasl/hash_queue.ts";
+import { type HashQueue, RetryAuthenticationError } from "./sasl/hash_queue.ts";
+import { JwksUnavailableError } from "./sasl/oauth/jwks_cache.ts";
 import { bearerMessage } from "./sasl/client_exchange.ts";
 import { plainMessage } from "./sasl/plain.ts";
 import { deriveScramCredential, saltPassword, SCRAM_MECHANISMS } from "./sasl/scram_keys.ts";
@@ -133,14 +134,17 @@ export class DirectAuthenticator {
     mechanisms: SaslMechanism[],
     message: Uint8Array,
   ): Promise<AuthenticatedIdentity | null> {
+    let isUnavailable = false;
     for (const each of mechanisms) {
       try {
         const { identity } = await each.createExchange().next(message);
         if (identity !== null) return identity;
       } catch (error) {
-        if (!(error instanceof SaslAuthenticationError)) throw error;
+        if (error instanceof JwksUnavailableError) isUnavailable = true;
+        else if (!(error instanceof SaslAuthenticationError)) throw error;
       }
     }
+    if (isUnavailable) throw new RetryAuthenticationError("the JWKS is unavailable; retry later");
     return null;
   }
 }

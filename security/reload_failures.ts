@@ -9,6 +9,8 @@ export interface ReloadFailure {
 export class ReloadFailures {
   /** One entry at most for each configured credential. */
   private readonly reasons = new Map<string, string>();
+  /** Credentials that reload themselves on use. Each function returns the current reason, if any. */
+  readonly watched = new Map<string, () => string | null | undefined>();
 
   /** Returns whether the reason is new, so that a caller that polls can log it only once. */
   report(credential: string, reason: string): boolean {
@@ -23,6 +25,8 @@ export class ReloadFailures {
   }
 
   list(): ReloadFailure[] {
-    return Array.from(this.reasons, ([credential, reason]) => ({ credential, reason }));
+    const watched = Array.from(this.watched, ([credential, get]) => [credential, get()] as const);
+    return [...this.reasons, ...watched]
+      .flatMap(([credential, reason]) => reason ? { credential, reason } : []);
   }
 }

@@ -24,6 +24,8 @@ export interface SaslMechanism {
   readonly warnings?: readonly string[];
   /** Reads the local files that the mechanism depends on. Rejects with `ConfigError`. */
   readonly prepare?: () => Promise<void>;
+  /** The cached signing keys of OAUTHBEARER. */
+  readonly jwks?: { readonly failure: string | null; refresh(): void };
 }
 
 export interface Session {

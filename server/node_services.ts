@@ -23,6 +23,7 @@ import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodeSecurity } from "./node_security.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import type { BatchCipher } from "../storage/encryption/batch_cipher.ts";
+import { keyFingerprint } from "../storage/encryption/encryption_keys.ts";
 import { BatchPool } from "../broker/produce/pool/batch_pool.ts";
 import { InProcessExecutor } from "../broker/produce/pool/in_process_executor.ts";
 import { ThreadExecutor } from "../broker/produce/pool/thread_executor.ts";
@@ -141,7 +142,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
 }
 
 function nodeReports(
-  { connect, mirror, serviceHost }: NodeComponents,
+  { cipher, connect, mirror, serviceHost }: NodeComponents,
   services: () => Services,
 ): Services["reports"] {
   return {
@@ -155,6 +156,8 @@ function nodeReports(
         ? storageReport(services())
         : kind === "build"
         ? BUILD_REPORT
+        : kind === "keys"
+        ? Array.from(cipher.keysInUse.byId, keyFingerprint)
         : await serviceHost().reportCollector?.localReport(kind) ?? null,
   };
 }

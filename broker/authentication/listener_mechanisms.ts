@@ -5,12 +5,13 @@ import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { HttpMechanisms } from "../../security/direct_authenticator.ts";
+import type { ReloadFailures } from "../../security/reload_failures.ts";
 import type { SaslMechanism } from "../../security/sasl_server_authenticator.ts";
 import type { MechanismSources } from "../../security/sasl/mechanisms.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { PlainUsers } from "../../security/sasl/plain.ts";
 import { hasSasl, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
-import type { NodeUsers } from "./node_users.ts";
+import type { NodeUser, NodeUsers } from "./node_users.ts";
 
 /** It must be loaded before a listener with SASL is configured. */
 export const saslModule = new LazyModule(() => import("../../security/sasl/mechanisms.ts"));
@@ -31,14 +32,22 @@ class SaslListener {
   constructor(readonly spec: ListenerSpec, private readonly sources: MechanismSources) {}
 
   /** Throws `ConfigError`. */
-  configure(brokerConfig: BrokerConfig): void {
+  configure(brokerConfig: BrokerConfig, retained?: NodeUser): void {
     const config = ListenerConfig.of(brokerConfig, this.spec.name);
     const enabled = config.list("sasl.enabled.mechanisms");
     // This comes first: neither an empty user list nor an error elsewhere may keep a removed user valid.
     const plain = enabled.includes("PLAIN")
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
-    if (plain !== null) this.plainUsers.update(parseUserPasswords(plain.options));
+    const users = plain && parseUserPasswords(plain.options);
+    if (retained) users?.set(retained.name, retained.password);
+    if (users !== null) this.plainUsers.update(users);
+    if (retained && users !== null) {
+      config.forMechanism("PLAIN").reject(
+        "sasl.jaas.config",
+        "nodes could not authenticate to each other; username and password must match a user_ option",
+      );
+    }
     this.configured = saslModule.get().saslMechanisms(config, this.sources);
     if (!this.configured.has("PLAIN")) this.plainUsers.update(new Map());
     this.mechanisms = new Map(
@@ -71,10 +80,15 @@ export class ListenerMechanisms implements HttpMechanisms {
     specs: readonly ListenerSpec[],
     sources: MechanismSources,
     private readonly nodeUsers: NodeUsers,
+    private readonly failures: ReloadFailures,
   ) {
     this.listeners = specs.filter(({ securityProtocol }) => hasSasl(securityProtocol))
       .map((spec) => new SaslListener(spec, sources));
-    for (const listener of this.listeners) listener.configure(config);
+    for (const listener of this.listeners) {
+      listener.configure(config);
+      const failure = () => listener.mechanisms.get("OAUTHBEARER")?.jwks?.failure;
+      failures.watched.set(`the JWKS of listener ${listener.spec.name}`, failure);
+    }
     const brokerListeners = this.listeners.filter(({ spec }) => spec.role === "broker");
     this.internal = specs.filter(({ role }) => role === "broker").length > 1
       ? brokerListeners.find(({ spec }) => spec.name === interBrokerListener(config))
@@ -129,16 +143,21 @@ export class ListenerMechanisms implements HttpMechanisms {
     }
   }
 
-  /** Applies changed configs and JAAS files. */
+  /** Applies changed configs, JAAS files and keytabs, and refreshes the JWKS. */
   reconfigure(logger: LogOutput): void {
     for (const listener of this.listeners) {
+      const credential = `the SASL credentials of listener ${listener.spec.name}`;
+      // An idle node also needs recent keys when an outage starts.
+      listener.mechanisms.get("OAUTHBEARER")?.jwks?.refresh();
       try {
         const previous = listener.mechanisms;
-        listener.configure(this.config);
+        listener.configure(this.config, this.nodeUsers.retained.get(listener.spec.name));
+        this.failures.clear(credential);
         const { logMechanismWarnings } = saslModule.get();
         logMechanismWarnings(listener.spec.name, listener.mechanisms, logger, previous);
       } catch (error) {
         if (!(error instanceof ConfigError)) throw error;
+        if (!this.failures.report(credential, error.message)) continue;
         const fields = { listener: listener.spec.name, reason: error.message };
         logger.warn(
           "failed to apply the new SASL settings; only changes to PLAIN users take effect",

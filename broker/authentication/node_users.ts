@@ -11,6 +11,9 @@ import { hasSasl, peerListeners } from "../network/listeners.ts";
 export interface NodeUser {
   readonly name: string;
   readonly mechanism: string;
+  readonly password: string;
+  /** Whether its own JAAS entry accepts it as a PLAIN user. Other nodes are assumed to have the same. */
+  readonly isAccepted: boolean;
 }
 
 const MECHANISM_KEYS = {
@@ -23,6 +26,8 @@ export class NodeUsers {
   brokers: NodeUser | null = null;
   /** For the controller listener. */
   controllers: NodeUser | null = null;
+  /** By listener, the user that stays in use because the new JAAS entry would lock the nodes out. */
+  readonly retained = new Map<string, NodeUser>();
 
   constructor(
     private readonly config: BrokerConfig,
@@ -33,9 +38,13 @@ export class NodeUsers {
   }
 
   reconfigure(): void {
+    this.retained.clear();
     for (const kind of ["brokers", "controllers"] as const) {
       try {
-        this[kind] = this.read(kind);
+        const [previous, next] = [this[kind], this.read(kind)];
+        if (previous?.isAccepted && !next?.isAccepted && this.hasOtherNodes()) {
+          this.retained.set(peerListeners(this.config)[kind]!.name, previous);
+        } else this[kind] = next;
       } catch (error) {
         // `PeerSecurity` reports the error, and keeps using the previous credential too.
         if (!(error instanceof ConfigError)) throw error;
@@ -50,8 +59,11 @@ export class NodeUsers {
     const hasPassword = mechanism === "PLAIN" || mechanism.startsWith("SCRAM");
     if (listener === null || !hasSasl(listener.securityProtocol) || !hasPassword) return null;
     const mechanismConfig = ListenerConfig.of(config, listener.name).forMechanism(mechanism);
-    const name = jaasModule(mechanismConfig, mechanism, files)?.options.get("username");
-    return name === undefined ? null : { name, mechanism };
+    const options = jaasModule(mechanismConfig, mechanism, files)?.options;
+    const [name, password = ""] = [options?.get("username"), options?.get("password")];
+    const isAccepted = mechanism === "PLAIN" && options?.get(`user_${name}`) === password &&
+      password.trim() !== "";
+    return name === undefined ? null : { name, mechanism, password, isAccepted };
   }
 
   /** False on a single node, whose JAAS entry often names the administrator although no node uses it. */

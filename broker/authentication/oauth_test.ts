@@ -1,6 +1,7 @@
 import { pathToFileURL } from "node:url";
 import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
@@ -63,7 +64,7 @@ Deno.test("OAuth: without an expected audience, a token for another service is r
   await authenticate(node, KEY.sign(claims()));
 });
 
-Deno.test("OAuth: a JWKS file is reloaded after a symlink swap, and fails closed", async () => {
+Deno.test("OAuth: a JWKS file is reloaded after a symlink swap, unless it is invalid", async () => {
   const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   await using _ = { [Symbol.asyncDispose]: () => Deno.remove(directory, { recursive: true }) };
   const link = `${directory}/jwks.json`;
@@ -83,9 +84,9 @@ Deno.test("OAuth: a JWKS file is reloaded after a symlink swap, and fails closed
   await assertDenied(node, KEY.sign(claims()));
   await authenticate(node, next.sign(claims()));
   await publish("3", "{");
-  await assertDenied(node, next.sign(claims()));
+  await authenticate(node, next.sign(claims()));
   await Deno.remove(link);
-  await assertDenied(node, next.sign(claims()));
+  await authenticate(node, next.sign(claims()));
   await publish("4", jwksOf(next));
   await authenticate(node, next.sign(claims()));
   const failures = node.logger.lines.filter(({ message }) => message === "failed to load the JWKS");
@@ -131,6 +132,44 @@ Deno.test("OAuth: nodes authenticate to each other with Strimzi's handlers", asy
       `oauth.jwks.endpoint.uri="${provider.url}" oauth.token.endpoint.uri="${provider.url}" ` +
       'oauth.client.id="node" oauth.client.secret="secret";',
   }));
-  assertEquals(cluster.nodes.length, 3);
+  const { peers } = cluster.nodes[0].broker!["security"];
+  const connect = peers.connectTo("controllers", cluster.clientOptions.connect);
+  const port = Number(TestCluster.controllerAddress(2).split(":")[1]);
+  for (const status of [200, 503]) {
+    provider.status = status;
+    await cluster.nodes[0].broker!["security"].reconfigure();
+    (await connect({ hostname: "10.0.0.1", port })).close();
+  }
   assertEquals(provider.requests.some(({ body }) => body.includes("client_credentials")), true);
+});
+
+Deno.test("OAuth: a JWKS outage rejects no valid token, and /health reports it until it ends", async () => {
+  await using provider = new IdentityProvider(jwksOf(KEY));
+  provider.status = 503;
+  await using node = await start({
+    "sasl.oauthbearer.jwks.endpoint.url": provider.url,
+    "sasl.oauthbearer.jwks.endpoint.refresh.ms": "100",
+    "takhin.http.address": "127.0.0.1:0",
+  });
+  const token = KEY.sign(claims());
+  const httpStatus = async () => {
+    const headers = { authorization: `Bearer ${token}` };
+    const response = await fetch(`${node.broker.httpUrl}/session`, { headers });
+    await response.body?.cancel();
+    return response.status;
+  };
+  // Without cached keys, clients get errors that they retry.
+  const error = await assertRejects(() => authenticate(node, token));
+  assertEquals([error instanceof SaslAuthenticationError, await httpStatus()], [false, 503]);
+  for (const status of [200, 503]) {
+    provider.status = status;
+    await waitUntil(async () => {
+      node.broker.renewKeys();
+      const health = await (await fetch(`${node.broker.httpUrl}/health`)).text();
+      return health.includes("the JWKS of listener") === (status === 503);
+    });
+    const login = { mechanism: "OAUTHBEARER", user: "", password: token };
+    await authenticateClient(await authenticate(node, token), login, systemRandom);
+    assertEquals(await httpStatus(), 200);
+  }
 });

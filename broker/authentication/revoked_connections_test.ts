@@ -224,3 +224,20 @@ Deno.test("revoked connections: without an authorizer, an expired certificate is
   };
   assertEquals(["SSL://:1", "SSL://:1,SASL_SSL://:2"].map(isClosed), [true, false]);
 });
+
+Deno.test("revoked connections: a JAAS entry that locks the nodes out removes only other users", async () => {
+  await using cluster = await startCluster();
+  const [first] = cluster.nodes;
+  const { peers, reloadFailures } = first.broker!["security"];
+  const alice = await authenticate(cluster.connect(first), "PLAIN", "alice");
+  for (const options of ['password="p" user_bob="p"', 'password="typo" user_node="p"']) {
+    await setUsers(first, `PlainLoginModule required username="node" ${options};`);
+    await waitUntil(() => reloadFailures.list().length === 2);
+    await authenticate(cluster.connect(first), "PLAIN", "node");
+    const connect = peers.connectTo("brokers", cluster.clientOptions.connect);
+    (await connect({ hostname: "10.0.0.1", port: cluster.clientPort(2) })).close();
+    await setUsers(first, plainJaas({ node: "p" }, "node"));
+    await waitUntil(() => reloadFailures.list().length === 0);
+  }
+  await assertCloses("alice", alice);
+});

@@ -20,6 +20,7 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Api, Fields } from "../../protocol/schema/schema.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import { requestedReport } from "../configs/node_reports.ts";
 import { reportedGroup } from "../share/leader/in_flight_report.ts";
 import type { Access } from "./access.ts";
 import { DEAD_LETTER_KEYS } from "./dead_letter_changes.ts";
@@ -206,6 +207,8 @@ function raisesSchemaIds(resources: readonly AlteredResource[], access: Access):
 
 const describeConfigs = guard(DescribeConfigs, function* (request, access) {
   if (isInheritanceQuery(request, access) || isRegistryQuery(request, access)) return { request };
+  const isKeyQuery = requestedReport(request) === "keys";
+  if (isKeyQuery && access.permitsQuietly("CLUSTER_ACTION", "CLUSTER")) return { request };
   const groupId = reportedGroup(request);
   if (groupId !== undefined) {
     access.require("DESCRIBE", "GROUP", groupId);

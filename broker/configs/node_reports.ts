@@ -18,6 +18,7 @@ const REPORT_KINDS = [
   "storage",
   "mirror",
   "build",
+  "keys",
 ] as const;
 
 export type ReportKind = typeof REPORT_KINDS[number];

@@ -1,4 +1,5 @@
 /** The acceptor (server) side of Kerberos authentication. */
+import { lazySymbols } from "../os/lazy_symbols.ts";
 import {
   bufferDescriptor,
   bytesOf,
@@ -6,6 +7,7 @@ import {
   CONTINUE_NEEDED,
   displayName,
   GssapiContext,
+  library,
   newPointer,
   releaseName,
   takeBuffer,
@@ -21,6 +23,36 @@ export function useKeytab(path: string): boolean {
   const current = Deno.env.get(KEYTAB);
   if (current === undefined) Deno.env.set(KEYTAB, path);
   return current === undefined || current === path;
+}
+
+/** Makes acceptors read `path` instead of the keytab of the process. */
+export function acceptWithKeytab(path: string): void {
+  library()!.krb5_gss_register_acceptor_identity?.(new TextEncoder().encode(`${path}\0`));
+}
+
+const [MFD_CLOEXEC, O_CLOEXEC] = [1, 0x80000];
+const LIBC = {
+  memfd_create: { parameters: ["buffer", "u32"], result: "i32" },
+  write: { parameters: ["i32", "buffer", "usize"], result: "isize" },
+  dup3: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  close: { parameters: ["i32"], result: "i32" },
+} as const;
+let libc: Deno.StaticForeignLibraryInterface<typeof LIBC> | undefined;
+
+/**
+ * Stores a keytab in a file that exists only in memory, and atomically replaces `previous` with it.
+ * Returns its descriptor, or null if the system cannot create such a file.
+ */
+export function keytabInMemory(content: Uint8Array, previous: number | null): number | null {
+  if (Deno.build.os !== "linux") return null;
+  libc ??= lazySymbols("libc.so.6", LIBC);
+  const [fd, size] = [libc.memfd_create(Uint8Array.of(0), MFD_CLOEXEC), BigInt(content.length)];
+  if (fd < 0) return null;
+  const isWritten = libc.write(fd, new Uint8Array(content), size) === size;
+  if (isWritten && previous === null) return fd;
+  const isReplaced = isWritten && libc.dup3(fd, previous!, O_CLOEXEC) >= 0;
+  libc.close(fd);
+  return isReplaced ? previous : null;
 }
 
 /** Authenticates one client. */

@@ -69,6 +69,7 @@ const SYMBOLS = {
     nonblocking: true,
     optional: true, // Only MIT's library has it.
   },
+  krb5_gss_register_acceptor_identity: { parameters: ["buffer"], result: "u32", optional: true },
   gss_canonicalize_name: {
     parameters: [...MINOR_STATUS, "pointer", "buffer", "buffer"],
     result: "u32",
@@ -118,7 +119,7 @@ type Library = ReturnType<typeof load>;
 let loaded: Library | null | undefined;
 
 /** Returns the library, or null if it is not installed. */
-function library(): Library | null {
+export function library(): Library | null {
   if (loaded !== undefined) return loaded;
   const path = gssapiLibraryPath(Deno.build);
   try {
@@ -138,6 +139,9 @@ export class GssapiError extends Error {
 export const CONTINUE_NEEDED = 1;
 /** The upper 16 bits of a major status hold the error. */
 const ERROR_MASK = 0xffff0000;
+/** `GSS_S_FAILURE`, whose text only refers to the minor status. */
+const UNSPECIFIED_FAILURE = 13 << 16;
+const GSS_CODE = 1;
 const MECHANISM_CODE = 2;
 
 /** Allocates storage for a pointer that the library reads or writes. */
@@ -164,20 +168,19 @@ export function takeBuffer(gss: Library, buffer: BigUint64Array): Uint8Array<Arr
   return bytes;
 }
 
+function displayStatus(gss: Library, status: number, type: number): string {
+  const [message, context] = [new BigUint64Array(2), new Uint32Array(1)];
+  gss.gss_display_status(bytesOf(minor), status, type, null, bytesOf(context), bytesOf(message));
+  return new TextDecoder().decode(takeBuffer(gss, message));
+}
+
 export function checkStatus(gss: Library, major: number, minorStatus: number): void {
   if ((major & ERROR_MASK) === 0) return;
-  const [message, context] = [new BigUint64Array(2), new Uint32Array(1)];
-  gss.gss_display_status(
-    bytesOf(minor),
-    minorStatus,
-    MECHANISM_CODE,
-    null,
-    bytesOf(context),
-    bytesOf(message),
-  );
-  throw new GssapiError(
-    new TextDecoder().decode(takeBuffer(gss, message)) || `GSSAPI error ${major}`,
-  );
+  const detail = minorStatus === 0 ? "" : displayStatus(gss, minorStatus, MECHANISM_CODE);
+  const summary = displayStatus(gss, major, GSS_CODE);
+  // The library maps a mechanism's status of 0 to another number, so only the text identifies it.
+  if (detail === "" || detail === "Success") throw new GssapiError(summary);
+  throw new GssapiError(major === UNSPECIFIED_FAILURE ? detail : `${summary}: ${detail}`);
 }
 
 /** The name type of a user: object identifier 1.2.840.113554.1.2.1.1. */

@@ -42,7 +42,17 @@ export class VerificationKey {
 /** Which values of a key's `use` are accepted: only `sig`, also an absent one, or any. */
 export type KeyUse = "sig" | "sig-or-absent" | "any";
 
-/** Returns the signature keys of a JWKS document. Throws `SyntaxError`, which never quotes the input. */
+/** Whether a key is complete, public, and meant for one of the allowed algorithms. */
+function canVerify({ kty, alg, key_ops: operations, crv, n, e, x, y, d }: JWK): boolean {
+  const material = kty === "RSA" ? n && e : kty === "EC" ? crv && x && y : crv === "Ed25519" && x;
+  return Boolean(material) && d === undefined && (!alg || ALGORITHMS.includes(alg)) &&
+    (!Array.isArray(operations) || operations.includes("verify"));
+}
+
+/**
+ * Returns the signature keys of a JWKS document. An empty list is valid, because it revokes the last
+ * key. Throws `SyntaxError`, which never quotes the input.
+ */
 export function parseJwks(text: string, keyUse: KeyUse): VerificationKey[] {
   let keys: unknown;
   try {
@@ -56,11 +66,14 @@ export function parseJwks(text: string, keyUse: KeyUse): VerificationKey[] {
   if (keys.length > JWKS_KEYS_MAX) {
     throw new SyntaxError(`the JWKS has ${keys.length} keys; the maximum is ${JWKS_KEYS_MAX}`);
   }
-  return (keys as JWK[])
+  const usable = (keys as JWK[]).filter(canVerify)
     .filter(({ use }) =>
       use === "sig" || keyUse === "any" || (keyUse === "sig-or-absent" && use === undefined)
-    )
-    .map((jwk) => new VerificationKey(jwk));
+    );
+  if (usable.length === 0 && keys.length > 0) {
+    throw new SyntaxError('the JWKS has no public signing key; check "use" and "alg" of its keys');
+  }
+  return usable.map((jwk) => new VerificationKey(jwk));
 }
 
 export interface JwtHeader {

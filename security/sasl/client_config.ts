@@ -2,14 +2,14 @@
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
 import type { SaslCredentials } from "./client_authentication.ts";
 import { jaasModule } from "./jaas_modules.ts";
-import { keytabProblem } from "./keytab.ts";
+import { keytabProblem, lastValidKeytab } from "./keytab.ts";
 import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 
 /** Authenticates with a keytab, or with a ticket from a credential cache. */
 function kerberosCredentials(
   options: ReadonlyMap<string, string>,
   { config, files }: RetrieverSources,
-): SaslCredentials {
+): () => SaslCredentials {
   const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
   if (!hasGssapi()) {
     reject(
@@ -19,7 +19,8 @@ function kerberosCredentials(
   const keytab = options.get("keyTab") ?? null;
   const user = options.get("principal") ?? "";
   if (keytab !== null && user === "") reject('keyTab requires the option principal="NAME"');
-  const problem = keytab === null ? null : keytabProblem(keytab, null, files);
+  const { listener } = config;
+  const problem = keytab === null ? null : keytabProblem(keytab, listener && user, files);
   if (problem !== null) reject(problem);
   const option = options.get("serviceName");
   const service = config.text("sasl.kerberos.service.name") ?? option ?? "kafka";
@@ -27,7 +28,10 @@ function kerberosCredentials(
     reject(`serviceName is ${option}, but sasl.kerberos.service.name is ${service}; remove one`);
   }
   const ticketCache = options.get("ticketCache");
-  return { mechanism: "GSSAPI", user, password: "", kerberos: { service, keytab, ticketCache } };
+  const reload = () => keytab && listener ? lastValidKeytab(keytab, listener, user, files) : keytab;
+  reload();
+  const login = { mechanism: "GSSAPI", user, password: "" };
+  return () => ({ ...login, kerberos: { service, keytab: reload(), ticketCache } });
 }
 
 /** Returns a function that provides the credentials for each connection. Rejects with `ConfigError`. */
@@ -44,10 +48,7 @@ export async function readSaslCredentials(
     const retrieve = await tokenRetriever(options, sources);
     return async () => ({ mechanism, user: "", password: await retrieve() });
   }
-  if (mechanism === "GSSAPI") {
-    const credentials = kerberosCredentials(options, sources);
-    return () => credentials;
-  }
+  if (mechanism === "GSSAPI") return kerberosCredentials(options, sources);
   const [user, password] = [options.get("username"), options.get("password")];
   if (user === undefined || password === undefined) {
     return config.reject("sasl.jaas.config", "it must have username and password");

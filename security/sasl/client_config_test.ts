@@ -7,6 +7,8 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { IdentityProvider } from "../testing/identity_provider.ts";
 import { readSaslCredentials } from "./client_config.ts";
+import { REFRESH_WAIT_MS_MAX } from "./oauth/jwks_cache.ts";
+import { LastToken, unsecuredToken } from "./token_source.ts";
 
 const HANDLER = "sasl.login.callback.handler.class";
 
@@ -60,4 +62,26 @@ Deno.test("OAuth client: an error never quotes the token response", async () => 
     "not valid JSON",
   );
   assertEquals(message.includes("hunter2"), false);
+});
+
+Deno.test("OAuth client: a node's last token bridges an outage until it expires", async () => {
+  const clock = new ManualClock();
+  const [last, token] = [new LastToken(clock), unsecuredToken({}, clock)];
+  const get = (retrieve: () => Promise<string>) => {
+    last.setSource(retrieve);
+    return last.get();
+  };
+  const fail = () => Promise.reject(new Error("status 503"));
+  await assertRejects(() => get(fail), Error, "503");
+  for (const text of [token, "", token.slice(0, 30)]) {
+    assertEquals(await get(() => Promise.resolve(text)), token);
+  }
+  assertEquals([await get(fail), last.failure], [token, "status 503"]);
+  const hanging = Promise.withResolvers<string>();
+  const waiting = get(() => hanging.promise);
+  clock.advance(REFRESH_WAIT_MS_MAX);
+  assertEquals(await waiting, token);
+  clock.advance(3_600_000);
+  hanging.reject(new Error("timed out"));
+  await assertRejects(() => get(fail), Error, "timed out");
 });

@@ -8,12 +8,16 @@ Deno.test({
   name: "gssapi: an invalid ticket is rejected with the library's reason",
   ignore: !hasGssapi(),
   async fn() {
-    for (const message of [new Uint8Array(), new TextEncoder().encode("no ticket")]) {
+    const truncated = Uint8Array.fromHex("6082030006092a864886f71201020201006e");
+    for (const message of [new Uint8Array(), new TextEncoder().encode("no ticket"), truncated]) {
       const error = await assertRejects(
         async () => await gssapiExchange((principal) => principal).next(message),
         SaslAuthenticationError,
       );
-      assertEquals([error.message === "", error.clientMessage], [false, null]);
+      assertEquals([/^$|Success|Unknown error/.test(error.message), error.clientMessage], [
+        false,
+        null,
+      ], error.message);
     }
   },
 });

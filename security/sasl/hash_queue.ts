@@ -7,8 +7,11 @@ const QUEUED_MAX = 1_000;
 /** Limits the delay after a hash whose measured time includes a stall, in milliseconds. */
 const IDLE_MS_MAX = 50;
 
+/** The credentials cannot be checked now, and may be valid. */
+export class RetryAuthenticationError extends Error {}
+
 /** The client may retry later. */
-export class TooManyAuthenticationsError extends Error {
+export class TooManyAuthenticationsError extends RetryAuthenticationError {
   override name = "TooManyAuthenticationsError";
   override message = "too many authentication attempts are in progress; retry later";
 }

@@ -2,12 +2,12 @@
  * The Kerberos settings of a listener: the node's keytab, and the mapping from principals to users.
  */
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import { defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
+import { acceptWithKeytab, defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { kerberosMapper } from "../kerberos_names.ts";
 import type { SaslMechanism } from "../sasl_server_authenticator.ts";
 import { gssapiExchange } from "./gssapi.ts";
-import { keytabProblem } from "./keytab.ts";
+import { keytabProblem, lastValidKeytab } from "./keytab.ts";
 
 const RULES = "sasl.kerberos.principal.to.local.rules";
 
@@ -21,7 +21,8 @@ export function kerberosAcceptor(
   const keytab = options.get("keyTab");
   if (keytab === undefined) return reject('it must specify the keytab of the node: keyTab="FILE"');
   const principal = options.get("principal") ?? "*";
-  const problem = keytabProblem(keytab, principal === "*" ? null : principal, files);
+  const required = principal === "*" ? null : principal;
+  const problem = keytabProblem(keytab, required, files);
   if (problem !== null) return reject(problem);
   if (!hasGssapi()) {
     config.reject(
@@ -49,9 +50,15 @@ export function kerberosAcceptor(
     : nodeRealm === undefined && realm !== null
     ? `${principal}@${realm}`
     : principal;
+  const reload = () => acceptWithKeytab(lastValidKeytab(keytab, config.listener!, required, files));
+  reload();
   try {
     const userOf = kerberosMapper(rules, realm);
-    return { createExchange: () => gssapiExchange(userOf, service), warnings };
+    const createExchange = () => {
+      reload();
+      return gssapiExchange(userOf, service);
+    };
+    return { createExchange, warnings };
   } catch (error) {
     return config.reject(RULES, (error as Error).message);
   }

@@ -31,3 +31,18 @@ Deno.test("a keytab that is missing, empty, invalid or for another principal fai
     assertEquals(keytabProblem(`FILE:${path}`, principal, systemFiles), null);
   }
 });
+
+Deno.test("a keytab that ends within an entry, or is for another realm, is rejected", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const path = directory.join("keytab");
+  const isValid = (content: string) => {
+    Deno.writeTextFileSync(path, content);
+    return keytabProblem(path, "kafka/host@R", systemFiles) === null;
+  };
+  const keytab = KEYTAB.replace("host", "peer") + KEYTAB.slice(2);
+  for (let i = 0; i <= keytab.length; i++) {
+    assertEquals(isValid(keytab.slice(0, i)), i === keytab.length);
+  }
+  assertEquals(isValid(KEYTAB + KEYTAB.slice(2, 30)), false);
+  assertEquals(isValid(KEYTAB.replace("R", "S")), false);
+});

@@ -45,6 +45,7 @@ class BearerExchange implements SaslExchange {
       throw new SaslAuthenticationError(reason, reason);
     } catch (error) {
       if (error instanceof SaslAuthenticationError) throw error;
+      if (error instanceof IllegalSaslStateError) throw error;
       this.error = errorText(error);
       this.reason = (error as Error).message;
       return { bytes: new TextEncoder().encode(this.error), identity: null };

@@ -1,6 +1,8 @@
 /** Obtains the tokens with which a client authenticates over OAUTHBEARER. */
-import type { Clock } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import { basicAuthorization, type Endpoint } from "./oauth/endpoint.ts";
+import { REFRESH_WAIT_MS_MAX } from "./oauth/jwks_cache.ts";
+import { decodePart } from "./tokens.ts";
 
 export interface ClientCredentialsGrant {
   /** The default is `client_credentials`. */
@@ -38,6 +40,43 @@ export async function fetchToken(
   }
   if (typeof token === "string") return token;
   throw new Error(`the response of ${endpoint.location} has no access_token`);
+}
+
+/** A node's last token, with which it authenticates while the identity provider fails or hangs. */
+export class LastToken {
+  private retrieve!: () => Promise<string>;
+  private token = "";
+  private expiresMs = 0;
+  private loading: Promise<string> | null = null;
+  /** Why the last retrieval failed, or null if it succeeded. */
+  failure: string | null = null;
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Also retries a failed retrieval, so that `failure` clears without a new connection. */
+  setSource(retrieve: () => Promise<string>): void {
+    this.retrieve = retrieve;
+    if (this.failure !== null) void Promise.allSettled([this.get()]);
+  }
+
+  async get(): Promise<string> {
+    const loading = this.loading ??= this.load().finally(() => this.loading = null);
+    await awaitWithTimeout(this.clock, REFRESH_WAIT_MS_MAX, Promise.allSettled([loading]));
+    return this.clock.now() < this.expiresMs ? this.token : await loading;
+  }
+
+  private async load(): Promise<string> {
+    try {
+      const token = await this.retrieve();
+      // Peers accept only JWTs, so anything else is an error page or an incomplete file.
+      this.expiresMs = 1000 * Number(decodePart(/\.(.*)\./.exec(token)?.[1] ?? "").exp);
+      this.failure = null;
+      return this.token = token;
+    } catch (error) {
+      this.failure = (error as Error).message;
+      throw error;
+    }
+  }
 }
 
 /** Creates an unsigned token, for development only. */

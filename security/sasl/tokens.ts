@@ -93,7 +93,7 @@ export interface UnsecuredTokenRules {
   readonly clockSkewMs: number;
 }
 
-function decodePart(text: string): Claims {
+export function decodePart(text: string): Claims {
   try {
     const bytes = Uint8Array.fromBase64(text, { alphabet: "base64url" });
     const value = JSON.parse(new TextDecoder().decode(bytes));

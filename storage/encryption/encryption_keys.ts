@@ -1,4 +1,5 @@
 /** Parses the record encryption keys from a key file or the config. */
+import { createHash } from "node:crypto";
 import { AEAD_KEY_BYTES } from "../../lib/crypto/aead.ts";
 
 /** Key IDs are limited in length because each batch stores one. */
@@ -42,6 +43,10 @@ export function parseEncryptionKeys(entries: readonly string[]): EncryptionKeys 
   });
   return { byId, currentId };
 }
+
+/** Identifies a key and its value to other brokers, without revealing the value. */
+export const keyFingerprint = ([id, key]: readonly [string, Uint8Array]): string =>
+  createHash("sha256").update(id).update(key).digest("hex");
 
 function decodeKey(base64: string): Uint8Array | null {
   try {

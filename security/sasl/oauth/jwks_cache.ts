@@ -1,18 +1,18 @@
 /**
- * Caches the keys of one JWKS. There is no refresh timer: authentications and revocation checks
- * trigger reloads, one at a time and at a minimum interval, so unauthenticated clients cannot flood
- * the provider.
+ * Caches the keys of one JWKS. Authentications, revocation checks and the node's poll trigger reloads,
+ * one at a time and at a minimum interval, so unauthenticated clients cannot flood the provider.
  */
 import { backoffMs } from "../../../lib/async/backoff.ts";
-import type { Clock } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock } from "../../../lib/async/clock.ts";
 import type { JwtHeader, VerificationKey } from "../../../lib/crypto/jwt.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
+import { IllegalSaslStateError } from "../exchange.ts";
 
 /** Revocation checks run for every open session, so they never reload more often than this. */
 const REVOCATION_REFRESH_MS_MIN = 400;
 
-/** How long an authentication waits for a routine refresh while the cached keys are still valid. */
-const REFRESH_WAIT_MS_MAX = 2_000;
+/** How long a refresh may delay an authentication that can do without it. Raft requests time out after 2 s. */
+export const REFRESH_WAIT_MS_MAX = 500;
 
 /** All times are in milliseconds. */
 export interface RefreshPolicy {
@@ -33,7 +33,8 @@ export interface JwksLoader {
   load(): Promise<readonly VerificationKey[]>;
 }
 
-export class JwksUnavailableError extends Error {
+/** It closes the connection, because clients retry after a disconnect but exit after a rejection. */
+export class JwksUnavailableError extends IllegalSaslStateError {
   override name = "JwksUnavailableError";
 }
 
@@ -43,9 +44,11 @@ export class JwksCache {
   private loadedMs = -Infinity;
   private attemptedMs = -Infinity;
   /** Why the last load failed, or null if it succeeded. */
-  private failure: string | null = null;
+  failure: string | null = null;
   private failures = 0;
   private loading: Promise<void> | null = null;
+  /** All authentications share one wait, so a provider that hangs does not delay each of them. */
+  private briefWait: Promise<unknown> | null = null;
 
   constructor(
     private readonly loader: JwksLoader,
@@ -60,9 +63,12 @@ export class JwksCache {
     const matching = () => this.keys.filter((key) => key.matches(header));
     if (matching().length === 0 && this.isDue(minPauseMs)) await this.reload();
     else if (this.isDue(refreshMs)) {
-      await (this.ageMs < expiryMs ? this.reloadOrTimeOut() : this.reload());
+      const loading = this.reload();
+      if (this.ageMs >= expiryMs) await loading;
+      else await (this.briefWait ??= awaitWithTimeout(this.clock, REFRESH_WAIT_MS_MAX, loading));
     }
-    if (this.failure !== null && this.ageMs >= expiryMs) {
+    // An unknown key may be a new one that the failed load would have returned.
+    if (this.failure !== null && (this.ageMs >= expiryMs || matching().length === 0)) {
       throw new JwksUnavailableError(`the JWKS is unavailable: ${this.failure}`);
     }
     return matching();
@@ -74,15 +80,18 @@ export class JwksCache {
    */
   contains(key: VerificationKey): boolean {
     const idleMs = this.clock.monotonic() - this.attemptedMs;
-    if (idleMs >= REVOCATION_REFRESH_MS_MIN && this.isDue(this.policy.refreshMs)) {
-      void this.reload();
-    }
+    if (idleMs >= REVOCATION_REFRESH_MS_MIN) this.refresh();
     return this.fingerprints.has(key.fingerprint);
+  }
+
+  /** Starts a background reload if the keys are old or the last load failed. */
+  refresh(): void {
+    if (this.isDue(this.failure === null ? this.policy.refreshMs : 0)) void this.reload();
   }
 
   /** Loads the keys, or joins the load in progress. Logs a failure, and never rejects. */
   reload(): Promise<void> {
-    return this.loading ??= this.load().finally(() => this.loading = null);
+    return this.loading ??= this.load().finally(() => this.loading = this.briefWait = null);
   }
 
   private get ageMs(): number {
@@ -94,16 +103,6 @@ export class JwksCache {
     if (this.failure === null) return true;
     const delayMs = backoffMs(this.failures - 1, this.policy.backoffMs, this.policy.backoffMaxMs);
     return this.clock.monotonic() - this.attemptedMs >= Math.max(this.policy.minPauseMs, delayMs);
-  }
-
-  private reloadOrTimeOut(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.clock.schedule(REFRESH_WAIT_MS_MAX, resolve);
-      void this.reload().then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 
   private async load(): Promise<void> {

@@ -13,18 +13,12 @@ const CACHES_MAX = 64;
 /** The lower bound of every configured refresh interval and pause. */
 const PAUSE_MS_MIN = 100;
 
-/** A file is read for every authentication, and no token is accepted while it is missing or invalid. */
-const FILE_POLICY: RefreshPolicy = {
-  refreshMs: 0,
-  expiryMs: 0,
-  minPauseMs: 0,
-  backoffMs: 0,
-  backoffMaxMs: 0,
-};
+/** A file is read for every authentication. */
+const FILE_POLICY = { refreshMs: 0, minPauseMs: 0, backoffMs: 0, backoffMaxMs: 0 };
 
 export interface JwksSettings {
   readonly endpoint: Endpoint;
-  /** Applies to HTTP(S) endpoints. */
+  /** For a file, only the grace period between refresh and expiry applies. */
   readonly policy: RefreshPolicy;
   readonly keyUse: KeyUse;
   /** Returns the request headers, which may depend on a file. */
@@ -53,7 +47,8 @@ export class JwksRegistry {
       if (last?.text !== text) last = { text, keys: parseJwks(text, keyUse) };
       return last.keys;
     };
-    const bounded = endpoint.isFile ? FILE_POLICY : {
+    const graceMs = policy.expiryMs - policy.refreshMs;
+    const bounded = endpoint.isFile ? { ...FILE_POLICY, expiryMs: graceMs } : {
       ...policy,
       refreshMs: Math.max(policy.refreshMs, PAUSE_MS_MIN),
       minPauseMs: Math.max(policy.minPauseMs, PAUSE_MS_MIN),

@@ -67,7 +67,8 @@ export interface StrimziValidator {
 
 function readJwks(options: OAuthOptions, files: FileSystem): JwksSettings {
   const refreshMs = 1000 * options.integer("oauth.jwks.refresh.seconds", 300, 1);
-  const expiryMs = 1000 * options.integer("oauth.jwks.expiry.seconds", 360, 1);
+  const expiryMs = 1000 * options.integer("oauth.jwks.expiry.seconds", 0, 1) ||
+    refreshMs + options.config.number("takhin.sasl.jwks.grace.ms");
   if (expiryMs < refreshMs) {
     options.reject("oauth.jwks.expiry.seconds", "must be at least oauth.jwks.refresh.seconds");
   }

@@ -8,6 +8,7 @@ import {
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import type { Claims } from "../../../lib/crypto/jwt.ts";
+import type { SaslMechanism } from "../../sasl_server_authenticator.ts";
 import {
   type CheckToken,
   createSignedTokenCheck,
@@ -49,11 +50,9 @@ export interface ValidatorSources {
   readonly environment?: Environment;
 }
 
-export interface TokenValidator {
+export interface TokenValidator extends Pick<SaslMechanism, "prepare" | "jwks"> {
   readonly check: CheckToken;
   readonly warnings: readonly string[];
-  /** Reads the local files that the validator depends on. Rejects with `ConfigError`. */
-  readonly prepare?: () => Promise<void>;
 }
 
 /**
@@ -98,6 +97,7 @@ function signedValidator(
   return {
     check: createSignedTokenCheck(cache, { clockSkewSeconds, userOf }, clock),
     warnings,
+    jwks: cache,
     async prepare() {
       await (endpoint.isFile ? cache.reload() : endpoint.readTls());
     },
@@ -127,7 +127,7 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
     endpoint: new Endpoint(url, options, "", DEFAULT_TIMEOUT_MS, sources.files),
     policy: {
       refreshMs,
-      expiryMs: refreshMs,
+      expiryMs: refreshMs + config.number("takhin.sasl.jwks.grace.ms"),
       minPauseMs: UNKNOWN_KEY_PAUSE_MS,
       backoffMs: config.number("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
       backoffMaxMs: config.number("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),

@@ -5,12 +5,14 @@ import { ConfigError } from "../../../config/parse.ts";
 import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
 import { assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { parseJwks } from "../../../lib/crypto/jwt.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
 import { IdentityProvider, jwksOf, SigningKey } from "../../testing/identity_provider.ts";
 import { type CheckToken } from "../tokens.ts";
 import { DOCUMENT_BYTES_MAX } from "./endpoint.ts";
+import { JwksCache, JwksUnavailableError, REFRESH_WAIT_MS_MAX } from "./jwks_cache.ts";
 import { JwksRegistry } from "./jwks_registry.ts";
 import { tokenValidator } from "./validator.ts";
 
@@ -190,7 +192,11 @@ Deno.test("JWT validator: unknown key IDs cause at most one request per second",
 Deno.test("JWT validator: cached keys expire in an outage, which revokes no session", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const { strimzi, clock } = setUp();
-  const check = strimzi(provider.url, { "oauth.client.id": "a", "oauth.client.secret": "b" });
+  const check = strimzi(provider.url, {
+    "oauth.client.id": "a",
+    "oauth.client.secret": "b",
+    "oauth.jwks.expiry.seconds": "360",
+  });
   const token = KEY.sign(VALID);
   const { revocation } = await check(token);
   assertEquals(provider.requests[0].authorization, "Basic YTpi");
@@ -238,4 +244,38 @@ Deno.test("JWT validator: an HTTPS JWKS must be trusted by the JAAS truststore",
   assertEquals(provider.requests.length, 0);
   assertEquals(await userOf(kafka(provider.url, trust("")), token), "alice");
   assertEquals(await userOf(strimzi(provider.url, trust("oauth.")), token), "alice");
+});
+
+Deno.test("JWT validator: an error or an unusable JWKS keeps the old keys for the grace period", async () => {
+  const token = KEY.sign({ ...VALID, exp: NOW + 86_400 });
+  const unusable = [{ use: "enc" }, { x: undefined }, { alg: "ECDH-ES" }, { key_ops: [] }]
+    .map((change) => ({ body: jwksOf({ jwk: { ...KEY.jwk, ...change } }) }));
+  for (const fault of [{ status: 503 }, { body: "" }, { body: '{"keys":[' }, ...unusable]) {
+    for (const [kind, refreshMs] of [["kafka", 3_600_000], ["strimzi", 300_000]] as const) {
+      await using provider = new IdentityProvider(jwksOf(KEY));
+      const { clock, [kind]: create } = setUp();
+      const check = create(provider.url);
+      await check(token);
+      Object.assign(provider, fault);
+      clock.advance(refreshMs + 3_600_000 - 1);
+      assertEquals((await check(token)).revocation!(), null);
+      await assertRejects(() => check(KEY.sign(VALID, { kid: "new" })), JwksUnavailableError);
+      clock.advance(1);
+      await assertRejects(() => check(token), JwksUnavailableError);
+    }
+  }
+});
+
+Deno.test("JWKS cache: a provider that hangs delays only the first authentications", async () => {
+  const [clock, keys] = [new ManualClock(), parseJwks(jwksOf(KEY), "sig")];
+  const responses = [Promise.resolve(keys), new Promise<never>(() => {})];
+  const loader = { location: "provider", load: () => responses.shift()! };
+  const policy = { refreshMs: 1, expiryMs: 9_000, minPauseMs: 1, backoffMs: 1, backoffMaxMs: 1 };
+  const cache = new JwksCache(loader, policy, clock, silentLog);
+  const header = { alg: "ES256", kid: KEY.kid };
+  await cache.keysFor(header);
+  clock.advance(1);
+  const first = cache.keysFor(header);
+  clock.advance(REFRESH_WAIT_MS_MAX);
+  assertEquals([await first, await cache.keysFor(header)], [keys, keys]);
 });

@@ -16,7 +16,10 @@ import {
   type RevocationCheck,
   SaslAuthenticationError,
 } from "../../../security/sasl/exchange.ts";
-import { TooManyAuthenticationsError } from "../../../security/sasl/hash_queue.ts";
+import {
+  RetryAuthenticationError,
+  TooManyAuthenticationsError,
+} from "../../../security/sasl/hash_queue.ts";
 import type { AuthenticationLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
@@ -313,9 +316,10 @@ export class HttpAuthenticator {
         : `${error.message}.`;
       return unauthorized(request, message);
     } catch (other) {
-      if (!(other instanceof TooManyAuthenticationsError)) throw other;
+      if (!(other instanceof RetryAuthenticationError)) throw other;
       log.recordFailure(this.clientOf(remote), "HTTP", other.message);
-      return errorResponse(429, other.message, { "retry-after": String(RETRY_AFTER_S) });
+      const status = other instanceof TooManyAuthenticationsError ? 429 : 503;
+      return errorResponse(status, other.message, { "retry-after": String(RETRY_AFTER_S) });
     }
   }
 }

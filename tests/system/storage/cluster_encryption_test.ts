@@ -3,6 +3,7 @@ import { type Admin, Kafka, logLevel } from "kafkajs";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startCluster } from "../../../mod.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const SECRET = "plaintext that must not leak";
@@ -69,4 +70,45 @@ Deno.test("encryption: all replicas have identical bytes, and any of them can le
   const [first, ...others] = await logsOf(data, "t");
   assert(first.length > 0 && !first.includes(SECRET));
   assertEquals(others.map((log) => log === first), [true, true]);
+});
+
+Deno.test("encryption: a reload keeps the keys in use, and a new key waits for all brokers", async () => {
+  await using cluster = await TestCluster.start(3);
+  const line = (id: string, byte: number) => `${id}=${new Uint8Array(32).fill(byte).toBase64()}\n`;
+  const [a, b] = [line("a", 1), line("b", 2)];
+  const write = ({ files, broker }: TestNode, text: string) => {
+    files.writeFile("/keys", new TextEncoder().encode(text));
+    broker?.renewKeys();
+  };
+  for (const node of cluster.nodes) {
+    write(node, a);
+    await node.broker!.close();
+    await cluster.startNode(node, { "takhin.encryption.keys.file": "/keys" });
+  }
+  const [first, second, third] = cluster.nodes;
+  const expect = async (node: TestNode, text: string, currentId: string, problem: RegExp) => {
+    write(node, text);
+    const { reloadFailures } = node.broker!["security"];
+    const { cipher } = node.broker!["encryption"];
+    await waitUntil(
+      () =>
+        problem.test(reloadFailures.list()[0]?.reason ?? "") &&
+        cipher.keysInUse.currentId === currentId,
+      `${problem}`,
+    );
+  };
+  const isUnfenced = ({ broker }: TestNode) =>
+    broker!["metadata"].loader.image.brokers.values().every(({ fenced }) => !fenced);
+  await waitUntil(() => cluster.nodes.every(isUnfenced));
+  for (const text of ["", b, line("a", 3), a + b.slice(0, 20)]) {
+    await expect(first, text, "a", /key a is missing or has changed|entry 2/);
+    await expect(first, a, "a", /^$/);
+  }
+  await expect(second, a + b, "a", /key b is waiting.*no such key/);
+  await expect(third, a + line("b", 3), "a", /no such key/);
+  await expect(first, a + b, "a", /broker 3.*another value/);
+  for (const node of [third, second, first]) await expect(node, a + b, "b", /^$/);
+  await expect(first, a, "b", /key b is missing/);
+  await expect(first, `# retired a\n${b}`, "b", /^$/);
+  assertEquals([...first.broker!["encryption"].cipher.keysInUse.byId.keys()], ["b"]);
 });

@@ -86,6 +86,8 @@ spec:
             - { name: CONTROLLERS, value: {{ int .Values.controllers | quote }} }
             - { name: XDG_CONFIG_HOME, value: /run }
             - { name: TAKHIN_PROFILE, value: pod }
+            # The default location of the Kerberos replay cache, /var/tmp, is read-only.
+            - { name: KRB5RCACHEDIR, value: /tmp }
             # The defaults and KAFKA_* variables of Kafka's images do not apply.
             - { name: TAKHIN_CONTAINER, value: "false" }
             # The root of a volume can contain lost+found.
