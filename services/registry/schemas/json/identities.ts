@@ -1,17 +1,21 @@
 /** Assigns the same number to equal JSON values, in a single pass regardless of their depth. */
+import { createHash } from "node:crypto";
 import { isArray, isObject, type JsonNode, JsonNumber } from "../../../../lib/text/json_tree.ts";
+
+/** V8 hashes a longer string by its length alone, so such keys would collide in a `Map`. */
+const KEY_LENGTH_MAX = 16_383;
 
 /** Returns the same key for numbers of the same value: `1`, `1.0` and `10e-1`. */
 function numberKey(number: JsonNumber): string {
-  if (/^-?\d+$/.test(number.text)) return number.text;
-  const [, sign, integer, fraction = "", exponent = "0"] = /^(-?)(\d+)(?:\.(\d+))?(?:E([+-]?\d+))?$/
+  if (/^-?\d{1,40}$/.test(number.text)) return number.text;
+  const [, sign, integer, fraction = "", exponent = "0"] = /^(-?)(\d+)(?:\.(\d+))?(?:E(.+))?$/
     .exec(number.text)!;
   const digits = (integer + fraction).replace(/^0+/, "");
   const significant = digits.replace(/(?<!0)0+$/, "");
   if (significant === "") return "0";
   const power = Number(exponent) - fraction.length + digits.length - significant.length;
   // Write an integer in full unless it would be very long.
-  if (power >= 0 && power < 1000) return sign + significant + "0".repeat(power);
+  if (power >= 0 && significant.length + power <= 40) return sign + significant + "0".repeat(power);
   return `${sign}${significant}e${power}`;
 }
 
@@ -32,11 +36,24 @@ export class Identities {
     const isNested = isArray(value) || isObject(value);
     const cached = isNested ? this.#cache.get(value) : undefined;
     if (cached !== undefined) return cached;
-    const key = this.#keyOf(value);
+    let key = this.#keyOf(value);
+    if (key.length > KEY_LENGTH_MAX) key = `#${createHash("sha256").update(key).digest("hex")}`;
     let number = this.#numbers.get(key);
     if (number === undefined) this.#numbers.set(key, number = this.#numbers.size);
     if (isNested) this.#cache.set(value, number);
     return number;
+  }
+
+  /** Returns the indexes of the last two equal items, or null if all differ. */
+  findDuplicate(items: readonly JsonNode[]): [number, number] | null {
+    const indexes = new Map<number, number>();
+    let pair: [number, number] | null = null;
+    for (const [index, item] of items.entries()) {
+      const identity = this.of(item);
+      if (indexes.has(identity)) pair = [indexes.get(identity)!, index];
+      indexes.set(identity, index);
+    }
+    return pair;
   }
 
   #keyOf(value: JsonNode): string {

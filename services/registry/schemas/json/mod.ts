@@ -20,7 +20,6 @@ import { jsonExample } from "./example.ts";
 import { parseJson, writeJson } from "./json_text.ts";
 import { type LoadedSchema, loadSchema } from "./load.ts";
 import { Patterns, PatternStepsError } from "./patterns.ts";
-import { toPlain } from "./portable.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
 import { createValidator, type Validate } from "./validation.ts";
 
@@ -137,17 +136,15 @@ class JsonSchema implements ParsedSchema {
   /** Throws `SchemaDataError`. */
   #validText(value: JsonNode): string {
     this.#validate ??= createValidator(this.#documents, this.#patterns, false);
-    this.#validate(toPlain(value));
+    this.#validate(value);
     return writeJson(value);
   }
 
   /** Returns null if the value is not valid with defaults. It may still be valid without them. */
   #validTextWithDefaults(value: JsonNode): string | null {
-    const plain = toPlain(value);
     this.#validateWithDefaults ??= createValidator(this.#documents, this.#patterns, true);
     try {
-      this.#validateWithDefaults(plain);
-      const filled = withDefaults(value, plain);
+      const filled = withDefaults(value, this.#validateWithDefaults(value));
       const text = writeJson(filled);
       // A default can violate a keyword that was checked before the default was added.
       return text === writeJson(value) ? text : this.#validText(filled);

@@ -82,12 +82,16 @@ function hasKeyword(draft: Draft, keyword: string): boolean {
     (draft !== "4" || !SINCE_6.includes(keyword)) && (draft === "7" || !SINCE_7.includes(keyword));
 }
 
-/** Converts to the representation that `JSON.parse` returns. */
-export function toPlain(value: JsonNode): unknown {
+/** Converts to the representation that `JSON.parse` returns. `arrays` receives the source of each array. */
+export function toPlain(value: JsonNode, arrays?: Map<unknown, JsonNode[]>): unknown {
   if (value instanceof JsonNumber) return value.value;
-  if (isArray(value)) return value.map(toPlain);
+  if (isArray(value)) {
+    const plain = value.map((each) => toPlain(each, arrays));
+    arrays?.set(plain, value);
+    return plain;
+  }
   if (!isObject(value)) return value;
-  return Object.fromEntries([...value].map(([name, member]) => [name, toPlain(member)]));
+  return Object.fromEntries([...value].map(([name, member]) => [name, toPlain(member, arrays)]));
 }
 
 export type Schema = boolean | Record<string, unknown>;

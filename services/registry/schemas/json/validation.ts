@@ -8,13 +8,19 @@ import {
   type ValidateFunction,
 } from "ajv/dist/2020.js";
 import addFormats from "ajv-formats";
+import type { JsonNode } from "../../../../lib/text/json_tree.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import type { SchemaDocuments } from "./documents.ts";
+import { Identities } from "./identities.ts";
 import { type Patterns, PatternStepsError } from "./patterns.ts";
-import { DEFINITION_PREFIX, type PortableSchema, writePortable } from "./portable.ts";
+import { DEFINITION_PREFIX, type PortableSchema, toPlain, writePortable } from "./portable.ts";
 
-/** Throws `SchemaDataError` if the data is invalid. */
-export type Validate = (data: unknown) => void;
+/** Tests compare the replaced keywords with the built-in ones. */
+export { Ajv2020 };
+
+/** Returns the data as a plain value. Throws `SchemaDataError` if it is invalid. */
+export type Validate = (data: JsonNode) => unknown;
+type FindDuplicate = (array: unknown) => [number, number] | null;
 
 function describe({ instancePath, message, params, keyword }: ErrorObject): string {
   const location = instancePath === "" ? "the data" : instancePath;
@@ -28,7 +34,7 @@ function describe({ instancePath, message, params, keyword }: ErrorObject): stri
   return `${location} must be one of ${JSON.stringify(allowedValues).slice(1, -1).slice(0, 200)}`;
 }
 
-function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
+function createAjv(patterns: Patterns, useDefaults: boolean, find: FindDuplicate): Ajv2020 {
   // Ajv treats patterns with the same `toString()` as one.
   const regExp = (source: string) => {
     const pattern = patterns.get(source);
@@ -52,6 +58,19 @@ function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
   });
   addFormats.default(ajv);
   patchPatternProperties(ajv);
+  // The built-in keyword compares every pair of items, and rounds their numbers.
+  const uniqueItems = ajv.getKeyword("uniqueItems") as CodeKeywordDefinition;
+  ajv.removeKeyword("uniqueItems").addKeyword({
+    ...uniqueItems,
+    before: "maxContains",
+    code(context) {
+      const { gen, data, schema } = context;
+      if (!schema) return;
+      const pair = gen.const("pair", _`${gen.scopeValue("func", { ref: find })}(${data})`);
+      context.setParams({ j: _`${pair}[0]`, i: _`${pair}[1]` });
+      context.fail(pair);
+    },
+  });
   return ajv;
 }
 
@@ -137,23 +156,33 @@ class Definitions {
   }
 }
 
-/** With `useDefaults`, the validator adds missing properties to the data while it checks it. */
+/** With `useDefaults`, the validator adds missing properties to its result. `uniqueItems` ignores them. */
 export function createValidator(
   documents: SchemaDocuments,
   patterns: Patterns,
   useDefaults: boolean,
 ): Validate {
   const schema = withDepthCheck(() => writePortable(documents));
-  const validate = new Definitions(schema, () => createAjv(patterns, useDefaults)).get(schema.$ref);
+  const arrays = new Map<unknown, JsonNode[]>();
+  // Nested arrays share the identities, so that each value is visited once.
+  let identities: Identities | null = null;
+  const find: FindDuplicate = (array) =>
+    (identities ??= new Identities()).findDuplicate(arrays.get(array) ?? []);
+  const validate = new Definitions(schema, () => createAjv(patterns, useDefaults, find))
+    .get(schema.$ref);
   return (data) => {
     try {
-      if (validate(data)) return;
+      const plain = toPlain(data, arrays);
+      if (validate(plain)) return plain;
     } catch (error) {
       if (error instanceof PatternStepsError) {
         throw new SchemaDataError(`failed to match a schema pattern: ${error.message}`);
       }
       if (error instanceof RangeError) throw new SchemaDataError("the data is nested too deeply");
       throw error;
+    } finally {
+      arrays.clear();
+      identities = null;
     }
     throw new SchemaDataError(describe(validate.errors![0]));
   };

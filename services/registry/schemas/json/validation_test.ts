@@ -1,6 +1,7 @@
 import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { SchemaDataError } from "../parsed_schema.ts";
 import { SchemaDocuments } from "./documents.ts";
+import { parseJson } from "./json_text.ts";
 import { Patterns } from "./patterns.ts";
 import { createValidator } from "./validation.ts";
 
@@ -16,7 +17,8 @@ class RecordedPatterns extends Patterns {
 
 function validatorOf(schema: object, patterns = new Patterns(false)) {
   const documents = new SchemaDocuments({ text: JSON.stringify(schema), references: [] });
-  return createValidator(documents, patterns, false);
+  const validate = createValidator(documents, patterns, false);
+  return (data: unknown) => validate(parseJson(JSON.stringify(data)));
 }
 
 Deno.test("JSON Schema: a definition is compiled once, when data first reaches it", () => {
