@@ -99,13 +99,45 @@ export function connectorOfOffsetKey(key: string): string | null {
   }
 }
 
+/** The limits for a cluster, whose nodes hold the offsets in memory. */
+const OFFSETS_MAX = 100_000;
+const OFFSETS_LENGTH_MAX = 32 * 1024 * 1024;
+
+/** Outputs do not count, because their number depends on partitions and tasks, not on the source. */
+const lengthOf = (key: string, value?: string | null): number =>
+  value && !key.startsWith(OUTPUT_PREFIX) ? key.length + value.length : 0;
+
 /** The source offsets of all connectors. Values are parsed on demand, because most are soon replaced. */
 export class OffsetPartition {
   /** By record key. Only `apply` changes it. */
   readonly values = new Map<string, string>();
   private readonly lastPositions = new Map<string | null, number>();
+  private usage = { count: 0, length: 0 };
+
+  private usageAfter(changes: Iterable<[string, string | null]>): OffsetPartition["usage"] {
+    let { count, length } = this.usage;
+    for (const [key, value] of changes) {
+      const [before, after] = [lengthOf(key, this.values.get(key)), lengthOf(key, value)];
+      count += Math.sign(after) - Math.sign(before);
+      length += after - before;
+    }
+    return { count, length };
+  }
+
+  /** Returns why the records must not be written, or null. Only growth is rejected. */
+  capacityProblem(records: readonly TextRecord[]): string | null {
+    const latest = new Map(records.map(({ key, value }) => [key, value]));
+    const { count, length } = this.usageAfter(latest);
+    const fits = count <= Math.max(OFFSETS_MAX, this.usage.count) &&
+      length <= Math.max(OFFSETS_LENGTH_MAX, this.usage.length);
+    if (fits) return null;
+    return `This would result in ${count} source offsets with ${length} characters in the cluster, ` +
+      `but the maximum is ${OFFSETS_MAX} offsets and ${OFFSETS_LENGTH_MAX} characters. Reset the ` +
+      "offsets of unused connectors, or set those of obsolete source partitions to null.";
+  }
 
   apply({ key, value }: TextRecord, position = 0): void {
+    this.usage = this.usageAfter([[key, value]]);
     if (value === null) this.values.delete(key);
     else this.values.set(key, value);
     this.lastPositions.set(connectorOfOffsetKey(key), position);

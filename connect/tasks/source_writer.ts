@@ -127,7 +127,14 @@ export class SourceWriter {
 
   /** If the broker rejects a record that is not tolerated, this commits the batches before it and throws. */
   private async commit(batches: readonly EncodedBatch[]): Promise<void> {
-    const { control, errors, producer, topics } = this.options;
+    const { control, errors, producer, topics, offsets: store } = this.options;
+    // Only the last offset of each source partition is written.
+    const latest = new Map<string, OffsetStoreRecord>();
+    for (const offset of batches.flatMap((batch) => batch.offsets)) {
+      const encoded = store.encode(offset);
+      latest.set(encoded.key.toBase64(), encoded);
+    }
+    await store.admit?.([...latest.values()]);
     const records = batches.flatMap((batch) => batch.records);
     const names = new Set<string>();
     for (const { topic } of records) names.add(topic);
@@ -144,7 +151,7 @@ export class SourceWriter {
         if (rejected.size > 0) await this.reportRejected(batches, rejected);
         // All connectors share the offset topic, and an open transaction in it delays their starts. So the
         // offsets are written last.
-        await producer.send(this.offsetRecords(batches, await sent));
+        await producer.send(this.offsetRecords(batches, latest, await sent));
         await producer.commit();
       }
     } catch (error) {
@@ -185,18 +192,13 @@ export class SourceWriter {
     }
   }
 
-  /** Only the last offset of each source partition is written. */
   private offsetRecords(
     batches: readonly EncodedBatch[],
+    latest: Map<string, OffsetStoreRecord>,
     ends: ReadonlyMap<string, number>,
   ): ProducerRecord[] {
     const { control, offsets: store } = this.options;
     const timestamp = control.clock.now();
-    const latest = new Map<string, OffsetStoreRecord>();
-    for (const offset of batches.flatMap((batch) => batch.offsets)) {
-      const encoded = store.encode(offset);
-      latest.set(encoded.key.toBase64(), encoded);
-    }
     const ledger = this.ledger?.update(batches.flatMap((batch) => batch.completedSnapshots ?? []));
     if (ledger) latest.set("ledger", store.ledger!.encode(ledger));
     return [...latest.values(), ...store.encodeOutputs?.(ends) ?? []].map((record) => ({

@@ -60,6 +60,8 @@ export interface SourceOffsetStore {
   /** The topic that the task writes its offsets to, in the same transaction as its records. */
   readonly topic: string;
   encode(offset: SourceOffset): OffsetStoreRecord;
+  /** Rejects if the store has no capacity for the records. */
+  admit?(records: readonly OffsetStoreRecord[]): Promise<void>;
   readonly ledger?: {
     read(): Promise<Ledger>;
     encode(ledger: Ledger): OffsetStoreRecord;

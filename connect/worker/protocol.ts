@@ -1,6 +1,7 @@
 /** The calls between a node and a worker process, which runs the tasks of one connector, or one job. */
 import type { Address } from "../../client/address.ts";
 import type { RegistryResponse } from "../../client/schema_registry/registry_client.ts";
+import type { TextRecord } from "../../client/sequenced_topic.ts";
 import type { ErrorCodec } from "../../lib/async/calls.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import type { Signature } from "../../lib/object_store/s3/authenticator.ts";
@@ -103,6 +104,7 @@ export interface NodeCalls {
   taskState(run: number, state: "RUNNING" | "PAUSED"): void;
   taskTopic(run: number, topic: string): void;
   taskProblems(run: number, problems: readonly StoredProblem[]): void;
+  checkOffsetCapacity(run: number, records: readonly TextRecord[]): Promise<void>;
   readLedger(run: number): Promise<Ledger>;
   confirmOwnership(run: number): Promise<void>;
   readOffsets(run: number): Promise<SourceOffset[]>;

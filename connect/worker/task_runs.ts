@@ -28,6 +28,12 @@ import type { NodeCalls, TaskOutcome, TaskSample, TaskSpec } from "./protocol.ts
 const CLASS_KEY = "connector.class";
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** An offset may grow to this length, or to the next power of two, without a capacity check. */
+const UNCHECKED_LENGTH_MAX = 512;
+const sizeClassOf = ({ key, value }: TextRecord): number =>
+  value ? Math.ceil(Math.log2(Math.max(UNCHECKED_LENGTH_MAX, key.length + value.length))) : 0;
 
 interface Run {
   /** Null while its modules are loading. */
@@ -133,9 +139,23 @@ export class TaskRuns {
   }
 
   private offsetStore(id: number, { connectorName, taskId }: TaskSpec): SourceOffsetStore {
+    const sizeClasses = new Map<string, number>();
+    const track = (each: TextRecord): unknown =>
+      each.value ? sizeClasses.set(each.key, sizeClassOf(each)) : sizeClasses.delete(each.key);
     return {
       topic: CONNECT_OFFSETS_TOPIC,
       encode: (offset) => encodeRecord(offsetRecord(connectorName, offset)),
+      // A source that only advances must neither wait for the node, nor fail because the store is full.
+      admit: async (encoded) => {
+        const records = encoded
+          .map(({ key, value }) => ({
+            key: decoder.decode(key),
+            value: value && decoder.decode(value),
+          }));
+        const grows = records.some((each) => sizeClassOf(each) > (sizeClasses.get(each.key) ?? 0));
+        if (grows) await this.channel.call("checkOffsetCapacity", id, records);
+        records.forEach(track);
+      },
       ledger: {
         read: () => this.channel.call("readLedger", id),
         encode: (ledger) => encodeRecord(ledgerRecord(connectorName, ledger)),
@@ -147,6 +167,7 @@ export class TaskRuns {
         ),
       read: async () => {
         const stored = await this.channel.call("readOffsets", id);
+        for (const each of stored) track(offsetRecord(connectorName, each));
         const offsets = new Map(stored.map((each) => [canonicalJson(each.partition), each.offset]));
         return (partition) => offsets.get(canonicalJson(partition)) ?? null;
       },

@@ -1,4 +1,6 @@
 /** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
+import { describeQuorum } from "../../client/admin/quorum.ts";
+import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { maskExemptionHint } from "../../connect/config/mask_exemption.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
@@ -13,7 +15,8 @@ import { principalText } from "../../security/principal.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
 import { fenceTasks } from "./cluster_operations.ts";
-import type { NodeParts } from "./node_parts.ts";
+import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
+import { ownerRevocation } from "./owner_credentials.ts";
 import type { StatusTopic } from "./status_topic.ts";
 import { TaskPublisher } from "./task_publisher.ts";
 import { LocalTaskState } from "./task_state.ts";
@@ -21,6 +24,7 @@ import type { WorkerLease, WorkerPool } from "./worker_pool.ts";
 import type { RunHandler, TaskRun } from "./worker_process.ts";
 
 const WAIT_MS_MAX = 30_000;
+const METADATA_WAIT_MS_MAX = 10_000;
 const POLL_MS = 50;
 
 /** The worker is killed if a task has not stopped by then, because its event loop is blocked. */
@@ -47,6 +51,7 @@ export interface TaskRuntime {
   /** Rejects if its external resource belongs to another connector. */
   checkClaim(connector: StoredConnector): Promise<void>;
   readOffsets(connector: string): Promise<SourceOffset[]>;
+  checkOffsetCapacity(records: readonly TextRecord[]): Promise<void>;
   readLedger(connector: string): Promise<Ledger>;
 }
 
@@ -189,6 +194,7 @@ export class SupervisedTask {
       const { name, type } = this.connector;
       // The killed worker's open transaction would block consumers until it timed out.
       if (type === "source") await fenceTasks(this.runtime.node, name, this.task, this.task + 1);
+      await this.unlessStopped(this.confirmRevocation());
       throw new FatalError(
         `The credential of the connector's owner is no longer valid: ${this.revocation}. Review ` +
           "the config and write it again, which makes the connector run with your credential.",
@@ -237,9 +243,23 @@ export class SupervisedTask {
   private async claim(): Promise<void> {
     await this.runtime.catchUp();
     this.stopping.signal.throwIfAborted();
-    await fencePredecessor(this.runtime.node, this.connector, this.task);
+    // A new config may move a source partition to another task, so no earlier task may still commit (KIP-618).
+    // The first status tells the other tasks that this one's predecessor is fenced.
+    const { runtime: { node }, connector: { name, type, tasks }, task } = this;
+    if (type === "source" && tasks.length > 1) await fenceTasks(node, name, task, task + 1);
     this.hasClaimed = true;
     await this.publisher.write();
+  }
+
+  /** A config can arrive before the metadata with its credential. The supervisor then replaces this task. */
+  private async confirmRevocation(): Promise<void> {
+    const { node, node: { services } } = this.runtime;
+    using client = node.host.internalClient(RUNTIME_CLIENT_ID);
+    const end = (await describeQuorum(client)).leader?.logEndOffset ?? 0;
+    for (let ms = 0; ms < METADATA_WAIT_MS_MAX && !this.isStopped; ms += POLL_MS) {
+      if (services.image.offset + 1 >= end && ownerRevocation(node, this.connector.owner)) return;
+      await this.delay(POLL_MS);
+    }
   }
 
   private async leaseWorker(): Promise<WorkerLease> {
@@ -268,6 +288,7 @@ export class SupervisedTask {
         state.problems = worker.secrets.redactValue(problems, TEXTS);
         publisher.publish();
       },
+      checkOffsetCapacity: (records) => runtime.checkOffsetCapacity(records),
       readLedger: () => runtime.readLedger(this.connector.name),
       confirmOwnership: async () => {
         // A task that starts after the REST API has fenced it must see that it was stopped.
@@ -296,19 +317,6 @@ export class SupervisedTask {
       work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
     });
   }
-}
-
-/**
- * Makes sure that no earlier task of a source connector can still commit when a task reads its offsets
- * (KIP-618). A new config may move a source partition from one task to another. Must precede a task's
- * first status, by which the other tasks know that its predecessor is fenced.
- */
-async function fencePredecessor(
-  node: NodeParts,
-  { name, type, tasks }: StoredConnector,
-  task: number,
-): Promise<void> {
-  if (type === "source" && tasks.length > 1) await fenceTasks(node, name, task, task + 1);
 }
 
 /** Fences the tasks that were removed, and waits until every other task has fenced its predecessor. */

@@ -123,6 +123,11 @@ export class Supervisor implements TaskRuntime {
     return requireClaim(this.configs.connectors, connector, () => this.offsets.read());
   }
 
+  async checkOffsetCapacity(records: readonly TextRecord[]): Promise<void> {
+    const problem = (await this.offsets.read()).capacityProblem(records);
+    if (problem !== null) throw new FatalError(`Failed to commit source offsets. ${problem}`);
+  }
+
   async readLedger(connector: string): Promise<Ledger> {
     return (await this.offsets.read()).ledger(connector);
   }

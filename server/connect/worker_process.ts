@@ -1,4 +1,5 @@
 /** The node's side of one worker process: it starts it, serves its calls, and kills it if it hangs or grows too large. */
+import type { TextRecord } from "../../client/sequenced_topic.ts";
 import type { RawConfig } from "../../connect/config/config_def.ts";
 import { requireNoEmptyVariables } from "../../connect/config/security_options.ts";
 import type { NodeRole } from "../../connect/connectors/s3/node_role.ts";
@@ -52,6 +53,7 @@ export interface RunHandler {
   onTopic(topic: string): void;
   onSample(sample: TaskSample): void;
   onProblems(problems: readonly StoredProblem[]): void;
+  checkOffsetCapacity(records: readonly TextRecord[]): Promise<void>;
   readLedger(): Promise<Ledger>;
   confirmOwnership(): Promise<void>;
   readOffsets(): Promise<SourceOffset[]>;
@@ -226,6 +228,7 @@ export class WorkerProcess {
       taskState: (run, state) => runs.get(run)?.onState(state),
       taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),
       taskProblems: (run, problems) => runs.get(run)?.onProblems(problems),
+      checkOffsetCapacity: (run, records) => handlerOf(run).checkOffsetCapacity(records),
       readLedger: (run) => handlerOf(run).readLedger(),
       confirmOwnership: (run) => handlerOf(run).confirmOwnership(),
       readOffsets: (run) => handlerOf(run).readOffsets(),

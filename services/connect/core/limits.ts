@@ -1,8 +1,6 @@
 /** The limits on Connect's replicated state, which every node holds in memory. A change that adds nothing is always allowed. */
-import type { TextRecord } from "../../../client/sequenced_topic.ts";
 import type { RawConfig } from "../../../connect/config/config_def.ts";
 import type { Connectors, ConnectorSpec } from "../../../connect/store/connector.ts";
-import type { OffsetPartition } from "../../../connect/store/offset_records.ts";
 import { badRequest } from "./errors.ts";
 
 const MIB = 1024 * 1024;
@@ -14,9 +12,6 @@ const TASKS_MAX = 4_096;
 /** Each task has a copy of its connector's config. */
 const TASK_CONFIGS_BYTES_MAX = 8 * MIB;
 const ALL_CONFIGS_BYTES_MAX = 32 * MIB;
-/** They apply to requests. A task must be able to commit the offsets of the records that it has written. */
-const OFFSETS_MAX = 100_000;
-const OFFSETS_LENGTH_MAX = 32 * MIB;
 
 const configSizes = new WeakMap<object, number>();
 
@@ -71,20 +66,4 @@ export function requireConnectorCapacity(all: Connectors, spec: ConnectorSpec): 
     "bytes of connector configs in the cluster",
     "Shorten the config, or delete a connector.",
   );
-}
-
-export function requireOffsetCapacity(
-  { values }: OffsetPartition,
-  records: readonly TextRecord[],
-): void {
-  const lengthOf = (key: string, value?: string | null) => value ? key.length + value.length : 0;
-  let [addedCount, addedLength] = [0, 0];
-  for (const [key, value] of new Map(records.map(({ key, value }) => [key, value]))) {
-    addedCount += Number(value !== null) - Number(values.has(key));
-    addedLength += lengthOf(key, value) - lengthOf(key, values.get(key));
-  }
-  const length = values.entries().reduce((sum, [key, value]) => sum + lengthOf(key, value), 0);
-  const fix = "Reset the offsets of unused connectors.";
-  requireWithin(OFFSETS_MAX, values.size, addedCount, "source offsets in the cluster", fix);
-  requireWithin(OFFSETS_LENGTH_MAX, length, addedLength, "characters of source offsets", fix);
 }

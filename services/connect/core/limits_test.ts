@@ -3,11 +3,11 @@ import {
   type StoredConnector,
   withConfig,
 } from "../../../connect/store/connector.ts";
-import { OffsetPartition } from "../../../connect/store/offset_records.ts";
-import { assertThrows } from "../../../lib/testing/assert.ts";
+import { OffsetPartition, outputRecord } from "../../../connect/store/offset_records.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../../lib/testing/assert.ts";
 import { ANONYMOUS } from "../../../security/principal.ts";
 import { ConnectError } from "./errors.ts";
-import { requireConnectorCapacity, requireOffsetCapacity } from "./limits.ts";
+import { requireConnectorCapacity } from "./limits.ts";
 
 function specOf(name: string, taskCount: number, bytes: number): ConnectorSpec {
   const owner = { principal: ANONYMOUS, host: "::1" };
@@ -43,8 +43,11 @@ Deno.test("connect limits: at the limit, a request can replace and delete source
   for (const [count, value] of [[100_000, "{}"], [128, "x".repeat(256 * 1024)]] as const) {
     const stored = new OffsetPartition();
     for (let i = 0; i < count; i++) stored.apply({ key: String(i), value });
-    requireOffsetCapacity(stored, [{ key: "0", value }, { key: "1", value: null }]);
-    const add = () => requireOffsetCapacity(stored, [{ key: "new", value }]);
-    assertThrows(add, ConnectError, "source offsets");
+    const added = { key: "new", value };
+    assertEquals(stored.capacityProblem([{ key: "0", value }, { key: "1", value: null }]), null);
+    assertStringIncludes(stored.capacityProblem([added])!, `${count + 1} source offsets`);
+    for (const key of ["0", "1"]) stored.apply({ key, value: null });
+    for (const task of [0, 1, 2]) stored.apply(outputRecord("source", task, "topic-0", 1));
+    assertEquals(stored.capacityProblem([added, added, added]), null);
   }
 });

@@ -6,7 +6,6 @@ import { sleep } from "../../../lib/async/clock.ts";
 import { requireOwner, requirePermission } from "./authorization.ts";
 import { audited, type ConnectContext, findConnector, runJob } from "./context.ts";
 import { badRequest } from "./errors.ts";
-import { requireOffsetCapacity } from "./limits.ts";
 import { withOffsetLock } from "./offset_lock.ts";
 import {
   deleteSinkOffsets,
@@ -81,7 +80,8 @@ async function changeSourceOffsets(
     const stored = await state.sourceOffsets();
     const records = altered?.map((offset) => offsetRecord(name, offset)) ??
       stored.tombstones(name);
-    requireOffsetCapacity(stored, records);
+    const problem = stored.capacityProblem(records);
+    if (problem !== null) throw badRequest(problem);
     // A reset deletes the results of the snapshot requests, which would make them pending again.
     await state.configs.change(name, (all) => {
       const current = all.get(name);
