@@ -75,7 +75,11 @@ Deno.test("--json: commands that change something print only their result, as JS
       [`schema register s ${path}/int.avsc`, { subject: "s", version: 1, id: 1 }],
       [`schema check s ${path}/string.avsc`, { isCompatible: false }, 1],
       ["schema delete s", { deletedVersions: [1], permanent: false }],
-      [`user add u --password-file ${path}/lines`, { name: "u", passwordSet: true }],
+      [`user add u --password-file ${path}/lines`, {
+        name: "u",
+        passwordSet: true,
+        connectors: [],
+      }],
       ["user remove u", { name: "u", removed: true }],
       ["acl add u read --topic t", { added: [ACL] }],
       ["acl remove u read --topic t", { removed: [ACL] }],

@@ -162,6 +162,7 @@ export const connectorAlter: Command = {
   options: {
     set: SET_OPTION,
     unset: { value: "KEY", repeated: true, summary: "Config to remove" },
+    "take-ownership": { summary: "Run it with your credential, even if no config changes" },
     "dry-run": DRY_RUN_OPTION,
     ...WAIT_OPTIONS,
     ...API_OPTIONS,
@@ -178,7 +179,9 @@ export const connectorAlter: Command = {
       }
       patch.set(key, null);
     }
-    if (patch.size === 0) throw new ArgumentError("nothing to change; use --set or --unset");
+    if (patch.size === 0 && !args.has("take-ownership")) {
+      throw new ArgumentError("nothing to change; use --set or --unset, or --take-ownership");
+    }
     const api = await openApiForChange(args);
     if (args.has("dry-run")) {
       const stored = await api.get(`${connectorPath(name)}/config`, StoredConfig);
