@@ -150,7 +150,11 @@ export class NodeSecurity {
     if (config.string("takhin.audit.topic") !== "") await auditTopicModule.load();
     const security = new NodeSecurity(config, specs, environment);
     if (security.authorization.authorizer !== null) await guardsModule.load();
-    const usesTls = [...specs, ...Object.values(peerListeners(config))]
+    // A node with one role also connects to a listener that it does not have.
+    const peers = config.list("process.roles").length > 1
+      ? []
+      : Object.values(peerListeners(config));
+    const usesTls = [...specs, ...peers]
       .some((each) => each !== null && hasTls(each.securityProtocol));
     if (usesTls || httpsListeners(config).length > 0) {
       const { NodeTls } = await tlsModule.load();

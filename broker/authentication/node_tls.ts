@@ -22,7 +22,13 @@ import { readClientTls, readTlsSettings } from "../../security/tls/settings.ts";
 import { subjectOf } from "../../security/tls/subject.ts";
 import { advertisedHost } from "../network/advertised_address.ts";
 import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../network/https_listeners.ts";
-import { hasSasl, hasTls, type ListenerSpec, peerListeners } from "../network/listeners.ts";
+import {
+  hasSasl,
+  hasTls,
+  interBrokerListener,
+  type ListenerSpec,
+  peerListeners,
+} from "../network/listeners.ts";
 import type { AuthenticationLog } from "./authentication_log.ts";
 import { ListenerTls, readClientAuth, readPrincipalMapper } from "./listener_tls.ts";
 import { isMultiNode, type PeerEnvironment } from "./peer_security.ts";
@@ -50,7 +56,7 @@ interface Stores {
 
 const certificatesOf = ({ server, client }: Stores) => (server ?? client?.identity)?.certificates;
 const clientCasOf = ({ server }: Stores) => server?.clientAuthorities;
-const isSame = (a: Stores, b: Stores) => JSON.stringify(a) === JSON.stringify(b);
+const isSame = <T>(a: T, b: T) => JSON.stringify(a) === JSON.stringify(b);
 
 export class NodeTls {
   readonly listeners = new Map<string, ListenerTls>();
@@ -75,8 +81,8 @@ export class NodeTls {
       this.listeners.set(spec.name, listener);
       this.inUse.set(spec.name, await this.read(spec.name, config, listener.initialSettings));
     }
-    for (const peer of Object.values(peerListeners(config))) {
-      const name = peer?.name.toUpperCase() ?? "";
+    const [controller = ""] = config.list("controller.listener.names");
+    for (const name of [interBrokerListener(config), controller.toUpperCase()]) {
       if (this.inUse.has(name) || !this.peerListener(name)) continue;
       this.inUse.set(name, await this.read(name, config));
     }
@@ -89,9 +95,11 @@ export class NodeTls {
 
   /** The addresses at which the other nodes have the listener. */
   private addressesOf(name: string): ServerAddress[] {
-    const { brokers = [], controllers = [] } = this.options.image() ?? {};
-    return [...controllers.values(), ...brokers.values()]
-      .filter(({ id }) => id !== this.options.config.number("node.id"))
+    const { config, image } = this.options;
+    const isOther = ({ id }: { readonly id: number }) => id !== config.number("node.id");
+    const isQuorum = name === peerListeners(config).controllers?.name.toUpperCase();
+    if (isQuorum && quorumVoters(config).length > 0) return quorumVoters(config).filter(isOther);
+    return [...image()?.[isQuorum ? "controllers" : "brokers"].values() ?? []].filter(isOther)
       .flatMap(({ endpoints }) => endpoints.filter((endpoint) => endpoint.name === name));
   }
 
@@ -140,20 +148,26 @@ export class NodeTls {
   /** Updates the expiry times, and warns about the certificates that are rejected now or soon. */
   private inspect(): void {
     const { clock, logger } = this.options;
-    const nowMs = this.warnedMs = clock.now();
+    this.warnedMs = clock.now();
     for (const [listener, stores] of this.inUse) {
-      const [own, roles] = [this.chainOf(listener, stores), this.rolesOf(listener, stores)];
-      if (own === null) continue;
-      const expiryMs = checks.chainExpiryMs(own);
-      this.expiries.set(listener, expiryMs);
-      const isInterNode = roles.isInterNode && !checks.pinsPeers(own);
-      const reasons = new Set([
-        ...certificateWarnings(certificatesOf(stores)!, roles.host ?? "", nowMs, expiryMs),
-        ...expiryMs > nowMs ? checks.roleProblems(own, { ...roles, isInterNode }, nowMs) : [],
-      ].filter(Boolean));
-      for (const reason of reasons) {
+      for (const reason of new Set(this.warnings(listener, stores, this.warnedMs))) {
         logger.warn("clients will reject the TLS certificate, now or soon", { listener, reason });
       }
+    }
+  }
+
+  private *warnings(name: string, stores: Stores, nowMs: number): Iterable<string> {
+    try {
+      const [own, roles] = [this.chainOf(name, stores), this.rolesOf(name, stores)];
+      if (own === null) return;
+      const expiryMs = checks.chainExpiryMs(own);
+      this.expiries.set(name, expiryMs);
+      yield* certificateWarnings(certificatesOf(stores)!, roles.host ?? "", nowMs, expiryMs);
+      if (expiryMs <= nowMs) return;
+      const checked = { ...roles, isInterNode: roles.isInterNode && !checks.pinsPeers(own) };
+      yield* checks.roleProblems(own, checked, nowMs).filter((problem) => problem !== null);
+    } catch (error) {
+      yield `its chain or truststore cannot be parsed: ${(error as Error).message}`;
     }
   }
 
@@ -271,9 +285,11 @@ export class NodeTls {
     } catch (error) {
       return (error as Error).message;
     }
+    const isUsed = this.peerListener(listener) ||
+      !isSame(this.inUse.get(listener)!.server, next.server);
     this.inUse.set(listener, next);
     this.warnedMs = -Infinity;
-    this.options.logger.info("reloaded the TLS key and certificates", { listener });
+    if (isUsed) this.options.logger.info("reloaded the TLS key and certificates", { listener });
   }
 
   private settle(listener: string, reason: string | undefined): void {

@@ -13,6 +13,7 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 import { secureAsClient } from "../../lib/tls/tls_client.ts";
 import { toPem } from "../../lib/crypto/der.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { checkStart } from "../../server/start_broker.ts";
 import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
@@ -174,6 +175,18 @@ Deno.test("TLS reload: a broker's client certificate is verified although it has
   }
 });
 
+Deno.test("TLS reload: the inter-broker truststore cannot drop the CA of another broker", async () => {
+  const trust = bundle(root, newRoot);
+  await using cluster = await start(
+    [{ ...VALID, trust }, { keys: keystore(leaf({ issuer: newRoot })), trust }],
+    () => ({ "inter.broker.listener.name": "APP" }),
+  );
+  const brokers = async () =>
+    (await cluster.connect(cluster.nodes[0]).request(Metadata, 12, { topics: [] })).brokers;
+  await waitUntil(async () => (await brokers()).length === 2, "both registrations");
+  assertMatch(await reload(cluster.nodes[0], { trust: root.pem }), /10.0.0.1:9202/);
+});
+
 Deno.test("TLS reload: a single node needs neither clientAuth nor its CA in the truststore", async () => {
   const expiring = authority({ name: "Root", privateKey: root.privateKey, days: [-1, 2] });
   await using cluster = await start(
@@ -195,7 +208,7 @@ Deno.test("TLS reload: a single node needs neither clientAuth nor its CA in the 
 
 Deno.test("config check warns about a certificate that fails in one of its roles", async () => {
   const expiring = authority({ name: "Root", privateKey: root.privateKey, days: [-1, 2] });
-  const cases: [Stores, RegExp][] = [
+  const cases: [Stores, RegExp, Configs?][] = [
     [{}, /^$/],
     [{ trust: bundle(expiring, root) }, /^$/],
     [{ trust: expiring.pem }, /expires on/],
@@ -203,13 +216,16 @@ Deno.test("config check warns about a certificate that fails in one of its roles
     [{ keys: keystore(leaf()) }, /no trusted CA/],
     [{ keys: keystore(leaf({ issuer: undefined })) }, /no trusted CA/],
     [MISNAMED, /10.0.0.1/],
+    [{ trust: toPem("CERTIFICATE", root.name) }, /cannot be parsed/, {
+      "listener.name.controller.ssl.client.auth": "none",
+    }],
   ];
   const identity = { "node.id": "1", "cluster.id": "SBPLDKBhRv-bnLLGkySCcg" };
   const config = { ...configsOf(1), ...identity, "controller.listener.names": "CONTROLLER" };
-  for (const [stores, reason] of cases) {
+  for (const [stores, reason, overrides] of cases) {
     const [files, logger] = [new MemoryFiles(), new LogRecorder()];
     write({ files }, { ...VALID, ...stores });
-    await checkStart({ config, files, logger });
+    await checkStart({ config: { ...config, ...overrides }, files, logger });
     assertMatch(logger.lines.map(({ fields }) => fields.reason).join(), reason);
   }
 });
