@@ -3,6 +3,8 @@
  * works on memory buffers (`BIO_s_mem(3)`), and this module moves the bytes to and from the socket.
  */
 import { isIP } from "node:net";
+import { systemClock } from "../async/clock.ts";
+import { schedulerOf } from "../async/scheduler.ts";
 import {
   PLAINTEXT_BYTES_MAX,
   RECORD_BYTES,
@@ -39,6 +41,17 @@ const SET_EOF_RETURN = 130;
 /** `SSL_set_tlsext_host_name(3)` */
 const SET_SERVER_NAME = 55;
 
+/** `SSL_clear_mode(3)`. Without this mode, `SSL_read` returns after each control record. */
+const CLEAR_MODE = 78;
+const AUTO_RETRY = 4n;
+
+/** Limits on consecutive input without plaintext. OpenSSL itself limits empty records and alerts. */
+const CONTROL_RECORDS_MAX = 32;
+const BYTES_WITHOUT_DATA_MAX = 8 * RECORD_BYTES;
+
+/** A reader yields whenever its ciphertext exceeds twice its plaintext by this much. */
+const EXCESS_BYTES_MAX = 1024;
+
 /** Advice for the common results of `X509_STORE_CTX_get_error(3)`. */
 const UNKNOWN_CA = "add its CA to the truststore";
 const WRONG_HOST =
@@ -56,6 +69,7 @@ const ADVICE: Readonly<Record<number, string>> = {
 export class OpensslSocket implements SecuredSocket {
   /** Null once the connection is closed. */
   private ssl: Pointer | null;
+  private incoming: Pointer;
   private readonly outgoing: Pointer;
   /**
    * The read buffer. OpenSSL reads it in place, so it must not be changed or dropped until OpenSSL
@@ -63,6 +77,9 @@ export class OpensslSocket implements SecuredSocket {
    */
   private encrypted: Buffer = new Uint8Array(0);
   private lastReadBytes: number;
+  private controlRecords = 0;
+  private bytesWithoutData = 0;
+  private excessBytes = 0;
   /** Resolves when all queued records have been sent. */
   private sending: Promise<void> = Promise.resolve();
   private peerRole: "client" | "server" = "client";
@@ -74,9 +91,11 @@ export class OpensslSocket implements SecuredSocket {
     private readonly context: OpensslContext,
     private readonly transport: Socket,
     hello: Uint8Array,
+    /** Waits until the event loop has time for input that carries little or no plaintext. */
+    private readonly pace?: () => Promise<void>,
   ) {
     const ssl = this.ssl = context.createConnection();
-    const incoming = library.BIO_new(library.BIO_s_mem())!;
+    const incoming = this.incoming = library.BIO_new(library.BIO_s_mem())!;
     this.outgoing = library.BIO_new(library.BIO_s_mem())!;
     library.SSL_set_bio(ssl, incoming, this.outgoing);
     library.BIO_write(incoming, hello as Buffer, hello.length);
@@ -92,9 +111,10 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   /** Runs the server's side of the handshake. */
-  accept(): Promise<void> {
+  async accept(): Promise<void> {
     this.library.SSL_set_accept_state(this.ssl);
-    return this.handshake();
+    await this.handshake();
+    if (this.ssl !== null) this.library.SSL_ctrl(this.ssl, CLEAR_MODE, AUTO_RETRY, null);
   }
 
   /** Runs the client's side of the handshake, which fails unless the server's chain is valid. */
@@ -201,29 +221,45 @@ export class OpensslSocket implements SecuredSocket {
     // The end of this buffer means that more input is needed, not that the stream has ended.
     library.BIO_ctrl(incoming, SET_EOF_RETURN, -1n, null);
     library.SSL_set0_rbio(this.ssl, incoming); // Frees the previous one.
+    this.incoming = incoming;
     return true;
   }
 
   async read(target: Uint8Array): Promise<number | null> {
     const { library } = this;
     let at = 0;
-    // The error queue is shared, so another connection's errors would be attributed to this one.
-    library.ERR_clear_error();
     while (this.ssl !== null) {
+      // The error queue is shared, so another connection's errors would be attributed to this one.
+      library.ERR_clear_error();
       const rest = target.subarray(at) as Buffer;
+      const available = Number(library.BIO_ctrl_pending(this.incoming));
       const length = library.SSL_read(this.ssl, rest, rest.length);
+      const consumed = available - Number(library.BIO_ctrl_pending(this.incoming));
+      this.bytesWithoutData += consumed;
       if (length > 0) {
+        this.excessBytes = Math.max(0, this.excessBytes + this.bytesWithoutData - 2 * length);
+        this.controlRecords = this.bytesWithoutData = 0;
         at += length;
         if (at === target.length) return at;
+        if (this.excessBytes > EXCESS_BYTES_MAX) await this.yield();
         continue;
       }
       const error = library.SSL_get_error(this.ssl, length);
       if (error === WANT_READ) {
+        const isFlood = this.controlRecords > CONTROL_RECORDS_MAX ||
+          this.bytesWithoutData > BYTES_WITHOUT_DATA_MAX;
+        if (isFlood) {
+          throw new TlsError(`too many TLS records without data (${this.bytesWithoutData} bytes)`);
+        }
+        if (consumed < available) {
+          this.controlRecords++;
+          await this.yield();
+          continue;
+        }
         if (at > 0) return at;
         // Send any pending response to a key update request.
         if (Number(library.BIO_ctrl_pending(this.outgoing)) > 0) await this.flush();
         if (!await this.receive()) return null;
-        library.ERR_clear_error();
         continue;
       }
       if (at > 0) return at;
@@ -231,6 +267,11 @@ export class OpensslSocket implements SecuredSocket {
       throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
     }
     return at > 0 ? at : null;
+  }
+
+  private async yield(): Promise<void> {
+    this.excessBytes = 0;
+    await this.pace?.();
   }
 
   async write(bytes: Uint8Array): Promise<number> {
@@ -330,7 +371,8 @@ export class OpensslTls implements TlsEngine {
   }
 
   async handshake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket> {
-    const secured = new OpensslSocket(this.library, this.context, socket, hello);
+    const pace = () => schedulerOf(systemClock).admit("connection", this);
+    const secured = new OpensslSocket(this.library, this.context, socket, hello, pace);
     try {
       await secured.accept();
       return secured;
