@@ -4,7 +4,7 @@
  */
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import { type Aead, fastestAead } from "../../lib/crypto/aead.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { Compression, MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
 import type { PreparedBatch } from "../../storage/log/log_appending.ts";
@@ -12,7 +12,7 @@ import type { LogConfig } from "../../storage/log/log_config.ts";
 import { storedCompression } from "../../storage/log/record_validator.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { PartitionRecords } from "./partition_records.ts";
-import { runBatchJob } from "./pool/batch_job.ts";
+import { isInconclusive, runBatchJob } from "./pool/batch_job.ts";
 import type { BatchPool } from "./pool/batch_pool.ts";
 
 /** Work is the estimated time on the event loop, in microseconds. A handoff costs about this much CPU. */
@@ -150,11 +150,7 @@ function prepareInline(
   const workMax = batchPool.executor.state === "cold" ? COLD_INLINE_WORK_MAX : INLINE_WORK_MAX;
   const bytesMax = Math.floor(workMax / workPerByte(batch, config));
   if (batch.size > bytesMax) return undefined;
-  const job = { bytes: batch.bytes, config, nowMs: clock.now(), sealing: null };
-  const prepared = runBatchJob(job, bytesMax);
-  // This error may be due to the lower limit, so only the full validation can tell.
-  const { records } = prepared;
-  const isInconclusive = records instanceof KafkaError &&
-    records.errorName === "UNKNOWN_SERVER_ERROR";
-  return isInconclusive ? undefined : prepared;
+  const job = { bytes: batch.bytes, config, nowMs: clock.now(), sealing: null, bytesMax };
+  const prepared = runBatchJob(job);
+  return isInconclusive(prepared) ? undefined : prepared;
 }

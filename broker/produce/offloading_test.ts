@@ -169,7 +169,11 @@ Deno.test("offloading: responses to invalid batches equal those without the pool
     for (const _ of batches) responses.push(...await receive(fixture.client));
     return responses;
   };
-  const offloaded = await responsesAfter(() => fixture.started(4).then(fixture.complete));
+  const offloaded = await responsesAfter(async () => {
+    await fixture.started(4);
+    // A batch that cannot be decompressed runs again with the full limit.
+    while (fixture.jobs.length > 0) fixture.complete();
+  });
   fixture.executor.close();
   assertEquals(offloaded, await responsesAfter(() => {}));
   const { INVALID_RECORD, UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE } = ErrorCode;

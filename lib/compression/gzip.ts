@@ -13,7 +13,7 @@ import {
 } from "node:zlib";
 import { plainBytes } from "../bytes.ts";
 import type { Implementation } from "./implementation.ts";
-import { appendOneShot, type OutputBuffer } from "./output_buffer.ts";
+import { appendOneShot, type OutputBuffer, OutputCounter } from "./output_buffer.ts";
 import {
   canReuseContexts,
   REUSED_COMPRESSION_BYTES_MAX,
@@ -39,6 +39,7 @@ const compressor = new ReusedCompressor((level) =>
   new ReusedContext("zlib", () => createGzip({ level }))
 );
 const inflater = new ReusedContext("zlib", createInflateRaw);
+const countingInflater = new ReusedContext("zlib", createInflateRaw);
 
 /** Compresses; `level` is 1 to 9, or -1 for the default. */
 export function gzip(bytes: Uint8Array, level = GZIP_DEFAULT_LEVEL): Uint8Array {
@@ -57,15 +58,17 @@ export function gunzipInto(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let start = headerEnd(bytes);
   if (start < 0) throw new Error("not in gzip format");
+  const isStored = !(output instanceof OutputCounter);
+  if (isStored && canReuseContexts()) output.measure = (to) => gunzipInto(bytes, to, "fastest");
   for (;;) {
     const outputStart = output.length;
     const trailer = start + inflate(bytes.subarray(start), output, implementation);
     const data = output.view(outputStart);
     if (trailer + TRAILER_BYTES > bytes.length) throw new Error("unexpected end of gzip data");
-    if (view.getUint32(trailer, true) !== crc32(data)) {
+    if (isStored && view.getUint32(trailer, true) !== crc32(data)) {
       throw new Error("corrupt gzip trailer: checksum mismatch");
     }
-    if (view.getUint32(trailer + 4, true) !== data.length) {
+    if (isStored && view.getUint32(trailer + 4, true) !== data.length) {
       throw new Error("corrupt gzip trailer: length mismatch");
     }
     const end = trailer + TRAILER_BYTES;
@@ -77,6 +80,7 @@ export function gunzipInto(
 
 /** Inflates one deflate stream, and returns the number of input bytes consumed. */
 function inflate(bytes: Uint8Array, output: OutputBuffer, implementation: Implementation): number {
+  if (output instanceof OutputCounter) return countingInflater.run(bytes, output);
   if (implementation === "fastest" && canReuseContexts()) return inflater.run(bytes, output);
   let consumed = 0;
   appendOneShot(output, (maxOutputLength) => {

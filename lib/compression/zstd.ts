@@ -6,7 +6,7 @@
 import zlib from "node:zlib";
 import { asBuffer, plainBytes } from "../bytes.ts";
 import type { Implementation } from "./implementation.ts";
-import { appendOneShot, type OutputBuffer } from "./output_buffer.ts";
+import { appendOneShot, type OutputBuffer, RETAINED_BYTES_MAX } from "./output_buffer.ts";
 import {
   canReuseContexts,
   chunkBytesFor,
@@ -102,11 +102,22 @@ export function zstdDecompressInto(
     // libzstd does not always verify the declared size, but a new context has no space for more.
     output.length = start;
   }
+  const isLarge = output.length + frame.bytesMax > RETAINED_BYTES_MAX;
+  if (implementation === "fastest" && isLarge && canReuseContexts()) {
+    return zstdStreamInto([frame], output);
+  }
   const chunkSize = chunkBytesFor(bytes);
   appendOneShot(
     output,
     (maxOutputLength) => zstdDecompressSync(bytes, { maxOutputLength, chunkSize }),
   );
+}
+
+/** Uses a new context, without the copies of the one-shot function. Requires `canReuseContexts`. */
+export function zstdStreamInto(frames: readonly ZstdFrame[], output: OutputBuffer): void {
+  const context = new ReusedContext("zstd", createZstdDecompress);
+  for (const { bytes } of frames) context.run(bytes, output);
+  context.close();
 }
 
 /**

@@ -21,6 +21,8 @@ export interface BatchJob {
   readonly nowMs: number;
   /** Null if the job does not encrypt. */
   readonly sealing: Sealing | null;
+  /** Lowers the limit on the decompressed size of a batch that is validated. */
+  readonly bytesMax?: number;
 }
 
 /** A nonce, and the header fields that the batch is expected to get. */
@@ -54,12 +56,14 @@ export interface BatchExecutor {
   close(): void;
 }
 
-/**
- * Runs a job. It modifies the header in `job.bytes` only if it encrypts. The result is valid until the
- * next job. `bytesMax` lowers the limit on the decompressed size.
- */
-export function runBatchJob(job: BatchJob, bytesMax?: number): PreparedBatch {
-  const { config, nowMs, sealing } = job;
+/** Whether the result may be due to the job's `bytesMax`, so that only a full validation can tell. */
+export function isInconclusive({ records }: PreparedBatch): boolean {
+  return records instanceof KafkaError && records.errorName === "UNKNOWN_SERVER_ERROR";
+}
+
+/** Modifies the header in `job.bytes` only if it encrypts. The result is valid until the next job. */
+export function runBatchJob(job: BatchJob): PreparedBatch {
+  const { config, nowMs, sealing, bytesMax } = job;
   const batch = new BatchView(job.bytes);
   if (config === null) return { records: decompressRecords(batch), sealed: null };
   let records: ValidatedRecords;

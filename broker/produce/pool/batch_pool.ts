@@ -5,6 +5,7 @@
 import type { Clock } from "../../../lib/async/clock.ts";
 import { schedulerOf } from "../../../lib/async/scheduler.ts";
 import { Semaphore } from "../../../lib/async/semaphore.ts";
+import { UNMEASURED_BYTES_MAX } from "../../../lib/compression/output_buffer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { Compression, DecompressError } from "../../../protocol/records/compression/compression.ts";
@@ -17,6 +18,7 @@ import {
   type BatchExecutor,
   type BatchJob,
   copyOutput,
+  isInconclusive,
   type OnJobDone,
   outputBytesOf,
   runBatchJob,
@@ -91,6 +93,8 @@ interface Task {
   /** The number of offsets that the task has added to `expectedOffsets`. */
   offsetCount: number;
   wake: (() => void) | null;
+  /** Set if the task is queued again without `bytesMax`. Its first run has not used the nonce. */
+  retry: { readonly sealing: Sealing | null } | null;
 }
 
 /** The tasks of one client that have not started. */
@@ -114,6 +118,8 @@ export class BatchPool {
   private readonly reads: Semaphore;
   /** Each starts the job of a read. They go first, because there are at most `READS_MAX`. */
   private readonly queuedReads: (() => void)[] = [];
+  /** Large batches run one at a time, so that their memory does not grow with the threads. */
+  private isRetrying = false;
   /** Totals for metrics. */
   readonly counts = { batches: 0, workMs: 0, queued: 0 };
 
@@ -157,11 +163,9 @@ export class BatchPool {
       keys: null,
       offsetCount: 0,
       wake: null,
+      retry: null,
     };
-    const queue = this.queues.get(client) ?? { tasks: new Set(), awaited: null };
-    queue.tasks.add(task);
-    this.queues.set(client, queue);
-    this.counts.queued++;
+    this.enqueue(task);
     this.dispatch();
     return {
       config,
@@ -232,6 +236,15 @@ export class BatchPool {
     this.dispatch();
   }
 
+  private enqueue(task: Task): void {
+    const queue = this.queues.get(task.client) ?? { tasks: new Set(), awaited: null };
+    task.state = "queued";
+    queue.tasks.add(task);
+    if (task.wake !== null) queue.awaited = task;
+    this.queues.set(task.client, queue);
+    this.counts.queued++;
+  }
+
   private dequeue(task: Task): void {
     const queue = this.queues.get(task.client)!;
     queue.tasks.delete(task);
@@ -249,7 +262,7 @@ export class BatchPool {
       }
       const task = this.takeNext();
       if (task === null) return;
-      if (executor.state === "unavailable") this.complete(task, null, 0);
+      if (executor.state === "unavailable") this.complete(task, null);
       else this.start(task);
     }
   }
@@ -259,6 +272,7 @@ export class BatchPool {
     for (const [client, queue] of this.queues) {
       if (queue.awaited === null && !this.outputs.hasSpace(client, 0)) continue;
       const task = queue.awaited ?? queue.tasks.values().next().value!;
+      if (task.retry !== null && this.isRetrying) continue;
       this.queues.delete(client);
       this.queues.set(client, queue);
       this.dequeue(task);
@@ -270,10 +284,21 @@ export class BatchPool {
   private start(task: Task): void {
     const batch = new BatchView(task.source.records);
     const bytes = batch.bytes.subarray(0, batch.size);
-    const sealing = this.planSealing(task, batch);
+    const { retry } = task;
+    const sealing = retry === null ? this.planSealing(task, batch) : retry.sealing;
+    const bytesMax = retry === null ? UNMEASURED_BYTES_MAX : undefined;
+    this.isRetrying ||= retry !== null;
     task.state = "running";
-    const job = { bytes, config: task.config, nowMs: this.clock.now(), sealing };
-    this.run(job, (prepared, workMs) => this.complete(task, prepared, workMs));
+    const job = { bytes, config: task.config, nowMs: this.clock.now(), sealing, bytesMax };
+    this.run(job, (prepared, workMs) => {
+      task.workMs += workMs;
+      if (retry !== null) this.isRetrying = false;
+      else if (task.state === "running" && prepared !== null && isInconclusive(prepared)) {
+        task.retry = { sealing };
+        return this.enqueue(task);
+      }
+      this.complete(task, prepared);
+    });
   }
 
   private run(job: BatchJob, onDone: OnJobDone): void {
@@ -306,12 +331,11 @@ export class BatchPool {
     else this.expectedOffsets.set(destination, total);
   }
 
-  private complete(task: Task, prepared: PreparedBatch | null, workMs: number): void {
+  private complete(task: Task, prepared: PreparedBatch | null): void {
     if (task.state === "released") return;
     const outputBytes = prepared === null ? 0 : outputBytesOf(prepared);
     if (outputBytes > 0) task.output = this.outputs.lend(task.client, outputBytes);
     task.prepared = task.output === null ? prepared : copyOutput(prepared!, task.output);
-    task.workMs = workMs;
     task.state = "done";
     task.wake?.();
   }

@@ -69,3 +69,16 @@ Deno.test("batch pool: a batch that was encrypted before a key change is not use
   cipher.use(keysNamed("new"));
   assertEquals(tasks[0].result()!.sealed, null);
 });
+
+Deno.test("batch pool: large batches run one at a time, and keep their predicted offsets", () => {
+  const { pool, jobs, submit, completeAll } = setUp({ encrypted: true }, 17 * MIB);
+  const tasks = [...submit({}, 2), ...submit({}), ...submit({})];
+  for (const firstRun of jobs.splice(0)) firstRun();
+  assertEquals([jobs.length, pool.counts.queued], [1, 3]);
+  // One is running, and the other is queued.
+  tasks.shift()!.release();
+  tasks.pop()!.release();
+  completeAll();
+  assertEquals(tasks.map((task) => task.result()!.sealed!.baseOffset), [1, 2]);
+  assertEquals(pool.counts.queued, 0);
+});

@@ -85,6 +85,8 @@ const Field = {
   sealedBytes: 19,
   hasConfig: 20,
   maxDecompressedMessageBytes: 21,
+  /** 0 if the job does not lower the limit. */
+  bytesMax: 22,
 } as const;
 const FIELD_COUNT = Object.keys(Field).length;
 
@@ -125,12 +127,13 @@ export class JobSlot {
     this.fields[Field.workMs] = ms;
   }
 
-  writeJob({ bytes, config, nowMs, sealing }: BatchJob): void {
+  writeJob({ bytes, config, nowMs, sealing, bytesMax }: BatchJob): void {
     const { fields } = this;
     fields[Field.batchAt] = DATA_AT + bytes.byteOffset % WORD_BYTES;
     fields[Field.batchBytes] = bytes.length;
     if (this.hasBatch) this.bytes.set(bytes, fields[Field.batchAt]);
     fields[Field.nowMs] = nowMs;
+    fields[Field.bytesMax] = bytesMax ?? 0;
     fields[Field.hasConfig] = Number(config !== null);
     fields[Field.envelopeBytes] = sealing?.nonce.start.length ?? 0;
     if (config === null) return;
@@ -168,6 +171,7 @@ export class JobSlot {
         maxDecompressedMessageBytes: fields[Field.maxDecompressedMessageBytes],
       },
       nowMs: fields[Field.nowMs],
+      bytesMax: fields[Field.bytesMax] || undefined,
       sealing: fields[Field.envelopeBytes] === 0 ? null : this.readSealing(),
     };
   }

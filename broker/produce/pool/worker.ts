@@ -1,5 +1,6 @@
 /** The entry point of a batch thread, which runs jobs from shared memory until it is stopped. */
 import { inNextIteration } from "../../../lib/async/clock.ts";
+import { retainLargeOutputBuffer } from "../../../lib/compression/output_buffer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { runBatchJob } from "./batch_job.ts";
 import {
@@ -34,6 +35,7 @@ function run(slot: JobSlot, largeBatch: Uint8Array | null): ThreadMessage {
   try {
     const { records, sealed } = runBatchJob(slot.readJob(largeBatch));
     if (records instanceof KafkaError) {
+      (largeBatch?.buffer as ArrayBuffer | undefined)?.transfer(0); // Frees it immediately.
       return { kind: "rejected", slot: slot.index, rejection: toRejection(records) };
     }
     const output = slot.writeResult(records, sealed);
@@ -46,6 +48,7 @@ function run(slot: JobSlot, largeBatch: Uint8Array | null): ThreadMessage {
 }
 
 async function serve({ memory, stop }: ThreadStart): Promise<void> {
+  retainLargeOutputBuffer();
   const slots = new JobSlots(memory);
   const stopFlag = new Int32Array(stop);
   scope.postMessage({ kind: "ready" });

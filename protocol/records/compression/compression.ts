@@ -110,7 +110,7 @@ function decode(
       case Compression.LZ4:
         return lz4DecompressFrame(bytes, output, isProduced, implementation);
       case Compression.ZSTD:
-        zstdDecompressFrames(bytes, output, implementation);
+        zstdDecompressFrames(bytes, output, implementation, isProduced);
         return output.view();
       default:
         throw new DecompressError(`Cannot decompress: unknown compression codec ID ${id}`);

@@ -82,6 +82,7 @@ export function lz4DecompressFrame(
     frame.blocks.every((block) => block.isValid && block.length > 0);
   const decode = implementation === "fastest" && isPlain ? lz4BlockDecoder() : null;
   if (decode === null) return lz4Decompress(plainFrame(bytes, frame));
+  output.reserve(frame.blocks.reduce((sum, { length }) => sum + length, LZ4_MATCH_MARGIN_BYTES));
   for (const block of frame.blocks) {
     if (block.isCompressed) decode(block.bytes, block.length, output);
     else output.append(block.bytes);

@@ -37,7 +37,18 @@ export function snappyCompressXerial(bytes: Uint8Array): Uint8Array {
 
 /** Returns a view of `output` or new memory. */
 export function snappyDecompress(bytes: Uint8Array, output: OutputBuffer): Uint8Array {
-  if (!hasMagic(bytes, 0)) return uncompress(bytes, output);
+  if (!hasMagic(bytes, 0)) {
+    output.checkLimit(lengthOf(bytes));
+    return snappyUncompress(bytes);
+  }
+  let total = 0;
+  forEachBlock(bytes, (block) => output.checkLimit(total += lengthOf(block)));
+  output.reserve(total);
+  forEachBlock(bytes, (block) => output.append(snappyUncompress(block)));
+  return output.view();
+}
+
+function forEachBlock(bytes: Uint8Array, visit: (block: Uint8Array) => void): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = HEADER_BYTES;
   // The Java library ignores trailing bytes that are too short for another block.
@@ -56,19 +67,17 @@ export function snappyDecompress(bytes: Uint8Array, output: OutputBuffer): Uint8
     if (length < 0 || length > bytes.length - at - 4) {
       throw new DecompressError("Cannot decompress snappy: a block is truncated");
     }
-    output.append(uncompress(bytes.subarray(at + 4, at + 4 + length), output));
+    visit(bytes.subarray(at + 4, at + 4 + length));
     at += 4 + length;
   }
-  return output.view();
 }
 
 function hasMagic(bytes: Uint8Array, at: number): boolean {
   return bytes.length - at >= HEADER_BYTES && MAGIC.every((byte, i) => bytes[at + i] === byte);
 }
 
-function uncompress(raw: Uint8Array, output: OutputBuffer): Uint8Array {
+function lengthOf(raw: Uint8Array): number {
   const length = snappyLength(raw);
   if (length < 0) throw new DecompressError("Cannot decompress snappy: invalid length prefix");
-  output.checkLimit(length);
-  return snappyUncompress(raw);
+  return length;
 }

@@ -7,11 +7,13 @@
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import type { Implementation } from "../../../lib/compression/implementation.ts";
-import type { OutputBuffer } from "../../../lib/compression/output_buffer.ts";
+import { type OutputBuffer, UNMEASURED_BYTES_MAX } from "../../../lib/compression/output_buffer.ts";
+import { canReuseContexts } from "../../../lib/compression/reused_context.ts";
 import {
   zstdDecompressAsync,
   zstdDecompressInto,
   type ZstdFrame,
+  zstdStreamInto,
 } from "../../../lib/compression/zstd.ts";
 import { DecompressError } from "./error.ts";
 
@@ -24,8 +26,18 @@ export function zstdDecompressFrames(
   bytes: Uint8Array,
   output: OutputBuffer,
   implementation: Implementation,
+  isProduced = false,
 ): void {
-  for (const frame of walkFrames(bytes)) zstdDecompressInto(frame, output, implementation);
+  const frames = walkFrames(bytes);
+  if (canReuseContexts()) output.measure = (counter) => zstdStreamInto(frames, counter);
+  for (const { windowBytes, contentBytes, bytesMax } of frames) {
+    // A large window costs as much as output, so it needs the full limit, which any valid one fits.
+    const usedBytes = Math.min(windowBytes, contentBytes ?? bytesMax);
+    if (!isProduced || usedBytes <= UNMEASURED_BYTES_MAX) continue;
+    output.checkLimit(usedBytes);
+    output.reserve(usedBytes); // Measures now, so that only one window exists at a time.
+  }
+  for (const frame of frames) zstdDecompressInto(frame, output, implementation);
 }
 
 /**
