@@ -8,6 +8,17 @@ import "../../broker/dispatch/preload_handlers.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { concatenate } from "../../lib/bytes.ts";
+import { keyUpdatingClient } from "../../lib/testing/tls_key_updates.ts";
+import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
+import {
+  Compression,
+  type CompressionId,
+  compressionName,
+} from "../../protocol/records/compression/codecs.ts";
+import { compressedZeros } from "../../protocol/records/compression/testing/zeros.ts";
+import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
@@ -17,7 +28,14 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { connectAs, connectTls, HOST, type OverloadCase, type Ports } from "./target.ts";
+import {
+  connectAs,
+  connectTls,
+  HOST,
+  LARGE_TOPIC,
+  type OverloadCase,
+  type Ports,
+} from "./target.ts";
 import { LIMIT_CASES } from "./limit_cases.ts";
 
 /** How long a case keeps up its load, once its requests are built or its connections are open. */
@@ -197,6 +215,48 @@ const anonymousGrpc: OverloadCase = {
   },
 };
 
+const PEAK_MIB_MAX = 512;
+const KEY_UPDATES = 100_000;
+
+/** Sends the start of a request, with `perByte` key updates before each further byte. */
+function keyUpdates(listener: "tls" | "https", perByte: number): OverloadCase {
+  return {
+    name: `bounded work: ${KEY_UPDATES} TLS key updates in runs of ${perByte} (${listener})`,
+    peakMibMax: PEAK_MIB_MAX,
+    async run(ports) {
+      const client = await keyUpdatingClient(
+        await Deno.connect({ hostname: HOST, port: ports[listener] }),
+      );
+      client.queue(0, listener === "tls" ? frameStart(4).slice() : utf8("GET /"));
+      for (let i = 0; i < KEY_UPDATES; i += perByte) client.queue(perByte, utf8("a"));
+      client.flush().catch(ignoreDisconnect);
+      await sleep(FLOOD_MS);
+      return 1;
+    },
+  };
+}
+
+function oversizedBatches(compression: CompressionId): OverloadCase {
+  return {
+    name: `bounded work: 8 producers of ${
+      compressionName(compression)
+    } batches that expand to 300 MiB`,
+    peakMibMax: PEAK_MIB_MAX,
+    run(ports) {
+      const header = batchOf([""], { compression }).subarray(0, BATCH_HEADER_BYTES);
+      const batch = concatenate([header, compressedZeros(compression, 300)]);
+      new BatchView(batch).setStored(batch.length, false);
+      return flood(8, FLOOD_MS, async () => {
+        using client = await connectAs("admin", ports);
+        for (let i = 0; i < 2; i++) {
+          const { errorCode } = await produceBatch(client, LARGE_TOPIC, batch);
+          if (errorCode !== ErrorCode.UNKNOWN_SERVER_ERROR) throw new Error(errorName(errorCode));
+        }
+      });
+    },
+  };
+}
+
 const longName = () => "\x01".repeat(LONG_NAME_BYTES);
 const asGuest: Connect = (ports) => connectAs("guest", ports);
 
@@ -212,6 +272,11 @@ const APIS = [
 
 export const CASES: readonly OverloadCase[] = [
   { name: "no load", run: () => sleep(FLOOD_MS).then(() => 0) },
+  // These run first, so that their peak memory includes no garbage of other cases.
+  ...[KEY_UPDATES, 20].flatMap((run) => [keyUpdates("tls", run), keyUpdates("https", run)]),
+  ...[Compression.GZIP, Compression.ZSTD, Compression.LZ4, Compression.SNAPPY].map(
+    oversizedBatches,
+  ),
   ...APIS.flatMap(({ key }) => [largeRequest(key, 20_000), largeRequest(key, 200_000)]),
   stalled("silent SASL connections", 300, to("sasl"), frameStart(4)),
   stalled("silent SASL connections", 3000, to("sasl"), frameStart(4)),

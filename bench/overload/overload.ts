@@ -22,6 +22,8 @@ import {
   connectAs,
   connectTls,
   HOST,
+  LARGE_TOPIC,
+  LARGE_TOPIC_CONFIGS,
   nodeConfigs,
   type Ports,
   SECRET_BYTES,
@@ -152,6 +154,7 @@ export async function overloadResults(directory: string, only: string): Promise<
     tls: freePort(),
     controller: freePort(),
     http: freePort(),
+    https: freePort(),
     grpc: freePort(),
   };
   // The path must be short, so that 2,000 references to it fit in a connector config.
@@ -165,6 +168,7 @@ export async function overloadResults(directory: string, only: string): Promise<
   try {
     using admin = await connectAs("admin", ports);
     await createTopic(admin, TOPIC);
+    await createTopic(admin, LARGE_TOPIC, { configs: LARGE_TOPIC_CONFIGS });
     const acl = { ...WRITE_ACL, resourceName: TOPIC, principal: "User:producer", host: "*" };
     await admin.request(CreateAcls, 3, { creations: [acl] });
     using producer = await connectAs("producer", ports);
@@ -172,8 +176,14 @@ export async function overloadResults(directory: string, only: string): Promise<
     // The first requests load code, which is not what this measures.
     await overload.post();
     await overload.produce();
-    for (const [index, { name }] of CASES.entries()) {
-      if (name.includes(only)) await overload.measure(index, secretDirectory);
+    for (const [index, { name, peakMibMax }] of CASES.entries()) {
+      if (!name.includes(only)) continue;
+      // This resets the peak (`proc_pid_clear_refs(5)`).
+      if (peakMibMax !== undefined) await Deno.writeTextFile(`/proc/${node.pid}/clear_refs`, "5");
+      await overload.measure(index, secretDirectory);
+      if (peakMibMax === undefined) continue;
+      const peak = { name: `${name}: peak memory`, unit: "MiB", target: atMost(peakMibMax) };
+      overload.record(peak, memoryUsage(node.pid).residentBytesMax / MIB);
     }
     const memory = { name: "final resident memory of the node", unit: "MiB" };
     overload.record(memory, memoryUsage(node.pid).residentBytes / MIB);

@@ -13,14 +13,21 @@ export interface Ports {
   readonly tls: number;
   readonly controller: number;
   readonly http: number;
+  readonly https: number;
   readonly grpc: number;
 }
 
 export interface OverloadCase {
   readonly name: string;
+  /** The target for the node's peak resident memory during the case. */
+  readonly peakMibMax?: number;
   /** Returns the number of responses received, or of connections opened. */
   run(ports: Ports, secretDirectory: string): Promise<number>;
 }
+
+/** Accepts batches of 16 MiB, because LZ4 and Snappy cannot expand 1 MiB beyond the limit. */
+export const LARGE_TOPIC = "large";
+export const LARGE_TOPIC_CONFIGS = { "max.message.bytes": String(16 * 1024 * 1024) };
 
 /** A large secret that connector configs may reference. */
 export const SECRET_FILE = "s";
@@ -38,7 +45,7 @@ const AUTHORITY = await readTestText("tls/ca.crt");
 
 /** The PLAINTEXT listener is added by the launcher. */
 export function nodeConfigs(
-  { sasl, tls, controller, http, grpc }: Ports,
+  { sasl, tls, controller, http, https, grpc }: Ports,
   secretDirectory: string,
 ): Configs {
   const users = (["admin", "producer", "guest"] as const)
@@ -64,7 +71,7 @@ export function nodeConfigs(
     "super.users": "User:admin",
     "takhin.http.address": `${HOST}:${http}`,
     "takhin.grpc.address": `${HOST}:${grpc}`,
-    "takhin.registry.address": "",
+    "takhin.registry.address": `https://${HOST}:${https}`,
     "takhin.proxy.address": "",
     "takhin.connect.address": "",
     "takhin.connect.secret.dirs": secretDirectory,
