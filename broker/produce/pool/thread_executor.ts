@@ -19,6 +19,9 @@ import {
 /** Queued jobs keep a thread busy while the event loop does other work, but delay new clients. */
 const JOBS_PER_THREAD = 16;
 
+/** No job starts while the copies of large batches that are queued exceed this, per thread. */
+const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+
 /** A thread exits if it was not needed during an entire period of this length. */
 export const IDLE_PERIOD_MS = 60_000;
 
@@ -60,6 +63,7 @@ export class ThreadExecutor implements BatchExecutor {
   private readonly running = new Map<number, RunningJob>();
   /** In the order of their start. Only the last one may still be starting. */
   private readonly threads: Thread[] = [];
+  private waitingBytes = 0;
   private threadsMax = 1;
   private startTimer: Timer | null = null;
   private idleTimer: Timer | null = null;
@@ -86,7 +90,7 @@ export class ThreadExecutor implements BatchExecutor {
 
   get hasCapacity(): boolean {
     if (this.shared === null) return true;
-    return this.free.length > 0 &&
+    return this.free.length > 0 && this.waitingBytes <= WAITING_BYTES_MAX * this.threadsMax &&
       this.running.size < Math.max(1, this.threadCount) * JOBS_PER_THREAD;
   }
 
@@ -112,6 +116,7 @@ export class ThreadExecutor implements BatchExecutor {
     const slot = this.free.pop()!;
     slot.writeJob(job);
     this.running.set(slot.index, { onDone, largeBatch: slot.hasBatch ? null : job.bytes.slice() });
+    if (!slot.hasBatch) this.waitingBytes += job.bytes.length;
     this.shared!.submit(slot);
   }
 
@@ -174,6 +179,7 @@ export class ThreadExecutor implements BatchExecutor {
         return this.provide(this.running.size);
       case "input": {
         const batch = this.running.get(message.slot)!.largeBatch!;
+        this.waitingBytes -= batch.length;
         return worker.postMessage(batch, [batch.buffer]);
       }
       case "output":
@@ -238,6 +244,7 @@ export class ThreadExecutor implements BatchExecutor {
     for (const { worker } of this.stopThreads(0)) worker.terminate();
     this.shared = null;
     this.free = [];
+    this.waitingBytes = 0;
     const abandoned = [...this.running.values()];
     this.running.clear();
     for (const { onDone } of abandoned) onDone(null, 0);
