@@ -336,6 +336,7 @@ export class Broker {
     requireSupportedLevels(loader.image);
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
+    this.security.tls?.startVerifying();
     warnIfMinIsrOverridden(this.config, this.environment.logger);
     checkReadOnlyMode(loader.image, this.config);
     checkTiering(loader.image, this.config, this.environment.logger);

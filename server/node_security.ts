@@ -174,7 +174,10 @@ export class NodeSecurity {
    */
   follow(loader: MetadataLoader): void {
     this.image = () => loader.image;
-    loader.onImage((image) => this.users.onImage(image));
+    loader.onImage((image) => {
+      // The password that was rejected may have become the only valid one.
+      if (this.users.onImage(image) && this.nodeUsers.retained.size > 0) void this.reconfigure();
+    });
     this.config.onChange(() => void this.reconfigure());
     const { authorizer } = this.authorization;
     if (authorizer === null) return;

@@ -23,6 +23,7 @@ const USER_OPTION = "user_";
 class SaslListener {
   readonly plainUsers = new PlainUsers();
   private configured: Mechanisms = new Map();
+  private hasOAuthEntryInFile = false;
   /**
    * These reflect later config changes, so a connection that is already open cannot use an old
    * password.
@@ -40,15 +41,24 @@ class SaslListener {
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
     const users = plain && parseUserPasswords(plain.options);
-    if (retained) users?.set(retained.name, retained.password);
+    if (retained?.isListed) users?.set(retained.name, retained.password);
     if (users !== null) this.plainUsers.update(users);
-    if (retained && users !== null) {
-      config.forMechanism("PLAIN").reject(
+    if (retained) {
+      const source = retained.isListed ? "a user_ option" : "a SCRAM user";
+      config.forMechanism(retained.mechanism).reject(
         "sasl.jaas.config",
-        "nodes could not authenticate to each other; username and password must match a user_ option",
+        `nodes could not authenticate to each other; username and password must match ${source}`,
       );
     }
+    // The entry is optional, so an emptied file would silently lift its restrictions.
+    const oauth = enabled.includes("OAUTHBEARER") &&
+      jaasModule(config.forMechanism("OAUTHBEARER"), "OAUTHBEARER", this.sources.files);
+    if (oauth === null && this.hasOAuthEntryInFile) {
+      config.reject("java.security.auth.login.config", "restore its OAuthBearerLoginModule entry");
+    }
     this.configured = saslModule.get().saslMechanisms(config, this.sources);
+    this.hasOAuthEntryInFile = Boolean(oauth) &&
+      config.forMechanism("OAUTHBEARER").prefixedValue("sasl.jaas.config") === null;
     if (!this.configured.has("PLAIN")) this.plainUsers.update(new Map());
     this.mechanisms = new Map(
       Array.from(this.configured, ([name, mechanism]) => [name, this.current(name, mechanism)]),

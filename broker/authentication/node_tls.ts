@@ -67,6 +67,7 @@ export class NodeTls {
   /** At most one reload waits for the one in progress. */
   private waiting: Promise<void> | null = null;
   private warnedMs = -Infinity;
+  private isVerifying = false;
 
   constructor(private readonly options: NodeTlsOptions) {}
 
@@ -87,6 +88,11 @@ export class NodeTls {
       this.inUse.set(name, await this.read(name, config));
     }
     this.inspect();
+  }
+
+  /** Call it after applying the stored dynamic configs, which must not be compared with the static ones. */
+  startVerifying(): void {
+    void this.reloads.run(() => Promise.resolve(this.isVerifying = true));
   }
 
   private configOf(name: string, config = this.options.config): ListenerConfig {
@@ -203,7 +209,9 @@ export class NodeTls {
 
   /** Returns why `next` would break something that works with `old`; null if it would not. */
   private async regression(name: string, old: Stores, next: Stores): Promise<string | null> {
-    const [before, after] = [this.chainOf(name, old), this.chainOf(name, next)];
+    // A chain has no expiry time if it or its truststore could not be parsed.
+    const before = this.expiries.has(name) ? this.chainOf(name, old) : null;
+    const after = this.chainOf(name, next);
     const [roles, peer] = [this.rolesOf(name, next), this.peerListener(name)];
     if (before !== null && after !== null) {
       const isPrincipal = peer && !hasSasl(peer.securityProtocol) &&
@@ -232,7 +240,7 @@ export class NodeTls {
         const next = await this.read(name, config);
         if (isSame(old, next)) continue;
         changed.set(name, next);
-        const problem = await this.regression(name, old, next);
+        const problem = this.isVerifying ? await this.regression(name, old, next) : null;
         if (problem !== null) rejected.set(name, problem);
       } catch (error) {
         rejected.set(name, (error as Error).message);

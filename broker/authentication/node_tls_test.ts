@@ -229,3 +229,41 @@ Deno.test("config check warns about a certificate that fails in one of its roles
     assertMatch(logger.lines.map(({ fields }) => fields.reason).join(), reason);
   }
 });
+
+const SINGLE_NODE = { "controller.quorum.voters": `1@${HOST}:9101` };
+
+Deno.test("TLS reload: after a restart, a dynamic keystore replaces the outdated static one", async () => {
+  await using cluster = await start([VALID], () => SINGLE_NODE);
+  const [node] = cluster.nodes;
+  node.files.putText("/tls/dynamic", VALID.keys);
+  const configs = [{ name: "listener.name.app.ssl.keystore.location", value: "/tls/dynamic" }];
+  const resources = [{ resourceType: 4, resourceName: "1", configs }];
+  await cluster.connect(node).request(IncrementalAlterConfigs, 1, { resources });
+  node.broker!.abandon();
+  // Unlike the static chain, it has no intermediate CA.
+  const keys = keystore(leaf({ issuer: newRoot }));
+  node.files.putText("/tls/dynamic", keys);
+  await cluster.startNode(node, { ...configsOf(1), ...SINGLE_NODE });
+  assertEquals(await reload(node, {}), "");
+  await assertPresents(cluster, keys);
+});
+
+Deno.test("TLS reload: an unparsable truststore can be replaced", async () => {
+  await using cluster = await start(
+    [{ ...VALID, trust: toPem("CERTIFICATE", root.name) }],
+    () => ({ ...SINGLE_NODE, "listener.name.controller.ssl.client.auth": "none" }),
+  );
+  assertEquals(await reload(cluster.nodes[0], VALID), "");
+});
+
+Deno.test("TLS reload: an HTTPS listener rejects a certificate without serverAuth", async () => {
+  await using cluster = await start(
+    [VALID],
+    () => ({ ...SINGLE_NODE, "takhin.http.address": "https://127.0.0.1:0" }),
+  );
+  const security = cluster.nodes[0].broker!["security"];
+  write(cluster.nodes[0], { keys: usableAs("client") });
+  await security.reconfigure();
+  const failure = security.reloadFailures.list().find(({ credential }) => /HTTP/.test(credential));
+  assertMatch(failure!.reason, /lacks serverAuth/);
+});

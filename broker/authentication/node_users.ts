@@ -1,4 +1,5 @@
 /** The users as which this node authenticates to other nodes with a password. */
+import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
@@ -6,6 +7,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
+import { saltPasswordSync, SCRAM_MECHANISMS, serverKeyOf } from "../../security/sasl/scram_keys.ts";
 import { hasSasl, peerListeners } from "../network/listeners.ts";
 
 export interface NodeUser {
@@ -13,7 +15,7 @@ export interface NodeUser {
   readonly mechanism: string;
   readonly password: string;
   /** Whether its own JAAS entry accepts it as a PLAIN user. Other nodes are assumed to have the same. */
-  readonly isAccepted: boolean;
+  readonly isListed: boolean;
 }
 
 const MECHANISM_KEYS = {
@@ -42,14 +44,26 @@ export class NodeUsers {
     for (const kind of ["brokers", "controllers"] as const) {
       try {
         const [previous, next] = [this[kind], this.read(kind)];
-        if (previous?.isAccepted && !next?.isAccepted && this.hasOtherNodes()) {
-          this.retained.set(peerListeners(this.config)[kind]!.name, previous);
+        if (JSON.stringify(previous) === JSON.stringify(next)) continue;
+        const hasListener = this.config.list("process.roles").some((role) => kind.startsWith(role));
+        const locksOut = hasListener && this.isAccepted(previous) && !this.isAccepted(next);
+        if (locksOut && this.hasOtherNodes()) {
+          this.retained.set(peerListeners(this.config)[kind]!.name.toUpperCase(), previous!);
         } else this[kind] = next;
       } catch (error) {
         // `PeerSecurity` reports the error, and keeps using the previous credential too.
         if (!(error instanceof ConfigError)) throw error;
       }
     }
+  }
+
+  private isAccepted(user: NodeUser | null): boolean {
+    const scram = SCRAM_MECHANISMS.find(({ name }) => name === user?.mechanism);
+    const stored = user && scram &&
+      this.image().scramCredentials.get(scramKey(scram.code, user.name));
+    if (!stored) return user?.isListed ?? false;
+    const salted = saltPasswordSync(scram, user.password, stored.salt, stored.iterations);
+    return serverKeyOf(scram, salted).toHex() === stored.serverKey.toHex();
   }
 
   private read(kind: keyof typeof MECHANISM_KEYS): NodeUser | null {
@@ -61,9 +75,9 @@ export class NodeUsers {
     const mechanismConfig = ListenerConfig.of(config, listener.name).forMechanism(mechanism);
     const options = jaasModule(mechanismConfig, mechanism, files)?.options;
     const [name, password = ""] = [options?.get("username"), options?.get("password")];
-    const isAccepted = mechanism === "PLAIN" && options?.get(`user_${name}`) === password &&
+    const isListed = mechanism === "PLAIN" && options?.get(`user_${name}`) === password &&
       password.trim() !== "";
-    return name === undefined ? null : { name, mechanism, password, isAccepted };
+    return name === undefined ? null : { name, mechanism, password, isListed };
   }
 
   /** False on a single node, whose JAAS entry often names the administrator although no node uses it. */

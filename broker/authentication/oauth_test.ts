@@ -1,5 +1,9 @@
 import { pathToFileURL } from "node:url";
-import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
+import {
+  STRIMZI_LOGIN,
+  STRIMZI_VALIDATOR,
+  UNSECURED_VALIDATOR,
+} from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { systemClock } from "../../lib/async/clock.ts";
@@ -172,4 +176,25 @@ Deno.test("OAuth: a JWKS outage rejects no valid token, and /health reports it u
     await authenticateClient(await authenticate(node, token), login, systemRandom);
     assertEquals(await httpStatus(), 200);
   }
+});
+
+Deno.test("OAuth: an emptied JAAS file does not lift the restrictions in it", async () => {
+  const path = await Deno.makeTempFile();
+  await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
+  const entry = (options: string) => `KafkaServer { ${MODULE} ${options}; };`;
+  await Deno.writeTextFile(path, entry('unsecuredValidatorRequiredScope="kafka"'));
+  await using node = await start({
+    [`${PREFIX}.sasl.server.callback.handler.class`]: UNSECURED_VALIDATOR,
+    "java.security.auth.login.config": path,
+  });
+  const failuresWith = async (content: string) => {
+    await Deno.writeTextFile(path, content);
+    await node.broker["security"].reconfigure();
+    return node.broker["security"].reloadFailures.list().length;
+  };
+  const token = unsecuredToken(claims(), systemClock);
+  assertEquals([await failuresWith(""), await failuresWith("")], [1, 1]);
+  await assertRejects(() => authenticate(node, token), SaslAuthenticationError);
+  assertEquals(await failuresWith(entry("")), 0);
+  await authenticate(node, token);
 });

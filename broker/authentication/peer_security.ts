@@ -122,7 +122,7 @@ export class PeerSecurity {
     const tls = this.tlsOf?.(name);
     const security = await readClientSecurity(source, hasTls(securityProtocol) && !tls, mechanism);
     let { credentials } = security;
-    const retained = this.nodeUsers?.retained.get(name);
+    const retained = this.nodeUsers?.retained.get(name.toUpperCase());
     if (retained) credentials = () => ({ ...retained, user: retained.name });
     if (mechanism === "OAUTHBEARER") {
       const token = this.tokens[kind] ??= new LastToken(clock);

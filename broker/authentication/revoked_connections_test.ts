@@ -139,7 +139,7 @@ Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them"
 
 const jaasOf = (listener: string) => `listener.name.${listener}.plain.sasl.jaas.config`;
 
-const startCluster = () =>
+const startCluster = (configs: Configs = {}) =>
   TestCluster.start(3, () => ({
     "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
     "inter.broker.listener.name": "PLAINTEXT",
@@ -149,6 +149,7 @@ const startCluster = () =>
     [jaasOf("plaintext")]: plainJaas({ node: "p", alice: "p" }, "node"),
     [jaasOf("controller")]: plainJaas({ node: "p", alice: "p" }, "node"),
     "initial.users": "carol:p",
+    ...configs,
   }));
 
 /** Creates a replicated topic, so that the brokers connect to each other. */
@@ -240,4 +241,50 @@ Deno.test("revoked connections: a JAAS entry that locks the nodes out removes on
     await waitUntil(() => reloadFailures.list().length === 0);
   }
   await assertCloses("alice", alice);
+});
+
+Deno.test("node users: a SCRAM password is adopted only once the cluster accepts it", async () => {
+  const key = "listener.name.plaintext.scram-sha-256.sasl.jaas.config";
+  const login = (password: string) =>
+    `ScramLoginModule required username="carol" password="${password}";`;
+  await using cluster = await startCluster({
+    "sasl.mechanism.inter.broker.protocol": SCRAM,
+    [key]: login("p"),
+  });
+  const [first] = cluster.nodes;
+  const security = first.broker!["security"];
+  const connect = security.peers.connectTo("brokers", cluster.clientOptions.connect);
+  const assertConnects = async () =>
+    (await connect({ hostname: "10.0.0.1", port: cluster.clientPort(1) })).close();
+  using credentials = new Credentials(first.broker!, "admin");
+  await credentials.setConfig(key, login("new"));
+  await waitUntil(() => security.reloadFailures.list().length === 1);
+  await assertConnects();
+  const asPlain = () => authenticate(cluster.connect(first), "PLAIN", "carol");
+  await assertRejects(asPlain, SaslAuthenticationError);
+  await credentials.setScram("carol", "new");
+  await waitUntil(() => security.reloadFailures.list().length === 0);
+  await assertConnects();
+});
+
+Deno.test("node users: only a node that has the listener needs a user_ option for itself", async () => {
+  const path = await Deno.makeTempFile();
+  await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
+  for (const [role, retained] of [["broker", []], ["controller", ["CONTROLLER"]]] as const) {
+    const config = new BrokerConfig(
+      new Map(Object.entries({
+        "process.roles": role,
+        "controller.listener.names": "controller",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "java.security.auth.login.config": path,
+      })),
+    );
+    await Deno.writeTextFile(path, `KafkaServer { ${plainJaas({ node: "p" }, "node")} };`);
+    const users = new NodeUsers(config, systemFiles, () => EMPTY_IMAGE);
+    const login = 'PlainLoginModule required username="node2" password="new";';
+    await Deno.writeTextFile(path, `KafkaServer { ${login} };`);
+    users.reconfigure();
+    assertEquals([...users.retained.keys()], [...retained]);
+  }
 });

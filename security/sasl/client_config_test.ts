@@ -73,7 +73,8 @@ Deno.test("OAuth client: a node's last token bridges an outage until it expires"
   };
   const fail = () => Promise.reject(new Error("status 503"));
   await assertRejects(() => get(fail), Error, "503");
-  for (const text of [token, "", token.slice(0, 30)]) {
+  const expired = unsecuredToken({ exp: 0 }, clock);
+  for (const text of [token, "", token.slice(0, 30), expired]) {
     assertEquals(await get(() => Promise.resolve(text)), token);
   }
   assertEquals([await get(fail), last.failure], [token, "status 503"]);

@@ -69,7 +69,10 @@ export class LastToken {
     try {
       const token = await this.retrieve();
       // Peers accept only JWTs, so anything else is an error page or an incomplete file.
-      this.expiresMs = 1000 * Number(decodePart(/\.(.*)\./.exec(token)?.[1] ?? "").exp);
+      const expiresMs = 1000 * Number(decodePart(/\.(.*)\./.exec(token)?.[1] ?? "").exp);
+      const nowMs = this.clock.now();
+      if (expiresMs <= nowMs && nowMs < this.expiresMs) throw new Error("the token has expired");
+      this.expiresMs = expiresMs;
       this.failure = null;
       return this.token = token;
     } catch (error) {
