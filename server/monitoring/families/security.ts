@@ -55,7 +55,7 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
     authenticationFamily("failed"),
     rows(
       SECURITY_METRICS.certificate,
-      [...security.tls?.expiries ?? []],
+      [...security.tls?.verifier.expiries ?? []],
       ([listener]) => labels({ listener }),
       ([, endMs]) => (endMs - clock.now()) / 1000,
     ),

@@ -1,0 +1,121 @@
+/** Determines the roles of each listener's keystore and truststore, and verifies them for those roles. */
+import { ListenerConfig } from "../../config/listener_config.ts";
+import { quorumVoters } from "../../config/quorum_voters.ts";
+import { defaultAuthorities } from "../../lib/tls/tls_default_cas.ts";
+import type { TlsClientSettings, TlsSettings } from "../../lib/tls/tls_settings.ts";
+import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
+import type { Authorizer } from "../../security/authorizer.ts";
+import { userNamed } from "../../security/principal.ts";
+import * as checks from "../../security/tls/certificate_checks.ts";
+import { certificateWarnings } from "../../security/tls/certificate_warnings.ts";
+import { subjectOf } from "../../security/tls/subject.ts";
+import { advertisedHost } from "../network/advertised_address.ts";
+import { GRPC_LISTENER, HTTP_LISTENER } from "../network/https_listeners.ts";
+import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
+import { type ListenerTls, readClientAuth, readPrincipalMapper } from "./listener_tls.ts";
+import { isMultiNode } from "./peer_security.ts";
+import { lostPeer, type ProbeOptions } from "./tls_probes.ts";
+
+export interface VerifierOptions extends ProbeOptions {
+  readonly authorizer: Authorizer | null;
+}
+
+/** The keystore and truststore of one listener name. */
+export interface Stores {
+  /** Null if only other nodes have the listener. */
+  readonly server: TlsSettings | null;
+  /** Null if invalid. `PeerSecurity` reports that if it needs the settings. */
+  readonly client: TlsClientSettings | null;
+}
+
+export const certificatesOf = ({ server, client }: Stores) =>
+  (server ?? client?.identity)?.certificates;
+
+export class TlsVerifier {
+  /** When each chain expires, as Unix time in milliseconds. */
+  readonly expiries = new Map<string, number>();
+
+  constructor(
+    private readonly listeners: ReadonlyMap<string, ListenerTls>,
+    private readonly options: VerifierOptions,
+  ) {}
+
+  configOf(name: string, config = this.options.config): ListenerConfig {
+    return ListenerConfig.of(config, this.listeners.get(name)?.source.config.listener ?? name);
+  }
+
+  /** Returns undefined unless nodes connect to each other with TLS on this listener. */
+  peerListener(name: string): { readonly securityProtocol: number } | undefined {
+    const { config, image } = this.options;
+    const isAlone = config.list("process.roles").length > 1 && (image()?.brokers.size ?? 0) < 2;
+    if (isAlone && !isMultiNode(config)) return undefined;
+    return Object.values(peerListeners(config)).filter((each) => each !== null)
+      .find((each) => each.name.toUpperCase() === name && hasTls(each.securityProtocol));
+  }
+
+  private chainOf(name: string, stores: Stores): checks.OwnChain | null {
+    const certificates = certificatesOf(stores);
+    const trusted = stores.client?.authorities ?? (this.peerListener(name) && defaultAuthorities());
+    return certificates === undefined ? null : checks.parseOwnChain(certificates, trusted ?? "");
+  }
+
+  private rolesOf(name: string, { client }: Stores): checks.Roles {
+    const { config } = this.options;
+    const [spec, peer] = [this.listeners.get(name)?.spec, this.peerListener(name)];
+    const isClient = peer && readClientAuth(this.configOf(name), peer.securityProtocol) !== "none";
+    const purposes: ("server" | "client")[] = spec ? ["server"] : [];
+    if (isClient) purposes.push("client");
+    const roles = { purposes, isInterNode: peer !== undefined, host: null };
+    if (spec === undefined || client?.checksHost === false) return roles;
+    // An HTTP listener on all interfaces advertises nothing, so the names that clients use are unknown.
+    const isHttp = name === HTTP_LISTENER || name === GRPC_LISTENER;
+    const voters = peer && spec.role === "controller" ? quorumVoters(config) : [];
+    const voter = voters.find(({ id }) => id === config.number("node.id"));
+    return { ...roles, host: voter?.host ?? (isHttp ? spec.advertisedHost : advertisedHost(spec)) };
+  }
+
+  /** Yields why clients reject the stores in use, now or soon, and records when they expire. */
+  *warnings(name: string, stores: Stores, nowMs: number): Iterable<string> {
+    try {
+      const [own, roles] = [this.chainOf(name, stores), this.rolesOf(name, stores)];
+      if (own === null) return;
+      const expiryMs = checks.chainExpiryMs(own);
+      this.expiries.set(name, expiryMs);
+      yield* certificateWarnings(certificatesOf(stores)!, roles.host ?? "", nowMs, expiryMs);
+      if (expiryMs <= nowMs) return;
+      const checked = { ...roles, isInterNode: roles.isInterNode && !checks.pinsPeers(own) };
+      yield* checks.roleProblems(own, checked, nowMs).filter((problem) => problem !== null);
+    } catch (error) {
+      yield `its chain or truststore cannot be parsed: ${(error as Error).message}`;
+    }
+  }
+
+  /** Returns null if the certificate's principal may send the requests of a node. */
+  private principalProblem(name: string, { chain }: checks.OwnChain): string | null {
+    const subject = subjectOf(chain[0].der);
+    const user = readPrincipalMapper(this.configOf(name))(subject);
+    if (user === null) return `no rule in ssl.principal.mapping.rules matches ${subject}`;
+    const isAllowed = this.options.authorizer?.permissionsOf(userNamed(user), "")
+      .permits(AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_NAME) ?? true;
+    return isAllowed
+      ? null
+      : `User:${user} lacks ClusterAction; keep the subject, or add it to super.users`;
+  }
+
+  /** Returns why `next` would break something that works with `old`; null if it would not. */
+  async regression(name: string, old: Stores, next: Stores): Promise<string | null> {
+    // A chain has no expiry time if it or its truststore could not be parsed.
+    const before = this.expiries.has(name) ? this.chainOf(name, old) : null;
+    const after = this.chainOf(name, next);
+    const [roles, peer] = [this.rolesOf(name, next), this.peerListener(name)];
+    if (before !== null && after !== null) {
+      const isPrincipal = peer && !hasSasl(peer.securityProtocol) &&
+        next.server?.clientAuthorities !== null &&
+        this.principalProblem(name, before) === null;
+      const problem = checks.renewalProblem(before, after, roles, this.options.clock.now()) ??
+        (isPrincipal ? this.principalProblem(name, after) : null);
+      if (problem !== null) return problem;
+    }
+    return peer && old.client ? await lostPeer(name, old.client, next.client, this.options) : null;
+  }
+}
