@@ -3,7 +3,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { checkStart } from "../../server/start_broker.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
-import { keytabProblem } from "./keytab.ts";
+import { keytabProblem, lastValidKeytab } from "./keytab.ts";
 
 /** One entry for kafka/host@R, with a made-up key. */
 const KEYTAB = "\x05\x02\0\0\0\x2f\0\x02\0\x01R\0\x05kafka\0\x04host" +
@@ -45,4 +45,26 @@ Deno.test("a keytab that ends within an entry, or is for another realm, is rejec
   }
   assertEquals(isValid(KEYTAB + KEYTAB.slice(2, 30)), false);
   assertEquals(isValid(KEYTAB.replace("R", "S")), false);
+});
+
+Deno.test("a keytab that has lost its newest key is rejected, but other keys can be removed", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const key = (version: number) =>
+    KEYTAB.slice(2).replace("\x01\0\x11", `${String.fromCharCode(version)}\0\x11`);
+  const cases: [before: string, after: string, isValid: boolean][] = [
+    [key(2) + key(3), key(2), false],
+    [key(2) + key(3), key(3), true],
+    [key(3) + key(2), key(3), true],
+    [key(2) + key(3), key(1), true],
+    [key(2) + key(2), key(2), true],
+    [key(2) + key(3).replace("host", "peer"), key(2), true],
+  ];
+  for (const [i, [before, after, isValid]] of cases.entries()) {
+    const path = directory.join(String(i));
+    for (const entries of [before, after]) {
+      Deno.writeTextFileSync(path, KEYTAB.slice(0, 2) + entries);
+      lastValidKeytab(path, "client", "kafka/host@R", systemFiles);
+    }
+    assertEquals(keytabProblem(path, "kafka/host@R", systemFiles) === null, isValid, `case ${i}`);
+  }
 });
