@@ -60,6 +60,18 @@ export class KerberosRealm implements AsyncDisposable {
     return keytab(this.directory, principal);
   }
 
+  /** Generates a new key, which the KDC uses immediately, and appends it to the principal's keytab. */
+  async rotateKey(principal: string): Promise<void> {
+    const command = [
+      `${PROGRAMS}/kadmin.local`,
+      "ktadd",
+      "-k",
+      this.keytabOf(principal),
+      principal,
+    ];
+    await mustRun(command, { env: { KRB5_CONFIG: this.config, KRB5_KDC_PROFILE: this.config } });
+  }
+
   /**
    * Returns the environment variables with which a client finds the realm and obtains the
    * principal's tickets.

@@ -1,4 +1,5 @@
 /** The parts of `compat`, with the data that determines when and at which size each runs. */
+import { credentials } from "./credentials/drill.ts";
 import { disaster } from "./disaster/drill.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
@@ -337,6 +338,19 @@ export const PARTS: Readonly<Record<string, Part>> = {
     rotates: true,
     seconds: { small: 70, full: 70 },
     protects: ["cluster/remote_restore/", "server/connect/", "connect/connectors/s3/"],
+  },
+  credentials: {
+    run: credentials,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 70, full: 70 },
+    protects: [
+      "broker/authentication/",
+      "security/tls/",
+      "security/sasl/",
+      "server/node_security.ts",
+      "server/node_encryption.ts",
+    ],
   },
   tiered: {
     run: tiered,

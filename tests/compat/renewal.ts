@@ -5,7 +5,7 @@ import { eventually } from "../../lib/testing/wait.ts";
 import { HOST } from "../support/processes/ports.ts";
 
 /** Returns the fingerprint of the certificate that the node presents. */
-function presentedFingerprint(port: number): Promise<string> {
+export function presentedFingerprint(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: HOST, port, rejectUnauthorized: false }, () => {
       resolve(socket.getPeerCertificate().fingerprint256);
