@@ -1,4 +1,4 @@
-/** The connection options of Takhin's JavaScript libraries. */
+/** The connection options and the status of Takhin's JavaScript libraries. */
 
 export interface TlsOptions {
   /** The CAs that may sign the brokers' certificates, as PEM (default: the runtime's CAs). */
@@ -32,6 +32,32 @@ export interface ConnectionOptions {
   /** Enables TLS. The broker's certificate and host name are always verified. */
   readonly tls?: boolean | TlsOptions;
   readonly sasl?: SaslOptions;
+  /** Receives warnings, such as each new `Problem`, and recoveries (default: process warnings). */
+  readonly logger?: Logger;
+}
+
+/** `console`, pino and winston all fit. */
+export interface Logger {
+  info(message: string): void;
+  warn(message: string): void;
+}
+
+/** Work that has retried or waited for at least a minute. Idle and paused partitions are not problems. */
+export interface Problem {
+  /** Your code has not returned, your code keeps failing, the brokers do not serve a request, or an error ended the work. */
+  readonly code: "HANDLER_STUCK" | "HANDLER_FAILING" | "UNAVAILABLE" | "FAILED";
+  /** Names the work and the cause. */
+  readonly message: string;
+  readonly topic?: string;
+  readonly partition?: number;
+  readonly durationMs: number;
+}
+
+/** A snapshot for a health probe, which converts to JSON. A problem disappears once its work continues. */
+export interface Status {
+  /** Whether there are no problems. */
+  readonly healthy: boolean;
+  readonly problems: readonly Problem[];
 }
 
 /** How record batches are compressed. A topic's `max.message.bytes` applies after compression. */

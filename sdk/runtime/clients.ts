@@ -14,7 +14,13 @@ import { portableClock } from "./clock.ts";
 import { nodeConnect } from "./node_connect.ts";
 import { requireKnownOptions, requireNotBlank } from "./options.ts";
 
-export const CONNECTION_OPTIONS = ["bootstrapServers", "clientId", "tls", "sasl"] as const;
+export const CONNECTION_OPTIONS = [
+  "bootstrapServers",
+  "clientId",
+  "tls",
+  "sasl",
+  "logger",
+] as const;
 
 export type RetryOptions = Pick<ClusterOptions, "retryTimeoutMs" | "requestTimeoutMs"> & {
   readonly onRetry?: (error: Error) => void;
