@@ -16,6 +16,16 @@ export function partitionKey({ topicId, partition }: Omit<SharePartition, "topic
   return `${topicId}:${partition}`;
 }
 
+/** Consecutive failures of one kind of request. The times are monotonic. */
+export interface Outage {
+  /** Such as "Fetching jobs-3". */
+  readonly subject: string;
+  readonly partition?: SharePartition;
+  readonly cause: Error;
+  readonly sinceMs: number;
+  readonly lastMs: number;
+}
+
 /** One delivery of a record. A redelivery is a new object, so a stale one cannot acknowledge it. */
 export interface AcquiredRecord extends SharePartition {
   readonly record: Record;

@@ -13,6 +13,7 @@ import type {
   AcknowledgeType,
   AcquiredRecord,
   LockLostError,
+  Outage,
   SharePartition,
 } from "./acquired_record.ts";
 import { type Assignment, ShareMembership } from "./membership.ts";
@@ -28,6 +29,9 @@ const BACKOFF_MS_MAX = 2_000;
 
 /** How long after its deadline `receive` still waits for the fetches in flight. */
 const FETCH_GRACE_MS = 1_000;
+
+/** A busy consumer does not fetch, so an outage also ends if no request has failed for this long. */
+const OUTAGE_GAP_MS = 60_000;
 
 const CLOSE_TIMEOUT_MS = 5_000;
 
@@ -95,6 +99,8 @@ export class ShareConsumer implements AsyncDisposable {
   private readonly received: Wakeup;
   private readonly heartbeatDue: Wakeup;
   private readonly routingDue: Wakeup;
+  /** By subject. */
+  private readonly failing = new Map<string, Outage>();
   private areRoutesStale = false;
   /** The latest error that `receive` has not thrown yet. */
   private failure: Error | null = null;
@@ -251,6 +257,27 @@ export class ShareConsumer implements AsyncDisposable {
     return sessions.find((each) => each.mayFetch);
   }
 
+  /** The requests that keep failing, except for partitions that are no longer assigned. */
+  get outages(): Outage[] {
+    const isAssigned = ({ topicId, partition }: SharePartition) =>
+      this.membership.assignment
+        .some((each) => each.topicId === topicId && each.partitions.includes(partition));
+    return [...this.failing.values()].filter(({ partition, lastMs }) =>
+      this.clock.monotonic() - lastMs < OUTAGE_GAP_MS && (!partition || isAssigned(partition))
+    );
+  }
+
+  /** Starts or continues an outage, or ends it if `cause` is null. */
+  private noteResult(work: string | SharePartition, cause: Error | null): void {
+    const [subject, partition] = typeof work === "string"
+      ? [`${work} of group ${this.options.groupId}`]
+      : [`Fetching ${work.topic}-${work.partition}`, work];
+    if (cause === null) return void this.failing.delete(subject);
+    const [earlier, lastMs] = [this.failing.get(subject), this.clock.monotonic()];
+    const sinceMs = earlier && lastMs - earlier.lastMs < OUTAGE_GAP_MS ? earlier.sinceMs : lastMs;
+    this.failing.set(subject, { subject, partition, cause, sinceMs, lastMs });
+  }
+
   private report(error: Error): void {
     if (this.isClosed) return;
     if (isRetriableError(error)) return this.options.onRetry?.(error);
@@ -266,7 +293,9 @@ export class ShareConsumer implements AsyncDisposable {
       try {
         delayMs = await this.membership.heartbeat();
         retries = 0;
+        this.noteResult("The heartbeat", null);
       } catch (error) {
+        this.noteResult("The heartbeat", error as Error);
         delayMs = backoffMs(retries++, BACKOFF_MS_MIN, BACKOFF_MS_MAX, this.random);
         this.report(error as Error);
       }
@@ -293,6 +322,7 @@ export class ShareConsumer implements AsyncDisposable {
       }
       this.areRoutesStale = false;
       const isComplete = await this.route(this.membership.assignment).catch((error) => {
+        this.noteResult("The leader lookup", error);
         this.report(error);
         return false;
       });
@@ -312,13 +342,7 @@ export class ShareConsumer implements AsyncDisposable {
     if (this.isClosed) return true;
     const nodes = new Map(brokers.map(({ nodeId: id, host, port }) => [id, { id, host, port }]));
     const routes = new Map<ShareSession, SharePartition[]>();
-    // The coordinator silently assigns nothing for a topic that does not exist.
-    const missing = topics.find(({ errorCode }) => errorCode !== 0);
-    let isComplete = missing === undefined;
-    if (missing !== undefined) {
-      const message = `topic ${missing.name}: ${errorMessage(missing.errorCode)}`;
-      this.report(new KafkaError(errorName(missing.errorCode), message));
-    }
+    let isComplete = true;
     for (const { topicId, partitions } of assignment) {
       const topic = topics.find((each) => each.topicId === topicId);
       const leaders = new Map(
@@ -326,15 +350,25 @@ export class ShareConsumer implements AsyncDisposable {
       );
       for (const partition of partitions) {
         const leader = nodes.get(leaders.get(partition) ?? -1);
-        if (leader === undefined) isComplete = false;
-        else {
+        const assigned = { topic: topic?.name ?? topicId, topicId, partition };
+        if (leader === undefined) {
+          isComplete = false;
+          if (topic) this.noteResult(assigned, new KafkaError("LEADER_NOT_AVAILABLE"));
+        } else {
           const session = this.sessionWith(leader);
           if (!routes.has(session)) routes.set(session, []);
-          routes.get(session)!.push({ topic: topic!.name!, topicId, partition });
+          routes.get(session)!.push(assigned);
         }
       }
     }
     for (const session of this.sessions.values()) session.assign(routes.get(session) ?? []);
+    // The coordinator silently assigns nothing for a topic that does not exist.
+    const missing = topics.find(({ errorCode }) => errorCode !== 0);
+    if (missing !== undefined) {
+      const message = `topic ${missing.name}: ${errorMessage(missing.errorCode)}`;
+      throw new KafkaError(errorName(missing.errorCode), message);
+    }
+    this.noteResult("The leader lookup", null);
     return isComplete;
   }
 
@@ -355,6 +389,7 @@ export class ShareConsumer implements AsyncDisposable {
         this.options.onAcquired?.(records);
         this.received.notify();
       },
+      onResult: (partition, error) => this.noteResult(partition, error),
       onStaleRoute: () => this.markRoutesStale(),
       onLockLost: (record, error) => onLockLost?.(record, error),
       onError: (error) => this.report(error),

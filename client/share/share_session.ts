@@ -64,6 +64,8 @@ export interface ShareSessionOptions extends Omit<RecordLocksOptions, "onQueued"
   readonly demand: () => Demand | null;
   /** Called after each fetch, even one that failed. */
   readonly onFetched: (records: readonly Lock[]) => void;
+  /** Called with each error of a partition's fetch, and with null once the leader serves it. */
+  readonly onResult: (partition: SharePartition, error: Error | null) => void;
   /** Called if the leader of a partition may have changed. */
   readonly onStaleRoute: () => void;
 }
@@ -292,6 +294,7 @@ export class ShareSession {
 
   private async acquire(partition: SharePartition, data: FetchedPartition): Promise<Lock[]> {
     const failure = errorOf(data.errorCode, data.errorMessage, partition);
+    this.options.onResult(partition, failure);
     if (failure !== null) {
       this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
       this.onPartitionError(partition, failure);
@@ -347,6 +350,7 @@ export class ShareSession {
     this.reset(error);
     this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
     if (this.state !== "running") return;
+    for (const partition of this.assigned.values()) this.options.onResult(partition, error);
     this.options.onStaleRoute();
     this.options.onError(error);
   }

@@ -22,6 +22,8 @@ export class Attempt {
   private readonly controller = new AbortController();
   private isSignalUsed = false;
   private timer: Timer | null = null;
+  /** When the handler was called; null unless it is running. */
+  runningSinceMs: number | null = null;
   /** Why the lock was lost. */
   lockLoss: Error | null = null;
 
@@ -55,6 +57,7 @@ export class Attempt {
   async run(handle: () => unknown, clock: Clock, timeoutMs: number): Promise<void> {
     const timeout = Promise.withResolvers<never>();
     let ticks = 0;
+    this.runningSinceMs = clock.monotonic();
     this.timer = timeoutMs === Infinity
       ? null
       : every(clock, Math.ceil(timeoutMs / TIMEOUT_TICKS), () => {
@@ -66,6 +69,7 @@ export class Attempt {
     try {
       await Promise.race([timeout.promise, handle()]);
     } finally {
+      this.runningSinceMs = null;
       this.timer?.cancel();
     }
   }

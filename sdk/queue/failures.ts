@@ -26,6 +26,8 @@ export interface FailedJob {
   readonly error: Error;
   /** Frees the job's slot and keeps its lock for this long. Returns false early if the worker stops. */
   hold(delayMs: number): Promise<boolean>;
+  /** Called when the job starts to wait for its dead letter, and after each failed write. */
+  onBlocked(cause: string): void;
   /** Keeps the broker from discarding the job if the worker exits. */
   exempt(): Promise<void>;
 }
@@ -42,6 +44,7 @@ export class Failures {
     private readonly cluster: ClusterClient,
     private readonly queue: QueueName,
     private readonly errors: ErrorReports,
+    private readonly warn: (message: string) => void,
   ) {
     this.letters = new LetterWriter(cluster, queue);
   }
@@ -60,7 +63,7 @@ export class Failures {
   }
 
   private warnOnce(subject: "defaults" | "letters", message: string): void {
-    if (!this.warnings.has(subject)) console.warn(message);
+    if (!this.warnings.has(subject)) this.warn(message);
     this.warnings.add(subject);
   }
 
@@ -105,6 +108,7 @@ export class Failures {
         return type;
       }
       if (policy === null || policy.deadLetterTopic === null || !record.isHeld) return type;
+      if (retries === 0) job.onBlocked(`${policy.deadLetterTopic} has not confirmed the write`);
       if (await this.writeLetter(job, policy)) return policy.afterLetter;
       if (policy.hasBrokerLetters) return type;
       await job.exempt();
@@ -113,7 +117,8 @@ export class Failures {
     return null;
   }
 
-  private async writeLetter({ record, error }: FailedJob, policy: Policy): Promise<boolean> {
+  private async writeLetter(job: FailedJob, policy: Policy): Promise<boolean> {
+    const { record, error } = job;
     const topic = policy.deadLetterTopic!;
     try {
       await this.letters.write(topic, record, error);
@@ -123,6 +128,7 @@ export class Failures {
       const message =
         `Failed to write to the dead-letter topic ${topic} (${cause}). It must exist, and ` +
         `workers need Write on it, and DescribeConfigs on it and on ${this.queue.topic}.`;
+      job.onBlocked(message);
       if (policy.hasBrokerLetters) {
         this.warnOnce(
           "letters",

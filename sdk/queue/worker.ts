@@ -8,8 +8,11 @@ import type {
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { Wakeup } from "../../client/share/wakeup.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
+import type { Logger, Status } from "../connection.d.ts";
 import { keepingAlive, portableClock as clock } from "../runtime/clock.ts";
+import { logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
+import { ProgressMonitor, type Wait } from "../runtime/progress.ts";
 import type { Codec, Handler, Job, JobInfo, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
 import { Attempt, RejectError } from "./attempt.ts";
 import { errorOf, ErrorReports } from "./error_reports.ts";
@@ -54,6 +57,7 @@ export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly group: string;
   readonly codec: Codec<T>;
   readonly handler: Handler<T>;
+  readonly logger?: Logger;
   readonly onStopped: () => void;
 }
 
@@ -65,6 +69,8 @@ interface Delivery {
   job: JobInfo;
   ticket: Ticket | null;
   isStarted: boolean;
+  /** Set once the job waits for its dead letter. */
+  blocked: Pick<Wait, "cause" | "sinceMs"> | null;
 }
 
 export class QueueWorker<T> implements Worker, IsolatedWorker {
@@ -72,6 +78,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   private readonly consumer: ShareConsumer;
   private readonly errors: ErrorReports;
   private readonly failures: Failures;
+  private readonly monitor: ProgressMonitor;
   private readonly history = new History(clock);
   private readonly deliveries = new Map<AcquiredRecord, Delivery>();
   /** A job occupies its slot until its handler returns or times out, even after its lock is lost. */
@@ -104,9 +111,12 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
         `Invalid jobTimeoutMs ${jobTimeoutMs}: use a positive number, or Infinity`,
       );
     }
+    const log = logOf(options.logger);
+    const { warn } = options.logger === undefined ? console : log;
+    this.monitor = new ProgressMonitor(clock, log);
     this.errors = new ErrorReports(clock, onError);
     this.cluster = openCluster();
-    this.failures = new Failures(this.cluster, { topic, group }, this.errors);
+    this.failures = new Failures(this.cluster, { topic, group }, this.errors, warn);
     this.consumer = new ShareConsumer({
       openCluster,
       groupId: group,
@@ -117,8 +127,33 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       onLockLost: (record, error) => this.onLockLost(record, error),
       onRetry: (error) => this.report(error),
     });
+    this.monitor.watch(() => this.waits());
     isolation.workers.add(this);
     this.dispatched = keepingAlive(this.dispatch(concurrency));
+  }
+
+  status(): Status {
+    return this.monitor.status();
+  }
+
+  /** The jobs of a partition share a subject, so that a queue of long jobs does not warn about each. */
+  private *waits(): Iterable<Wait> {
+    const { topic } = this.options;
+    for (const { subject, partition, cause, sinceMs } of this.consumer.outages) {
+      const position = partition && { topic, partition: partition.partition };
+      yield { code: "UNAVAILABLE", subject, cause, sinceMs, ...position };
+    }
+    for (const { record: { partition }, job, attempt, blocked } of this.deliveries.values()) {
+      if (blocked !== null) {
+        const subject = `A dead letter of ${topic}-${partition}`;
+        yield { code: "UNAVAILABLE", subject, ...blocked, topic, partition };
+      } else if (attempt.runningSinceMs !== null) {
+        const subject = `A handler of ${topic}-${partition}`;
+        const cause = `job ${job.id} is still running; jobTimeoutMs in work() limits its time`;
+        const sinceMs = attempt.runningSinceMs;
+        yield { code: "HANDLER_STUCK", subject, cause, sinceMs, topic, partition };
+      }
+    }
   }
 
   private report(error: Error): void {
@@ -136,14 +171,20 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   }
 
   private async prepare(): Promise<void> {
+    const { topic } = this.options;
+    const start = { subject: `Starting a worker of ${topic}`, topic, sinceMs: clock.monotonic() };
+    let cause: unknown = "the brokers have not responded";
+    const unwatch = this.monitor.watch(() => [{ code: "UNAVAILABLE", ...start, cause }]);
     do {
       try {
         await this.failures.prepare();
         this.isPrepared = !this.isStopping;
       } catch (error) {
+        cause = explainMissingTopic(error, topic);
         if (!this.isStopping) this.report(error as Error);
       }
     } while (!this.isPrepared && await this.sleep(PREPARE_BACKOFF_MS));
+    unwatch();
   }
 
   private watchRetention(): void {
@@ -222,6 +263,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       job,
       ticket: null,
       isStarted: false,
+      blocked: null,
     };
     this.deliveries.set(record, delivery);
     this.slots.add(delivery);
@@ -320,6 +362,8 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     const type = await this.failures.settle({
       record,
       error,
+      onBlocked: (cause) =>
+        delivery.blocked = { sinceMs: clock.monotonic(), ...delivery.blocked, cause },
       exempt: () => this.renew(record, true),
       hold: (delayMs) => {
         settling.resolve();
@@ -377,6 +421,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     }
     await awaitWithTimeout(clock, closeMs(), Promise.all(this.safeguards));
     await this.consumer.close(closeMs());
+    this.monitor.close();
     this.retention?.stop();
     this.cluster.close();
     isolation.workers.delete(this);
