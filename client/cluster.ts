@@ -62,6 +62,8 @@ export interface ClusterOptions {
    * other broker is fenced, because such a client does not poll the metadata to find that out.
    */
   readonly open?: (address: Address) => Promise<PeerConnection>;
+  /** Wraps each connection that `connect` opens. It is replaced once the wrapper reports it as closed. */
+  readonly wrap?: (connection: PeerConnection) => PeerConnection;
   /** Runs on each new connection before any other request uses it. If it rejects, the connection is closed. */
   readonly verify?: (broker: Broker, address: Address) => Promise<void>;
 }
@@ -115,6 +117,7 @@ export class ClusterClient {
     const key = addressKey(address);
     const cached = this.brokers.get(key);
     if (cached !== undefined && !cached.connection.isClosed) return Promise.resolve(cached);
+    cached?.connection.close();
     const opening = this.opening.get(key) ?? this.open(address)
       .then((broker) => {
         this.brokers.set(key, broker);
@@ -133,7 +136,8 @@ export class ClusterClient {
     const options = { clientId, requestTimeoutMs, clock, connect, signal: attempt.signal };
     this.attempts.add(attempt);
     try {
-      return await ClientConnection.connect({ ...address, ...options, allocate });
+      const connection = await ClientConnection.connect({ ...address, ...options, allocate });
+      return this.options.wrap?.(connection) ?? connection;
     } finally {
       this.attempts.delete(attempt);
     }

@@ -205,6 +205,7 @@ export class ClientConnection {
   /** Fails the connection if the request timeout or the read timeout expires. */
   private startTimeouts(readTimeoutMs: number): Timer {
     const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = this.options;
+    const { host, port } = this.options;
     const deadlineMs = clock.monotonic() + requestTimeoutMs;
     let sinceMs = clock.monotonic();
     let isInGracePeriod = false;
@@ -215,10 +216,14 @@ export class ClientConnection {
         isInGracePeriod = false;
       }
       if (nowMs >= deadlineMs) {
-        this.fail(new ConnectionError(`request timed out after ${requestTimeoutMs} ms`));
+        this.fail(
+          new ConnectionError(`${host}:${port}: request timed out after ${requestTimeoutMs} ms`),
+        );
       } else if (nowMs < sinceMs + readTimeoutMs) timer = scheduleCheck();
       else if (isInGracePeriod) {
-        this.fail(new ReadTimeoutError(`no data received for ${readTimeoutMs} ms`));
+        this.fail(
+          new ReadTimeoutError(`${host}:${port}: no data received for ${readTimeoutMs} ms`),
+        );
       } else {
         isInGracePeriod = true;
         timer = clock.schedule(READ_GRACE_MS, check);

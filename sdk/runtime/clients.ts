@@ -10,6 +10,7 @@ import {
 } from "../../security/sasl/client_authentication.ts";
 import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+import { connectionChecker } from "./checked_connection.ts";
 import { portableClock } from "./clock.ts";
 import { nodeConnect } from "./node_connect.ts";
 import { requireKnownOptions, requireNotBlank } from "./options.ts";
@@ -24,6 +25,8 @@ export const CONNECTION_OPTIONS = [
 
 export type RetryOptions = Pick<ClusterOptions, "retryTimeoutMs" | "requestTimeoutMs"> & {
   readonly onRetry?: (error: Error) => void;
+  /** The deadline of the calls that use the client, within which a dead connection is replaced. */
+  readonly callTimeoutMs?: number;
 };
 
 const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
@@ -182,6 +185,9 @@ export function clientFactory(
   );
   const open = sasl === undefined ? transport : withSasl(transport, sasl);
   const connect = onConnectError === undefined ? open : observed(open, onConnectError);
-  return (retries) =>
-    new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect, ...retries });
+  const shared = { bootstrapServers, clientId, clock: portableClock, connect };
+  return ({ callTimeoutMs, ...retries } = {}) => {
+    const wrap = connectionChecker(portableClock, callTimeoutMs);
+    return new ClusterClient({ ...shared, wrap, ...retries });
+  };
 }

@@ -1,0 +1,60 @@
+/** Detects connections that a NAT gateway or a load balancer dropped without a reset (ADR 58). */
+import type { Clock } from "../../lib/async/clock.ts";
+import { ReadTimeoutError } from "../../peers/connection.ts";
+import type { PeerConnection } from "../../peers/peer_connections.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+
+/** A connection that was idle for this long is replaced. After a shorter pause, it is probed. */
+const IDLE_MS_MAX = 60_000;
+const PROBE_AFTER_MS = 1_000;
+
+/** A shorter timeout could mistake a distant broker for a dead connection. */
+const READ_TIMEOUT_MS_MIN = 1_000;
+
+/** A healthy broker may hold these requests, and thus the ones behind them, for longer than a call. */
+const SLOW_APIS = new Set(["Fetch", "ListOffsets", "JoinGroup", "SyncGroup"]);
+
+/** Returns the wrapper for the connections of one client. */
+export function connectionChecker(
+  clock: Clock,
+  callTimeoutMs = 30_000,
+): (connection: PeerConnection) => PeerConnection {
+  const silenceMsMax = Math.max(READ_TIMEOUT_MS_MIN, callTimeoutMs);
+  const probeTimeoutMs = Math.max(READ_TIMEOUT_MS_MIN, callTimeoutMs / 4);
+  // A gateway drops all its flows together, and a call has no time to probe them in turn.
+  let droppedMs = -Infinity;
+  return (connection) => {
+    // This is Unix time, because timers and the monotonic clock can stop in a frozen process.
+    let usedMs = clock.now();
+    let hasShareSession = false;
+    const pending: string[] = [];
+    return {
+      get isClosed() {
+        const isSuspect = pending.length === 0 && usedMs < droppedMs && droppedMs <= clock.now();
+        const isStale = isSuspect || clock.now() - usedMs >= IDLE_MS_MAX;
+        return connection.isClosed || (isStale && !hasShareSession);
+      },
+      close: () => connection.close(),
+      async request(api, version, body) {
+        // A needless disconnect would release the records that running handlers have acquired.
+        hasShareSession ||= api.name === "ShareFetch";
+        if (hasShareSession) return connection.request(api, version, body);
+        if (pending.length === 0 && clock.now() - usedMs >= PROBE_AFTER_MS) {
+          // The request follows without waiting. If the connection fails, it reports the same error.
+          connection.request(ApiVersions, 0, {}, probeTimeoutMs).catch(() => {});
+        }
+        usedMs = clock.now();
+        pending.push(api.name);
+        const mayBeSlow = pending.some((name) => SLOW_APIS.has(name));
+        try {
+          return await connection.request(api, version, body, mayBeSlow ? Infinity : silenceMsMax);
+        } catch (error) {
+          if (error instanceof ReadTimeoutError) droppedMs = clock.now();
+          throw error;
+        } finally {
+          pending.shift();
+        }
+      },
+    };
+  };
+}
