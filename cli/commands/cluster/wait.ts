@@ -3,12 +3,15 @@ import { isRetriableError } from "../../../client/cluster.ts";
 import { NodeSyncCheck } from "../../../client/admin/node_sync.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { Progress } from "../../format/output.ts";
+import { printError, Progress } from "../../format/output.ts";
 import { nodeId } from "./node_id.ts";
 import { printResult } from "./result.ts";
 
 const TIMEOUT_SECONDS_DEFAULT = 600;
 const POLL_MS = 500;
+
+/** Without a terminal, the reason is printed at this interval. */
+const POLLS_PER_REPORT = 10;
 
 /** `setTimeout` fires immediately if its delay is larger than this. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -19,7 +22,8 @@ async function pendingReason(check: NodeSyncCheck): Promise<string | null> {
   try {
     return await check.pendingReason();
   } catch (error) {
-    // Connection failures and controller elections are expected while a node restarts.
+    // Connection failures and controller elections are expected while a node restarts. That includes
+    // failed authentication, because a broker may not have received a new password yet.
     if (isRetriableError(error)) return error.message;
     throw error;
   }
@@ -34,12 +38,14 @@ async function waitUntilInSync(check: NodeSyncCheck, timeoutSeconds: number): Pr
   let reason = "no response from the active controller";
   const progress = new Progress(() => reason);
   try {
-    for (;;) {
+    for (let polls = 1;; polls++) {
       const result = await Promise.race([deadline.promise, pendingReason(check)]);
       if (result === null) return;
       if (result === TIMED_OUT) break;
       reason = result;
       progress.tick();
+      const isDue = polls % POLLS_PER_REPORT === 0;
+      if (isDue && !Deno.stderr.isTerminal()) printError(`Still waiting: ${reason}`);
       const delay = new Promise((resolve) => pollTimer = setTimeout(resolve, POLL_MS));
       if (await Promise.race([deadline.promise, delay]) === TIMED_OUT) break;
     }

@@ -94,6 +94,19 @@ Deno.test("cluster wait: polls until the node has joined the ISR", async () => {
   assertEquals(fake.restarted.requestsOf(Metadata).length, 2);
 });
 
+Deno.test("cluster wait: prints why it is still waiting, also without a terminal", async () => {
+  await using fake = fakeCluster();
+  let polls = 0;
+  fake.state.partition = { isrNodes: [1] };
+  fake.bootstrap.on(ListPartitionReassignments, () => {
+    if (++polls === 10) fake.state.partition = {};
+    return { topics: [] };
+  });
+  const { code, err } = await fake.wait("2");
+  assertEquals(code, 0);
+  assertStringIncludes(err, "node 2 is not in the ISR of t-0");
+});
+
 Deno.test("cluster wait: retries retriable errors until the timeout, and fails on others", async () => {
   await using fake = fakeCluster();
   fake.bootstrap.on(DescribeQuorum, () => ({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }));
