@@ -35,7 +35,11 @@ export const CLIENT_LIBRARIES = {
  * Declarations that the libraries' `api.d.ts` files import.
  * @type {readonly string[]}
  */
-export const SHARED_TYPES = ["sdk/codecs.d.ts", "sdk/connection.d.ts"];
+export const SHARED_TYPES = [
+  "sdk/codecs.d.ts",
+  "sdk/connection.d.ts",
+  "sdk/generated/kafka_errors.d.ts",
+];
 
 /**
  * The main modules of workers and child processes.

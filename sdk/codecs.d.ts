@@ -64,14 +64,19 @@ export interface JsonOptions {
 /** The built-in codecs. */
 export const codec: Codecs;
 
-export interface Topic<in out K, in out V> {
+/** `topic()` infers `_Name`. It has the name as an optional key, so topics of one format are assignable to each other. */
+export interface Topic<in out K, in out V, out _Name = Record<string, unknown>> {
   readonly name: string;
   readonly key: Codec<K>;
   readonly value: Codec<V>;
 }
 
 /** Declares a topic and the formats of its keys and values. */
-export function topic<K, V>(name: string, key: Codec<K>, value: Codec<V>): Topic<K, V>;
+export function topic<K, V, N extends string = string>(
+  name: N,
+  key: Codec<K>,
+  value: Codec<V>,
+): Topic<K, V, { [Key in N | 0]?: unknown }>;
 
 // # Schema registry
 

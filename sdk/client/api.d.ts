@@ -1,10 +1,17 @@
 /** A producer, a consumer and an admin client. They work with Takhin, and with Apache Kafka 2.8 or later. */
 /// <reference lib="esnext.disposable" />
 import type { Codec, Duration, Topic } from "../codecs.d.ts";
-import type { CompressionType, ConnectionOptions } from "../connection.d.ts";
+import type {
+  CompressionType,
+  ConnectionOptions,
+  Logger,
+  Problem,
+  Status,
+} from "../connection.d.ts";
+import type { KafkaErrorCode } from "../generated/kafka_errors.d.ts";
 
 export { codec, schemaRegistry, topic } from "../codecs.d.ts";
-export type { Codec, ConnectionOptions, Topic };
+export type { Codec, ConnectionOptions, Logger, Problem, Status, Topic };
 
 // # Common types
 
@@ -35,11 +42,28 @@ type TopicLike = string | { readonly name: string; readonly key: object; readonl
 type KeyOf<T> = T extends { readonly key: Codec<infer K> } ? K : string;
 type ValueOf<T> = T extends { readonly value: Codec<infer V> } ? V : string;
 
+/** The name of a Kafka error, such as `TOPIC_AUTHORIZATION_FAILED`, or one of the client's own codes. */
+export type ClientErrorCode =
+  | KafkaErrorCode
+  | "TIMED_OUT"
+  | "ABORTED"
+  | "CLOSED"
+  | "BUFFER_FULL"
+  | "CODEC_FAILED"
+  | "TRANSACTION_ENDED"
+  | "NOT_ASSIGNED"
+  | "STALE_RECORDS"
+  | "DECODE_FAILED"
+  | "HANDLER_FAILED"
+  | "HANDLER_TIMED_OUT"
+  | "POSITION_LOST"
+  | "UNEXPECTED";
+
 /** Every failure except an invalid argument, which is a `TypeError` or a `RangeError`. */
 export class ClientError extends Error {
   protected constructor();
-  /** The name of a Kafka error, such as `TOPIC_AUTHORIZATION_FAILED`, or one of the client's own codes. */
-  readonly code: string;
+  /** A later release may add codes. To have their spelling checked, compare `error.code as ClientErrorCode`. */
+  readonly code: ClientErrorCode | (string & Record<never, never>);
   /** `"failed"` if the call certainly had no effect, and will have none. */
   readonly outcome: "failed" | "unknown";
   /** True if repeating the call may succeed, and cannot write anything twice. */
@@ -136,11 +160,18 @@ export interface Transaction {
 
 // # Consumer
 
+/** Selects the matching topics, except internal ones. A plain `RegExp` reads strings. New topics are found within 5 seconds. */
+type Pattern = RegExp | {
+  readonly name: string | RegExp;
+  readonly key: object;
+  readonly value: object;
+};
+
 type ErrorAction = "retry" | "skip" | "pause";
 
-export interface ConsumerOptions<T extends TopicLike = string> extends ClientOptions {
+export interface ConsumerOptions<T extends TopicLike | Pattern = string> extends ClientOptions {
   readonly topics: readonly T[];
-  /** The consumer group. Without one, the consumer reads all partitions and commits nothing. */
+  /** The consumer group. Without one, the consumer reads all partitions and commits nothing. An explicit `undefined` logs a warning. */
   readonly group?: string;
   /** Reads only these partitions of `topics`, without joining `group`, which then only stores the offsets. */
   readonly partitions?: readonly (TopicPartition & { readonly offset?: number })[];
@@ -150,6 +181,13 @@ export interface ConsumerOptions<T extends TopicLike = string> extends ClientOpt
   readonly isolation?: "read_committed" | "read_uncommitted";
   /** Default: `"consumer"` (KIP-848) if the broker and the group support it, and otherwise `"classic"`. */
   readonly protocol?: "consumer" | "classic";
+  /**
+   * How long the group waits for a dead member (default: 45 seconds). It selects the `"classic"` protocol. With
+   * `"consumer"`, set the group config `consumer.session.timeout.ms` instead.
+   */
+  readonly sessionTimeout?: Duration;
+  /** A slower handler call or loop body ends consumption with `HANDLER_TIMED_OUT`, without `onError` (default: no limit). */
+  readonly handlerTimeout?: Duration;
   /** Commits the processed records every second, before a partition is revoked, and on `close` (default: true). */
   readonly autoCommit?: boolean;
   /**
@@ -185,7 +223,19 @@ export interface ConsumerRecord<K = string, V = string> extends Position {
   readonly timestamp: number;
 }
 
-type RecordOf<T> = T extends unknown ? ConsumerRecord<KeyOf<T>, ValueOf<T>> : never;
+type NameOf<T> = T extends Topic<infer _K, infer _V, infer Name extends Record<string, unknown>>
+  ? keyof Name & string
+  : T extends string ? T
+  : string;
+type AnyRecordOf<T> = T extends unknown ? ConsumerRecord<KeyOf<T>, ValueOf<T>> : never;
+type NamedRecordOf<T> = T extends unknown ? AnyRecordOf<T> & { readonly topic: NameOf<T> } : never;
+
+/**
+ * If the topics differ in format, comparing `record.topic` with a string literal narrows the key and the value.
+ * No record has the topic `""`: that case lets a `default` branch still use the record.
+ */
+type RecordOf<T> = [T] extends [Topic<infer _K, infer _V>] | [string | RegExp] ? AnyRecordOf<T>
+  : NamedRecordOf<T> | (ConsumerRecord<never, never> & { readonly topic: "" });
 
 export interface RunOptions {
   /** How many partitions are handled concurrently (default: 1). Each partition stays in order. */
@@ -194,14 +244,19 @@ export interface RunOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Use one of `for await`, `run` and `runBatches`, once. When it ends, the consumer commits and closes. */
-export class Consumer<T extends TopicLike = string>
+/** Use one of `run`, `runBatches` and `for await`, once. When it ends, the consumer commits and closes. */
+export class Consumer<T extends TopicLike | Pattern = string>
   implements AsyncIterable<RecordOf<T>>, AsyncDisposable {
   /** Connects on first use. */
   constructor(options: ConsumerOptions<T>);
-  /** A record is processed once the loop requests the next one. Before a `break`, pass it to `commit`. */
+  /**
+   * A record is processed once the loop requests the next one. Before a `break`, pass it to `commit`.
+   * **Reading ahead commits unprocessed records, which a failure then loses.** RxJS's `from`, `stream.pipeline`,
+   * `Readable.from` and a loop that collects batches all read ahead. Use `run` or `runBatches`, or set
+   * `autoCommit: false` and call `commit(record)` in the last stage.
+   */
   [Symbol.asyncIterator](): AsyncIterableIterator<RecordOf<T>>;
-  /** Like iterating the consumer. The signal ends the loop. */
+  /** Like iterating the consumer, and equally unsafe for code that reads ahead. The signal ends the loop. */
   records(options?: Pick<RunOptions, "signal">): AsyncIterableIterator<RecordOf<T>>;
   /** A record is processed once `handler` returns. Its signal is aborted if the partition is lost. Resolves after `close`. */
   run(
@@ -214,7 +269,9 @@ export class Consumer<T extends TopicLike = string>
     options?: RunOptions & { readonly size?: number },
   ): Promise<void>;
   /** Commits all processed records, or the partition of `record` up to and including it. */
-  commit(record?: RecordOf<T>, options?: CallOptions): Promise<void>;
+  commit(record?: RecordOf<T> | AnyRecordOf<T>, options?: CallOptions): Promise<void>;
+  /** Reports work that has made no progress for a minute, or the error that ended consumption. It sends no request. */
+  status(): Status;
   /** The partitions that this consumer reads now. */
   readonly assignment: readonly TopicPartition[];
   /** Selects the next record of an assigned partition. */

@@ -2,7 +2,7 @@
 import { isRetriableError } from "../../client/cluster.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { messageOf } from "../runtime/thrown.ts";
-import type { ConsumerRecord } from "./api.d.ts";
+import type { ClientErrorCode, ConsumerRecord } from "./api.d.ts";
 
 export type Outcome = "failed" | "unknown";
 
@@ -17,7 +17,11 @@ export class ClientError extends Error {
   readonly outcome: Outcome;
   readonly retriable: boolean;
 
-  constructor(readonly code: string, message: string, { outcome, retriable, cause }: ErrorDetails) {
+  constructor(
+    readonly code: ClientErrorCode,
+    message: string,
+    { outcome, retriable, cause }: ErrorDetails,
+  ) {
     super(message, cause === undefined ? undefined : { cause });
     this.outcome = outcome;
     this.retriable = retriable;

@@ -14,7 +14,12 @@ export function requireCodec(subject: string, value: unknown): asserts value is 
   );
 }
 
-export function topic<K, V>(name: string, key: Codec<K>, value: Codec<V>): Topic<K, V> {
+/** The key 0 is common to all names, because TypeScript rejects an assignment that shares no optional key. */
+export function topic<K, V, N extends string = string>(
+  name: N,
+  key: Codec<K>,
+  value: Codec<V>,
+): Topic<K, V, { [Key in N | 0]?: unknown }> {
   const problem = typeof name === "string" ? topicNameProblem(name) : `it is ${describe(name)}`;
   if (problem !== null) throw new TypeError(`Invalid topic name: ${problem}`);
   requireCodec(`The key codec of topic "${name}"`, key);

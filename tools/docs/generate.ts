@@ -7,7 +7,7 @@ import { configReference } from "./config_reference.ts";
 import { connectorReference } from "./connector_reference.ts";
 import { fileKindsTable } from "./file_kinds_table.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
-import { clientReference, streamsReference } from "./library_reference.ts";
+import { clientReference, KAFKA_ERROR_TYPES, streamsReference } from "./library_reference.ts";
 import { metricsReference } from "./metrics_reference.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";
 
@@ -43,6 +43,7 @@ export function withGenerated(page: string, text: string): string {
 }
 
 if (import.meta.main) {
+  Deno.writeTextFileSync(KAFKA_ERROR_TYPES.path, KAFKA_ERROR_TYPES.text);
   for (const [path, generate] of GENERATED) {
     Deno.writeTextFileSync(path, withGenerated(Deno.readTextFileSync(path), await generate()));
     console.log(`${path} is up to date`);

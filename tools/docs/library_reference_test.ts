@@ -1,5 +1,10 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { clientReference, formatDeclarations, streamsReference } from "./library_reference.ts";
+import {
+  clientReference,
+  formatDeclarations,
+  KAFKA_ERROR_TYPES,
+  streamsReference,
+} from "./library_reference.ts";
 
 Deno.test("formatDeclarations: lists each member on one line, with its comment", () => {
   const source = `
@@ -28,6 +33,16 @@ export interface Table<K> {
 });
 
 const read = (path: string) => Deno.readTextFileSync(new URL(`../../sdk/${path}`, import.meta.url));
+
+Deno.test("the published types name every Kafka error (run `deno task docs` to update them)", () => {
+  assertEquals(read(`../${KAFKA_ERROR_TYPES.path}`), KAFKA_ERROR_TYPES.text);
+});
+
+Deno.test("the client guide explains exactly the client's own error codes", () => {
+  const [declaration] = /type ClientErrorCode =[^;]*/.exec(read("client/api.d.ts"))!;
+  const [section] = /^## Errors$[^]*?^## /m.exec(read("../docs/develop/client.md"))!;
+  assertEquals(section.match(/(?<=^\| `)\w+/gm), declaration.match(/(?<=")\w+/g));
+});
 
 for (
   const [library, generate] of Object.entries({

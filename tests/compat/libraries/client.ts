@@ -1,4 +1,5 @@
 /** The types of the installed `takhin/client`, and its suite. */
+import { PROJECT } from "../../support/processes/spawn.ts";
 import type { Report } from "../report.ts";
 import { type InstalledProject, RUNTIMES } from "./installed_project.ts";
 
@@ -6,8 +7,28 @@ const CONNECTIONS: readonly string[] = ["plaintext", "mutual TLS", "SCRAM", "OAu
 
 export async function checkClientTypes(project: InstalledProject): Promise<void> {
   await Deno.copyFile(project.pathOf("client_types.mts"), project.pathOf("client_types.cts"));
-  await project.tsc("--module nodenext --declaration client_types.mts client_types.cts");
-  await project.denoCheck("client_types.mts");
+  await project.tsc(
+    "--module nodenext --declaration client_types.mts client_types.cts client_released_types.mts",
+  );
+  await project.denoCheck("client_types.mts client_released_types.mts");
+}
+
+/** Compiles the examples of the integrations page, each of which starts with its file name, and runs them. */
+export async function runClientIntegrations(
+  project: InstalledProject,
+  bootstrap: string,
+): Promise<void> {
+  const page = await Deno.readTextFile(`${PROJECT}/docs/develop/client-integrations.md`);
+  const files: string[] = [];
+  for (const [, file, source] of page.matchAll(/^```ts\n\/\/ (\S+)\n([^]*?)^```/gm)) {
+    await project.write(file, source.replaceAll("localhost:9092", bootstrap));
+    files.push(file);
+  }
+  await project.tsc(
+    "--noEmit false --module nodenext --types node --skipLibCheck " +
+      `--experimentalDecorators --emitDecoratorMetadata ${files.join(" ")}`,
+  );
+  await project.run("node", `client_integrations.mjs ${bootstrap}`);
 }
 
 export async function checkClientSuite(

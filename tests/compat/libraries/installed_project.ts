@@ -7,6 +7,10 @@ import { compatFile } from "../paths.ts";
 
 const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20";
 const OPTIONAL_PACKAGES = "lmdb@3.5.9 zod@4.6.7";
+/** The examples in docs/develop/client-integrations.md use these. */
+const FRAMEWORKS =
+  "@nestjs/common@11.2.16 @nestjs/core@11.2.16 reflect-metadata@0.2.2 rxjs@7.8.2 " +
+  "@opentelemetry/api@1.9.1 @opentelemetry/sdk-trace-node@2.12.2";
 
 const deno = (command: string) =>
   `'${Deno.execPath()}' ${command} --no-config --node-modules-dir=manual`;
@@ -41,7 +45,7 @@ export class InstalledProject {
   }
 
   async addOptionalPackages(): Promise<void> {
-    await npm(this.directory, `install ${OPTIONAL_PACKAGES}`);
+    await npm(this.directory, `install ${OPTIONAL_PACKAGES} ${FRAMEWORKS}`);
   }
 
   pathOf(file: string): string {

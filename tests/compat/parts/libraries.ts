@@ -10,7 +10,7 @@ import { createSite, type NodeSite } from "../../support/processes/node_site.ts"
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { installKafkaRelease } from "../install/mod.ts";
-import { checkClientSuite, checkClientTypes } from "../libraries/client.ts";
+import { checkClientSuite, checkClientTypes, runClientIntegrations } from "../libraries/client.ts";
 import { InstalledProject, RUNTIMES } from "../libraries/installed_project.ts";
 import { checkQueueTypes, runQueueExample } from "../libraries/queue.ts";
 import { checkStreamsTypes, runFirstExample, runLiveExample } from "../libraries/streams.ts";
@@ -78,7 +78,7 @@ async function checkWithoutBroker(report: Report, project: InstalledProject): Pr
       () => runFirstExample(project, runtime),
     );
   }
-  await report.check("lmdb and zod install", () => project.addOptionalPackages());
+  await report.check("lmdb, zod and the frameworks install", () => project.addOptionalPackages());
   await report.check("client: the types pass tsc and deno check", () => checkClientTypes(project));
   await report.check(
     "queue: the types and the guide's example pass tsc",
@@ -114,6 +114,10 @@ async function checkExamples(
   project: InstalledProject,
   bootstrap: string,
 ): Promise<void> {
+  await report.check(
+    "node with Takhin: the client's examples for streams, RxJS, probes, NestJS and OpenTelemetry",
+    () => runClientIntegrations(project, bootstrap),
+  );
   for (const runtime of report.sample(RUNTIMES, 1, (name) => `the guides' examples on ${name}`)) {
     await report.check(
       `${runtime} with Takhin: the queue guide's example`,

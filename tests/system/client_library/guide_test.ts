@@ -39,11 +39,11 @@ Deno.test("the client guide has the effects that it describes", async () => {
     assertEquals((await admin.groupOffsets(group)).flatMap(({ offset }) => offset || []), [3]);
   }
   const receipts = [];
-  for await (const { value, headers } of new Consumer({ bootstrapServers, topics: ["receipts"] })) {
-    receipts.push(headers["request-id"] ?? value);
-    if (value === "traced") break;
+  for await (const { value } of new Consumer({ bootstrapServers, topics: ["receipts"] })) {
+    receipts.push(value);
+    if (value === "tea") break;
   }
-  assertEquals(receipts, ["pizza", "salad", "tea", "42"]);
+  assertEquals(receipts, ["pizza", "salad", "tea"]);
 });
 
 Deno.test("both READMEs have the same example, which prints its record", async () => {

@@ -1,5 +1,13 @@
 /** Type-checked against the installed package, as an ES module and as CommonJS. */
-import { Admin, ClientError, codec, Consumer, Producer, topic } from "takhin/client";
+import {
+  Admin,
+  ClientError,
+  type ClientErrorCode,
+  codec,
+  Consumer,
+  Producer,
+  topic,
+} from "takhin/client";
 import * as streams from "takhin/streams";
 import { z } from "zod";
 
@@ -35,3 +43,29 @@ export async function main(): Promise<void> {
 }
 
 export const isRetriable = (error: unknown) => error instanceof ClientError && error.retriable;
+
+const refunds = topic("refunds", orders.key, orders.value);
+export const mixed = new Consumer({ topics: [orders, refunds, totals, "log"] });
+export const mixedRecords = mixed.records();
+mixed.run((record) => {
+  // @ts-expect-error The record may be from any of the topics.
+  record.value?.cents;
+  // @ts-expect-error The consumer does not read this topic.
+  if (record.topic === "order") return;
+  if (record.topic === "orders" || record.topic === "refunds") return record.value?.cents;
+  if (record.topic === "totals") return record.value?.toFixed();
+  return record.value?.toUpperCase();
+});
+mixed.run(({ topic, value }) => topic === "totals" && value?.toFixed());
+mixed.runBatches(([record]) => record.topic === "log" && record.value?.toUpperCase());
+
+declare const computedName: string;
+new Consumer({ topics: [orders, topic(computedName, codec.string, codec.number)] })
+  // @ts-expect-error The computed name may also be "orders".
+  .run((record) => record.topic === "orders" && record.value?.cents);
+new Consumer({ topics: [/^log-/, "log"] }).run(({ value }) => value?.toUpperCase());
+new Consumer({ topics: [{ ...orders, name: /^orders-/ }] }).run(({ value }) => value?.cents);
+
+export const codes: ClientErrorCode[] = ["TIMED_OUT", "TOPIC_AUTHORIZATION_FAILED"];
+// @ts-expect-error The code is misspelled.
+export const isLate = (error: ClientError) => error.code as ClientErrorCode === "TIMEDOUT";
