@@ -7,6 +7,12 @@
 
 export const SHARE_REPORT_KEY = "takhin.report.share.in.flight";
 
+/**
+ * With retry backoff, no new offsets are acquired once a share-partition tracks this many unfinished
+ * records and finished ranges. Each can become a range of a snapshot, which must fit in 1 MiB.
+ */
+export const TRACKED_MAX = 24_000;
+
 /** Unfinished offsets that have been delivered at least once. Both ends are included. */
 export interface ReportedRange {
   readonly firstOffset: number;

@@ -14,18 +14,19 @@ import {
 } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
+import type { Tagged } from "../../protocol/share_exemption.ts";
 
 export interface OffsetRange {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
 
-export interface AcquiredRange extends OffsetRange {
+export interface AcquiredRange extends OffsetRange, Tagged {
   readonly deliveryCount: number;
 }
 
 export interface AcquiredBatches {
-  readonly records: { readonly record: Record; readonly deliveryCount: number }[];
+  readonly records: { readonly record: Record; readonly range: AcquiredRange }[];
   /** Acquired offsets without a record: control batches, and holes left by compaction. */
   readonly gaps: OffsetRange[];
   /** Acquired offsets that may have a record which could not be read. They must not be skipped. */
@@ -95,7 +96,8 @@ export async function readAcquired(
   const { records, endOffset, error } = await readBatches(bytes, ranges);
   const result: AcquiredBatches = { records: [], gaps: [], unread: [], error };
   let index = 0;
-  for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
+  for (const range of ranges) {
+    const { firstOffset, lastOffset } = range;
     let next = firstOffset;
     for (; index < records.length && records[index].offset <= lastOffset; index++) {
       const record = records[index];
@@ -103,7 +105,7 @@ export async function readAcquired(
       if (record.offset > next) {
         result.gaps.push({ firstOffset: next, lastOffset: record.offset - 1 });
       }
-      result.records.push({ record, deliveryCount });
+      result.records.push({ record, range });
       next = record.offset + 1;
     }
     const lastCovered = Math.min(lastOffset, endOffset - 1);

@@ -22,7 +22,7 @@ async function read(
     })),
   );
   return {
-    records: records.map(({ record, deliveryCount }) => `${record.offset}#${deliveryCount}`),
+    records: records.map(({ record, range }) => `${record.offset}#${range.deliveryCount}`),
     gaps: gaps.map(({ firstOffset, lastOffset }) => [firstOffset, lastOffset]),
     unread: unread.map(({ firstOffset, lastOffset }) => [firstOffset, lastOffset]),
     error: error?.message ?? null,

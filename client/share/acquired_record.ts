@@ -31,6 +31,8 @@ export interface AcquiredRecord extends SharePartition {
   readonly record: Record;
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  /** Whether the leader reports that a member released the previous delivery. Kafka never does. */
+  readonly wasReleased: boolean;
   /** When the lock expires at the earliest, on the consumer's monotonic clock. */
   readonly lockDeadlineMs: number;
   /** Whether the record is locked, as far as the consumer knows, and not yet accepted, released or rejected. */

@@ -62,6 +62,7 @@ export class Lock implements AcquiredRecord {
     { topic, topicId, partition }: SharePartition,
     public record: Record,
     readonly deliveryCount: number,
+    readonly wasReleased: boolean,
   ) {
     this.topic = topic;
     this.topicId = topicId;

@@ -7,6 +7,7 @@ import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
+import { REQUEST_FAILURES, wasReleased } from "../../protocol/share_exemption.ts";
 import { type ClusterClient, isRetriableError, type Node, requireNoError } from "../cluster.ts";
 import { readAcquired } from "./acquired_batches.ts";
 import { partitionKey, type SharePartition } from "./acquired_record.ts";
@@ -258,6 +259,7 @@ export class ShareSession {
         maxRecords: demand.recordsMax,
         batchSize: demand.recordsMax,
         shareAcquireMode: RECORD_LIMIT_MODE,
+        unknownTaggedFields: REQUEST_FAILURES,
         topics: requestTopics(sent, named.map(([, partition]) => partition)),
         forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
       });
@@ -314,8 +316,8 @@ export class ShareSession {
         `because a batch is corrupt: ${error.message}`;
       this.options.onError(new KafkaError("CORRUPT_MESSAGE", message));
     }
-    return records.map(({ record, deliveryCount }) => {
-      const lock = new Lock(this.locks, partition, record, deliveryCount);
+    return records.map(({ record, range }) => {
+      const lock = new Lock(this.locks, partition, record, range.deliveryCount, wasReleased(range));
       this.locks.add(lock, this.requestedMs);
       return lock;
     });

@@ -2,6 +2,7 @@
  * Access to the durable state of share-partitions (KIP-932). Partition leaders and the group
  * coordinator use it; the share coordinator that stores the state may be on another broker.
  */
+import type { Tagged } from "../../protocol/share_exemption.ts";
 
 /** Identifies a share-partition: one share group's view of one topic partition. */
 export interface SharePartitionKey {
@@ -26,8 +27,8 @@ export type DeliveryState = typeof DeliveryState[keyof typeof DeliveryState];
 /** The start offset of a share-partition that has not applied `share.auto.offset.reset` yet. */
 export const UNINITIALIZED_START_OFFSET = -1;
 
-/** A range of offsets, both ends included, with the same state and delivery count. */
-export interface StateBatch {
+/** A range of offsets, both ends included, with the same state, delivery count and last failure. */
+export interface StateBatch extends Tagged {
   readonly firstOffset: number;
   readonly lastOffset: number;
   readonly deliveryState: number;

@@ -1,4 +1,4 @@
-/** What a worker knows about the earlier deliveries of jobs. The broker reports only their number. */
+/** What a worker knows about the earlier deliveries of jobs. Kafka and older brokers report only their number. */
 import { type AcquiredRecord, partitionKey } from "../../client/share/acquired_record.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { ATTEMPTS_DEFAULT, type Policy } from "./policy.ts";
@@ -32,18 +32,20 @@ export class History {
 
   /** Removes and returns how the previous delivery ended, or null if that is unknown. */
   take(record: AcquiredRecord): Outcome | null {
-    if (this.entries.size === 0) return null;
+    const reported = record.wasReleased ? "failed" : null;
+    if (this.entries.size === 0) return reported;
     const key = keyOf(record);
     const entry = this.entries.get(key);
     this.entries.delete(key);
     if (entry?.outcome === "succeeded") return "succeeded";
-    return entry?.deliveryCount === record.deliveryCount - 1 ? "failed" : null;
+    return entry?.deliveryCount === record.deliveryCount - 1 ? "failed" : reported;
   }
 
   /** Whether a job must not lose another attempt to a neighbor. If the policy is unknown, the limit may be 2. */
-  isAtRisk({ deliveryCount }: AcquiredRecord, policy: Policy | null): boolean {
+  isAtRisk({ deliveryCount, wasReleased }: AcquiredRecord, policy: Policy | null): boolean {
     if (deliveryCount === 1) return false;
     if (deliveryCount >= (policy?.attempts ?? ATTEMPTS_DEFAULT)) return true;
+    if (wasReleased && policy !== null) return false;
     const isOutage = this.clock.monotonic() - this.failedMs < OUTAGE_MS;
     return !isOutage && (policy === null || deliveryCount >= SUSPICIOUS_DELIVERY);
   }

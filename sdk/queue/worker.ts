@@ -51,6 +51,11 @@ const EXHAUSTED =
 
 const isolation = new Isolation(clock);
 
+interface Forwarder {
+  /** May be called repeatedly. Never rejects. */
+  stop(timeoutMs: number): Promise<void>;
+}
+
 export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly openCluster: () => ClusterClient;
   readonly topic: string;
@@ -58,6 +63,8 @@ export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly codec: Codec<T>;
   readonly handler: Handler<T>;
   readonly logger?: Logger;
+  /** Starts moving delayed jobs to the queue. */
+  readonly startForwarder: (monitor: ProgressMonitor, report: (error: Error) => void) => Forwarder;
   readonly onStopped: () => void;
 }
 
@@ -79,6 +86,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   private readonly errors: ErrorReports;
   private readonly failures: Failures;
   private readonly monitor: ProgressMonitor;
+  private readonly forwarder: Forwarder;
   private readonly history = new History(clock);
   private readonly deliveries = new Map<AcquiredRecord, Delivery>();
   /** A job occupies its slot until its handler returns or times out, even after its lock is lost. */
@@ -130,6 +138,10 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     this.monitor.watch(() => this.waits());
     isolation.workers.add(this);
     this.dispatched = keepingAlive(this.dispatch(concurrency));
+    this.forwarder = options.startForwarder(
+      this.monitor,
+      (error) => this.errors.reportUnlessRepeated(error),
+    );
   }
 
   status(): Status {
@@ -274,7 +286,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   private async admit(delivery: Delivery): Promise<void> {
     const { record, previous } = delivery;
     const isAtRisk = this.history.isAtRisk(record, this.failures.policy);
-    // A job whose previous attempt threw here is no suspect. It stays exempt, and becomes one after a crash.
+    // A job whose previous attempt threw is no suspect. It stays exempt, and becomes one after a crash.
     const isSuspect = isAtRisk && previous === null;
     const staysExempt = (isAtRisk && !isSuspect) || this.failures.wouldDiscard(record);
     if (isAtRisk || !isolation.isOpen) this.exempt(record);
@@ -407,6 +419,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     const closeMs = () =>
       Math.min(CLOSE_MS_MAX, Math.max(CLOSE_MS_MIN, deadlineMs - clock.monotonic()));
     this.isStopping = true;
+    const forwarded = this.forwarder.stop(closeMs());
     for (const sleeper of this.sleepers) sleeper.notify();
     this.consumer.drain();
     const finished = this.dispatched.then(() => Promise.all(this.unfinished));
@@ -429,6 +442,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       attempt.abandon();
       ticket?.leave();
     }
+    await forwarded;
     this.options.onStopped();
   }
 }

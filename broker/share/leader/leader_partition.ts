@@ -4,7 +4,7 @@
  *
  * It is unloaded when no session uses it and all its writes are done, so that consumers that start
  * after an offset reset get the new state. While retry backoffs are pending, it is dormant instead:
- * it writes nothing, and the next session loads the state again and retains only the backoffs.
+ * it only reports its in-flight records, and the next session loads the state again.
  */
 import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
 import { RemotePendingError } from "../../../cluster/replicas/partition_tier.ts";
@@ -13,11 +13,7 @@ import {
   lastWantedOffset,
 } from "../../../coordinator/share/partition/acquisition.ts";
 import type { AcquiredRange } from "../../../coordinator/share/partition/record_states.ts";
-import {
-  type LockOwner,
-  NO_DEADLINE,
-  type Run,
-} from "../../../coordinator/share/partition/runs.ts";
+import { type LockOwner, NO_DEADLINE } from "../../../coordinator/share/partition/runs.ts";
 import { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
 import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
@@ -124,7 +120,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     return this.waiting.size;
   }
 
-  private async load(earlier: readonly Run[] = []): Promise<void> {
+  private async load(): Promise<void> {
     const { environment: { options, stats, stateReads }, key, leaderEpoch } = this;
     const startMs = options.clock.monotonic();
     try {
@@ -143,7 +139,6 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
         : await findStartOffset(this, this.config.offsetReset, options);
       this.requireOpen();
       this.start(leaderEpoch, stored, startOffset);
-      if (earlier.length > 0) this.loaded!.states.resumeBackoffs(earlier);
     } catch (error) {
       if (!(error instanceof KafkaError)) this.environment.logUnexpected(error);
       if (!this.isClosed) this.failure = error instanceof KafkaError ? error : toClientError(error);
@@ -219,10 +214,9 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     this.linger = null;
     this.hasNewSession = true;
     if (this.dormantSinceMs === null) return;
-    const earlier = this.loaded!;
-    earlier.close();
+    this.loaded!.close();
     this.dormantSinceMs = this.loaded = null;
-    void this.load(earlier.states.runs);
+    void this.load();
   }
 
   detach(): void {

@@ -9,6 +9,7 @@ import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareFetchRequest } from "../../../protocol/messages/78_share_fetch.ts";
+import { failureOf } from "../../../protocol/share_exemption.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
 import { inSharedSteps } from "../../dispatch/incremental.ts";
 import type { DelayedOperation } from "../../network/client.ts";
@@ -240,6 +241,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       maxRecords: maxRecords - this.recordCount,
       batchSize,
       isRecordLimit: shareAcquireMode === RECORD_LIMIT_MODE,
+      reportsReleases: failureOf(this.request) !== undefined,
     };
     try {
       const result = source.acquire(this.session, this.arrivedMs, limits, {

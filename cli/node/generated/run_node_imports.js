@@ -479,6 +479,7 @@ import "../../../protocol/records/read.ts";
 import "../../../protocol/records/record_cursor.ts";
 import "../../../protocol/schema/schema.ts";
 import "../../../protocol/schema/versions.ts";
+import "../../../protocol/share_exemption.ts";
 import "../../../protocol/share_records/00_share_snapshot.ts";
 import "../../../protocol/share_records/01_share_update.ts";
 import "../../../protocol/share_records/mod.ts";

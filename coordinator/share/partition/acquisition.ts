@@ -28,6 +28,8 @@ export interface AcquireLimits {
   readonly batchSize: number;
   /** Whether `maxRecords` is exact (`record_limit`), or is rounded up to a batch boundary. */
   readonly isRecordLimit: boolean;
+  /** Whether the acquired ranges specify that their previous delivery was released. */
+  readonly reportsReleases?: boolean;
 }
 
 export interface PlannedRange extends OffsetRange {

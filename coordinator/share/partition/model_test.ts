@@ -15,7 +15,14 @@ Deno.test("share-partition model: no record is lost, held twice or delivered aft
       throw new Error(`seed ${seed} failed`, { cause });
     });
   }
-  const events = ["redelivery", "window full", "ambiguous write", "unload", "failed dead letter"];
+  const events = [
+    "redelivery",
+    "window full",
+    "ambiguous write",
+    "unload",
+    "stored backoff",
+    "failed dead letter",
+  ];
   for (const event of events) assert(counts.get(event)! > 10, `too few cases of ${event}`);
 });
 

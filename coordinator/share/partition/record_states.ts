@@ -5,9 +5,17 @@
  * An acknowledgement takes effect when its write is committed. The end of a lock takes effect
  * immediately, and is written until a write succeeds. At most one write is in flight.
  */
-import { RENEW_EXEMPT } from "../../../protocol/share_exemption.ts";
+import {
+  encodeFailure,
+  failureTimestamp,
+  RENEW_EXEMPT,
+  type Tagged,
+  wasReleased,
+} from "../../../protocol/share_exemption.ts";
+import { TRACKED_MAX } from "../../../protocol/share_report.ts";
 import type { DeadLetterCause, DeadLetterRange } from "../dead_letter_sink.ts";
 import { DeliveryState, type StateBatch } from "../persister.ts";
+import { mergeBatches } from "../state/merge.ts";
 import {
   type AcknowledgedRange,
   type AcknowledgementBatch,
@@ -29,12 +37,11 @@ import { retryDelayMs, type ShareSettings } from "./settings.ts";
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState;
 
-/** With retry backoff, no new offsets are acquired while there are this many runs. */
-export const RUNS_MAX = 10_000;
+const RELEASED: Tagged = { unknownTaggedFields: encodeFailure(true, 0) };
 
 const INT32_MAX = 0x7fffffff;
 
-export interface AcquiredRange extends OffsetRange {
+export interface AcquiredRange extends OffsetRange, Tagged {
   readonly deliveryCount: number;
 }
 
@@ -49,6 +56,8 @@ export interface StateChanges {
 export interface Conditions {
   /** On the monotonic clock. */
   readonly nowMs: number;
+  /** The same instant in Unix time. */
+  readonly timestamp: number;
   readonly settings: ShareSettings;
   readonly hasDeadLetters: boolean;
 }
@@ -68,13 +77,16 @@ export class RecordStates {
   archivingCount = 0;
   /** Whether `beginWrite` has something to store. */
   hasChanges = false;
+  private finalRunCount = 0;
   private firstAcquirableOffset: number | null = null;
   private nextWriteId = NO_WRITE + 1;
 
   /** @param stored Sorted and disjoint. */
-  constructor(public startOffset: number, stored: readonly StateBatch[], countLimit: number) {
+  constructor(public startOffset: number, stored: readonly StateBatch[], conditions: Conditions) {
+    const countLimit = conditions.settings.deliveryCountLimit;
     this.endOffset = startOffset;
-    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
+    for (const range of stored) {
+      const { firstOffset, lastOffset, deliveryState, deliveryCount } = range;
       if (lastOffset < this.endOffset) continue;
       this.trackUpTo(firstOffset);
       const isKept = isFinal(deliveryState) || deliveryState === ARCHIVING;
@@ -82,6 +94,7 @@ export class RecordStates {
       const batch = { size: lastOffset - this.endOffset + 1, isSplit: false };
       const run = new Run(this.endOffset, lastOffset, state, deliveryCount, batch);
       if (state === ARCHIVING) run.cause = deliveryCount >= countLimit ? "exhausted" : "rejected";
+      if (state === AVAILABLE && deliveryCount > 0) this.resumeBackoff(run, range, conditions);
       this.runs.push(run);
       this.endOffset = lastOffset + 1;
     }
@@ -90,15 +103,17 @@ export class RecordStates {
 
   /**
    * The number of new offsets that may be acquired. A record that waits for its retry would block
-   * the window, so with retry backoff only unfinished records are counted.
+   * the window, so with retry backoff only Acquired and Archiving records are counted.
    */
   capacity({ recordLocksMax, retryBackoffMs }: ShareSettings): number {
     if (retryBackoffMs === 0) return recordLocksMax - (this.endOffset - this.startOffset);
-    return this.runs.length < RUNS_MAX ? recordLocksMax - this.unfinishedCount : 0;
+    const untracked = TRACKED_MAX - this.unfinishedCount - this.finalRunCount;
+    return Math.min(untracked, recordLocksMax - this.acquiredCount - this.archivingCount);
   }
 
   /** Returns the lowest offset that can be acquired, or null if the window is full. */
   fetchOffset(settings: ShareSettings): number | null {
+    if (settings.retryBackoffMs > 0 && this.acquiredCount >= settings.recordLocksMax) return null;
     return this.firstAcquirableOffset ?? (this.capacity(settings) > 0 ? this.endOffset : null);
   }
 
@@ -122,7 +137,7 @@ export class RecordStates {
       const aborted = intersection(planned, batches.aborted);
       this.runs = updateRanges(this.runs, aborted, (run) => run.state = ARCHIVED);
     }
-    const acquired: { -readonly [K in keyof AcquiredRange]: number }[] = [];
+    const acquired: { -readonly [K in keyof AcquiredRange]: AcquiredRange[K] }[] = [];
     let previous: Run | null = null;
     this.runs = updateRanges(this.runs, wanted, (run) => {
       if (run.state !== AVAILABLE) return;
@@ -132,9 +147,11 @@ export class RecordStates {
       const { firstOffset, lastOffset } = run;
       const deliveryCount = ++run.deliveryCount;
       const continues = previous?.batch === run.batch && previous.lastOffset + 1 === firstOffset &&
-        previous.deliveryCount === deliveryCount;
+        previous.deliveryCount === deliveryCount &&
+        (!limits.reportsReleases || previous.wasReleased === run.wasReleased);
+      const tags = limits.reportsReleases && run.wasReleased ? RELEASED : null;
       if (continues) acquired[acquired.length - 1].lastOffset = lastOffset;
-      else acquired.push({ firstOffset, lastOffset, deliveryCount });
+      else acquired.push({ firstOffset, lastOffset, deliveryCount, ...tags });
       previous = run;
     });
     this.normalize();
@@ -183,6 +200,7 @@ export class RecordStates {
       if (isRenewal(range.type)) run.deadlineMs = nowMs + lockDurationMs;
       else {
         run.pendingState = acknowledgedState(run, range, conditions);
+        if (run.pendingState === AVAILABLE) noteFailure(run, true, conditions);
         const isDiscarded = range.type === AcknowledgeType.RELEASE && run.pendingState === ARCHIVED;
         if (isDiscarded) this.losses.exhausted += run.size;
         this.markChanged(run);
@@ -223,17 +241,22 @@ export class RecordStates {
     return expired;
   }
 
-  /** Continues the retry backoffs of an earlier load, for the records whose stored state is unchanged. */
-  resumeBackoffs(earlier: readonly Run[]): void {
-    const waiting = earlier.filter((run) => run.state === AVAILABLE && !run.isAcquirable);
-    this.runs = updateRanges(this.runs, waiting, (run, { deliveryCount, deadlineMs }) => {
-      if (run.isAcquirable && run.deliveryCount === deliveryCount) run.deadlineMs = deadlineMs;
-    });
-    this.normalize();
+  /** A range from Kafka or an older version has no timestamp, so its backoff starts again, once. */
+  private resumeBackoff(run: Run, stored: StateBatch, conditions: Conditions): void {
+    const { nowMs, timestamp, settings } = conditions;
+    if (settings.retryBackoffMs === 0) return;
+    run.wasReleased = wasReleased(stored);
+    run.failureTimestamp = failureTimestamp(stored) || timestamp;
+    if (failureTimestamp(stored) === 0) this.markChanged(run);
+    // The former leader's clock may be ahead.
+    const elapsedMs = Math.max(0, timestamp - run.failureTimestamp);
+    const remainingMs = retryDelayMs(settings, run.deliveryCount) - elapsedMs;
+    if (remainingMs > 0) run.deadlineMs = nowMs + remainingMs;
   }
 
   private endLock(run: Run, conditions: Conditions): void {
     if (run.isExempt) return undoDelivery(run);
+    noteFailure(run, false, conditions);
     enter(run, releasedState(run, conditions), conditions);
     if (run.state === ARCHIVED) this.losses.exhausted += run.size;
     this.markChanged(run);
@@ -285,7 +308,7 @@ export class RecordStates {
 
   /** Returns the next write. `endWrite` must be called before another one begins. */
   beginWrite(): StateChanges {
-    const stateBatches: { -readonly [K in keyof StateBatch]: number }[] = [];
+    const changed: StateBatch[] = [];
     let completeCount = 0;
     for (const run of this.runs) {
       const state = run.pendingState ?? run.state;
@@ -295,12 +318,12 @@ export class RecordStates {
       const deliveryState = state === ACQUIRED ? AVAILABLE : state;
       const deliveryCount = run.deliveryCount - (state === ACQUIRED ? 1 : 0);
       const { firstOffset, lastOffset } = run;
-      const last = stateBatches.at(-1);
-      const continues = last?.lastOffset === firstOffset - 1 &&
-        last.deliveryState === deliveryState && last.deliveryCount === deliveryCount;
-      if (continues) last.lastOffset = lastOffset;
-      else stateBatches.push({ firstOffset, lastOffset, deliveryState, deliveryCount });
+      const unknownTaggedFields = deliveryState === AVAILABLE && run.failureTimestamp > 0
+        ? encodeFailure(run.wasReleased, run.failureTimestamp)
+        : undefined;
+      changed.push({ firstOffset, lastOffset, deliveryState, deliveryCount, unknownTaggedFields });
     }
+    const stateBatches = mergeBatches([], changed, this.startOffset);
     this.nextWriteId++;
     this.hasChanges = false;
     const deliveryCompleteCount = Math.min(completeCount, INT32_MAX);
@@ -333,12 +356,19 @@ export class RecordStates {
     let kept = 0;
     this.deadlineMs = NO_DEADLINE;
     this.firstAcquirableOffset = null;
-    this.unfinishedCount = this.acquiredCount = this.archivingCount = 0;
+    this.unfinishedCount =
+      this.acquiredCount =
+      this.archivingCount =
+      this.finalRunCount =
+        0;
     for (const run of runs) {
       if (!isFinal(run.state)) this.summarize(run);
       else if (kept === 0 && run.writeId === NO_WRITE) continue;
       if (kept > 0 && runs[kept - 1].canMerge(run)) runs[kept - 1].lastOffset = run.lastOffset;
-      else runs[kept++] = run;
+      else {
+        runs[kept++] = run;
+        if (isFinal(run.state)) this.finalRunCount++;
+      }
     }
     runs.length = kept;
     this.startOffset = kept === 0 ? this.endOffset : runs[0].firstOffset;
@@ -374,6 +404,11 @@ function acknowledgedState(
   return type === AcknowledgeType.REJECT ? failedState(run, "rejected", conditions) : ARCHIVED;
 }
 
+function noteFailure(run: Run, isRelease: boolean, { timestamp, settings }: Conditions): void {
+  run.wasReleased = isRelease;
+  run.failureTimestamp = settings.retryBackoffMs > 0 ? timestamp : 0;
+}
+
 /** An acquisition is never stored, so undoing it needs no write. */
 function undoDelivery(run: Run): void {
   run.state = AVAILABLE;
@@ -381,6 +416,8 @@ function undoDelivery(run: Run): void {
   run.owner = null;
   run.deadlineMs = NO_DEADLINE;
   run.isExempt = false;
+  // The record may have crashed its member, and would otherwise be exempted forever.
+  run.wasReleased = false;
 }
 
 /** Moves an Acquired run to another state. */

@@ -1,16 +1,21 @@
 /** The sequences of acquisitions and writes that Kafka 4.3.1 produces. */
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { encodeFailure, RENEW_EXEMPT, wasReleased } from "../../../protocol/share_exemption.ts";
+import { TRACKED_MAX } from "../../../protocol/share_report.ts";
+import type { StateBatch } from "../persister.ts";
+import { mergeBatches } from "../state/merge.ts";
 import { AcknowledgeType, isWellFormed } from "./acknowledgements.ts";
 import { type AcquireLimits, ROUNDING_OFFSETS_MAX } from "./acquisition.ts";
-import { type Conditions, RecordStates, RUNS_MAX } from "./record_states.ts";
+import { type Conditions, RecordStates } from "./record_states.ts";
 import type { ShareSettings } from "./settings.ts";
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
+const EPOCH = 1_800_000_000_000;
 const OWNER = { memberId: "a" };
 
 class Fixture {
-  readonly states = new RecordStates(0, [], 5);
+  readonly states: RecordStates;
   readonly conditions: Conditions;
 
   /** @param ends The last offset of each log batch. */
@@ -18,7 +23,8 @@ class Fixture {
     const defaults = { lockDurationMs: 30_000, deliveryCountLimit: 5, recordLocksMax: 2000 };
     const others = { isRenewEnabled: true, retryBackoffMs: 0, retryBackoffMsMax: 1000 };
     const all = { ...defaults, ...others, ...settings };
-    this.conditions = { nowMs: 0, hasDeadLetters: false, settings: all };
+    this.conditions = { nowMs: 0, timestamp: EPOCH, hasDeadLetters: false, settings: all };
+    this.states = new RecordStates(0, [], this.conditions);
   }
 
   acquire(limits: Partial<AcquireLimits> = {}): number[][] {
@@ -84,7 +90,46 @@ Deno.test("RecordStates: with retry backoff, the number of runs is bounded", () 
   for (let [range] = fixture.acquire(); range !== undefined; [range] = fixture.acquire()) {
     fixture.acknowledge(range, ...types);
   }
-  assertEquals(fixture.states.runs.length, RUNS_MAX);
+  assertEquals(fixture.states.runs.length, TRACKED_MAX);
+});
+
+Deno.test("RecordStates: waiting retries hold no locks, and their number is bounded", () => {
+  const ends = Array.from({ length: 60 }, (_, i) => 500 * i + 499);
+  const fixture = new Fixture(ends, { retryBackoffMs: 100 });
+  for (let [range] = fixture.acquire(); range !== undefined; [range] = fixture.acquire()) {
+    fixture.acknowledge(range, RELEASE);
+  }
+  assertEquals(fixture.states.unfinishedCount, TRACKED_MAX);
+});
+
+Deno.test("RecordStates: a load continues a backoff, and restarts one without a timestamp only once", () => {
+  const { conditions } = new Fixture([], { retryBackoffMs: 100 });
+  const load = (stored: StateBatch[], elapsedMs: number) =>
+    new RecordStates(0, stored, { ...conditions, timestamp: EPOCH + elapsedMs });
+  const old = { firstOffset: 0, lastOffset: 0, deliveryState: 0, deliveryCount: 2 };
+  const upgraded = mergeBatches([old], load([old], 0).beginWrite().stateBatches, 0);
+  assertEquals(upgraded, [{ ...old, unknownTaggedFields: encodeFailure(false, EPOCH) }]);
+  const deadlines = [-5000, 0, 150, 200].map((elapsedMs) => load(upgraded, elapsedMs).deadlineMs);
+  assertEquals(deadlines, [200, 200, 50, Infinity]);
+});
+
+Deno.test("RecordStates: a release is reported only on request, and not after a crash", () => {
+  const batches = { count: 1, baseOffsets: [0], lastOffsets: [1], aborted: [] };
+  for (const reportsReleases of [false, true]) {
+    const fixture = new Fixture([1]);
+    const { states, conditions } = fixture;
+    const limits = { maxRecords: 2, batchSize: 2, isRecordLimit: true, reportsReleases };
+    const afterCrash = () => {
+      states.release(OWNER, conditions);
+      return states.acquire(OWNER, batches, limits, conditions).map(wasReleased);
+    };
+    fixture.acquire();
+    const [stored] = fixture.acknowledge([0, 0], RELEASE).stateBatches;
+    assertEquals(stored.unknownTaggedFields, undefined);
+    assertEquals(afterCrash(), reportsReleases ? [true, false] : [false]);
+    fixture.acknowledge([0, 1], RENEW_EXEMPT);
+    assertEquals(afterCrash(), [false]);
+  }
 });
 
 Deno.test("RecordStates: invalid acknowledgements fail with Kafka's errors", () => {

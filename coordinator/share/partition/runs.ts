@@ -46,6 +46,10 @@ export class Run {
   cause: DeadLetterCause | null = null;
   /** Whether the delivery is not counted if the lock ends without an acknowledgement. */
   isExempt = false;
+  /** Whether a member released the last failed delivery, instead of losing its lock. */
+  wasReleased = false;
+  /** When that delivery failed, in Unix time; 0 without retry backoff. */
+  failureTimestamp = 0;
 
   constructor(
     public firstOffset: number,
@@ -72,6 +76,8 @@ export class Run {
     head.pendingState = this.pendingState;
     head.writeId = this.writeId;
     head.isExempt = this.isExempt;
+    head.wasReleased = this.wasReleased;
+    head.failureTimestamp = this.failureTimestamp;
     head.cause = this.cause;
     this.firstOffset = offset;
     if (this.batch !== null) this.batch.isSplit = true;
@@ -83,7 +89,9 @@ export class Run {
       this.owner === next.owner && this.deadlineMs === next.deadlineMs &&
       this.pendingState === next.pendingState && this.writeId === next.writeId &&
       this.cause === next.cause && this.isExempt === next.isExempt &&
-      (this.batch === next.batch || isFinal(this.state));
+      (isFinal(this.state) ||
+        (this.batch === next.batch && this.wasReleased === next.wasReleased &&
+          this.failureTimestamp === next.failureTimestamp));
   }
 }
 

@@ -93,9 +93,8 @@ export class SharePartition {
     startOffset: number,
     private readonly host: SharePartitionHost,
   ) {
-    const { deliveryCountLimit } = host.settings;
-    this.states = new RecordStates(startOffset, stored.stateBatches, deliveryCountLimit);
-    this.states.hasChanges = startOffset !== stored.startOffset;
+    this.states = new RecordStates(startOffset, stored.stateBatches, this.conditions);
+    this.states.hasChanges ||= startOffset !== stored.startOffset;
     this.stateEpoch = stored.stateEpoch;
     this.storedStartOffset = stored.startOffset;
     this.timer = new Deadline(host.clock, () => host.onDue());
@@ -105,7 +104,7 @@ export class SharePartition {
   private get conditions(): Conditions {
     const { clock, settings, deadLetters } = this.host;
     const hasDeadLetters = deadLetters?.isEnabled(this.key.groupId) ?? false;
-    return { nowMs: clock.monotonic(), settings, hasDeadLetters };
+    return { nowMs: clock.monotonic(), timestamp: clock.now(), settings, hasDeadLetters };
   }
 
   /**

@@ -1,8 +1,9 @@
 /**
  * Merges ranges of delivery states. The result does not depend on the order of the writes: where
- * ranges overlap, the higher delivery count wins, and then the higher state. So a write can be
- * repeated or delayed safely.
+ * ranges overlap, the higher delivery count wins, then the higher state, and then the later failure.
+ * So a write can be repeated or delayed safely.
  */
+import { failureTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
 import type { StateBatch } from "../persister.ts";
 
 type Batches = readonly StateBatch[];
@@ -52,23 +53,28 @@ function mergeSorted(left: Batches, right: Batches, startOffset: number): StateB
       append(merged, right[j], rightFirst, last);
     } else {
       last = Math.min(left[i].lastOffset, right[j].lastOffset);
-      if (last >= leftFirst) append(merged, winnerOf(left[i], right[j]), leftFirst, last);
+      const winner = compare(left[i], right[j]) >= 0 ? left[i] : right[j];
+      if (last >= leftFirst) append(merged, winner, leftFirst, last);
     }
     next = Math.max(last, next) + 1;
   }
   return merged;
 }
 
-function winnerOf(a: StateBatch, b: StateBatch): StateBatch {
-  return (a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState) >= 0 ? a : b;
+function compare(a: StateBatch, b: StateBatch): number {
+  return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState ||
+    failureTimestamp(a) - failureTimestamp(b) || Number(wasReleased(a)) - Number(wasReleased(b));
 }
 
-/** Appends part of `source`. */
+/** Appends part of `source`, and joins it with an equal neighbor. */
 function append(merged: StateBatch[], source: StateBatch, first: number, lastOffset: number): void {
-  const { deliveryState, deliveryCount } = source;
+  const { deliveryState, deliveryCount, unknownTaggedFields } = source;
   const previous = merged.at(-1);
-  const continues = previous !== undefined && previous.lastOffset + 1 === first &&
-    previous.deliveryState === deliveryState && previous.deliveryCount === deliveryCount;
+  const continues = previous?.lastOffset === first - 1 && compare(previous, source) === 0;
   const firstOffset = continues ? merged.pop()!.firstOffset : first;
-  merged.push({ firstOffset, lastOffset, deliveryState, deliveryCount });
+  merged.push(
+    unknownTaggedFields === undefined
+      ? { firstOffset, lastOffset, deliveryState, deliveryCount }
+      : { firstOffset, lastOffset, deliveryState, deliveryCount, unknownTaggedFields },
+  );
 }

@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { scaled } from "../../../lib/testing/runs.ts";
+import { encodeFailure, failureTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
 import type { StateBatch } from "../persister.ts";
 import { mergeBatches } from "./merge.ts";
 
@@ -11,14 +12,25 @@ const batch = fc.record({
   lastOffset: fc.nat(OFFSETS - 1),
   deliveryState: fc.constantFrom(0, 2, 3, 4),
   deliveryCount: fc.nat(3),
+  unknownTaggedFields: fc.constantFrom(
+    undefined,
+    encodeFailure(false, 1),
+    encodeFailure(true, 1),
+    encodeFailure(false, 2),
+  ),
 });
 
-/** Returns the highest (count, state) of each offset as one number, or -1 if it has none. */
+const rankOf = (each: StateBatch) =>
+  each.deliveryCount * 1000 + each.deliveryState * 100 + failureTimestamp(each) * 10 +
+  Number(wasReleased(each));
+
+/** Returns the highest rank of each offset, or -1 if it has none. */
 function ranks(batches: readonly StateBatch[], startOffset: number): number[] {
   const all = new Array<number>(OFFSETS).fill(-1);
-  for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of batches) {
+  for (const each of batches) {
+    const { firstOffset, lastOffset } = each;
     for (let offset = Math.max(firstOffset, startOffset); offset <= lastOffset; offset++) {
-      all[offset] = Math.max(all[offset], deliveryCount * 10 + deliveryState);
+      all[offset] = Math.max(all[offset], rankOf(each));
     }
   }
   return all;
@@ -35,8 +47,8 @@ Deno.test("share state merge: any writes in any order give each offset its highe
     merged.forEach((each, i) => {
       assert(each.firstOffset <= each.lastOffset);
       if (i === 0) return;
-      const { lastOffset, deliveryState, deliveryCount } = merged[i - 1];
-      const isEqual = deliveryState === each.deliveryState && deliveryCount === each.deliveryCount;
+      const { lastOffset } = merged[i - 1];
+      const isEqual = rankOf(merged[i - 1]) === rankOf(each);
       assert(each.firstOffset > lastOffset + (isEqual ? 1 : 0));
     });
   });

@@ -114,6 +114,41 @@ Deno.test("queue: a job that succeeds after its lock has expired is accepted wit
   assertEquals(runs, 1);
 });
 
+Deno.test("queue: jobs that threw in another worker are not isolated", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  await using queue = queueOn(node);
+  await queue.setup({ deliveryLimit: 5, backoffMs: 0 });
+  await Promise.all([..."ab"].map((data) => queue.add(data)));
+  // Two suspects never overlap, and each worker here needs both jobs to run together.
+  for (let attempt = 1; attempt <= 5; attempt++) {
+    const outage = Promise.withResolvers<void>();
+    let running = 0;
+    const worker = queue.work(() => (running++, outage.promise), { concurrency: 2, onError() {} });
+    await waitUntil(() => running === 2, `both jobs to start attempt ${attempt}`);
+    outage.reject(new Error("outage"));
+    await worker.stop();
+  }
+});
+
+Deno.test("queue: waiting retries neither block a new job nor end at a restart", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  const [failing, backoffMs] = [2100, 3_600_000];
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await node.restart({ crash: true });
+    await using queue = queueOn(node);
+    await queue.setup({ backoffMs, backoffMaxMs: backoffMs });
+    if (!isRestarted) await Promise.all(Array.from({ length: failing }, () => queue.add("fails")));
+    await queue.add("succeeds");
+    let [failures, completed] = [0, 0];
+    const worker = queue.work(({ data }) => {
+      if (data === "fails") throw new Error(`failure ${++failures}`);
+    }, { concurrency: 500, onCompleted: () => completed++, onError() {} });
+    await waitUntil(() => completed === 1, "the new job");
+    await worker.stop();
+    assertEquals(failures, isRestarted ? 0 : failing);
+  }
+});
+
 Deno.test("queue: setup() keeps the settings of another queue in the same group", async () => {
   await using node = await TestBroker.start(CONFIGS);
   using cluster = new ClusterClient(addressOf(node));

@@ -6,6 +6,7 @@ import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
+import { failureTimestamp } from "../../../../protocol/share_exemption.ts";
 import type { DeadLetterRange } from "../../dead_letter_sink.ts";
 import { DeliveryState, type StateUpdate } from "../../persister.ts";
 import { MemoryPersister } from "../../testing/memory_persister.ts";
@@ -136,6 +137,12 @@ export class ShareModel {
       const isDeleted = offset < this.logStartOffset;
       assert(state !== "available" || !record.mustNotRedeliver, `${offset} returns`);
       reference.reset(record, isDeleted ? "final" : state, batch?.deliveryCount ?? 0);
+      if (record.state === "available" && record.count > 0 && settings.retryBackoffMs > 0) {
+        const failedMs = failureTimestamp(batch!);
+        assert(record.failureTimes.has(failedMs), `${offset} did not fail at ${failedMs}`);
+        reference.enter(record, "available", failedMs);
+        this.count("stored backoff");
+      }
     }
     const call = <T>(calls: Call<T>[], argument: T) =>
       calls[calls.push({ ...Promise.withResolvers<void>(), argument }) - 1].promise;
@@ -213,13 +220,17 @@ export class ShareModel {
     const isRecordLimit = this.below(2) === 0;
     const limits = { maxRecords: 1 + this.below(10), batchSize: 1 + this.below(8), isRecordLimit };
     const { fetchOffset, states: { endOffset } } = real;
+    const countOf = (state: ReferenceState) =>
+      reference.records.filter((each) => each.state === state).length;
+    const lacksLocks = settings.retryBackoffMs > 0 &&
+      countOf("acquired") >= settings.recordLocksMax;
     const isFull = settings.recordLocksMax <=
       (settings.retryBackoffMs === 0
         ? endOffset - real.states.startOffset
-        : reference.records.slice(0, endOffset).filter(({ state }) => state !== "final").length);
+        : countOf("acquired") + countOf("archiving"));
     const lowest = [...reference.records.keys()].find((offset) => reference.isAcquirable(offset)) ??
       endOffset;
-    assertEquals(fetchOffset, isFull && lowest >= endOffset ? null : lowest);
+    assertEquals(fetchOffset, lacksLocks || (isFull && lowest >= endOffset) ? null : lowest);
     if (fetchOffset === null) return this.count("window full");
     const batches = this.read(fetchOffset, limits);
     if (batches.count === 0) return;

@@ -20,6 +20,8 @@ export class ReferenceRecord {
   mayBeArchiving = false;
   /** A member was told that its final acknowledgement succeeded. */
   mustNotRedeliver = false;
+  /** When deliveries have failed. */
+  readonly failureTimes = new Set<number>();
 }
 
 export class Reference {
@@ -43,6 +45,7 @@ export class Reference {
   acknowledge(record: ReferenceRecord, type: number, nowMs: number): void {
     if (type === AcknowledgeType.RENEW) record.deadlineMs = nowMs + this.settings.lockDurationMs;
     else record.pending = this.outcome(record, type);
+    if (type === AcknowledgeType.RELEASE) record.failureTimes.add(nowMs);
   }
 
   private outcome(record: ReferenceRecord, type: number): ReferenceState {
@@ -68,7 +71,7 @@ export class Reference {
     if (pending !== "available") record.mustNotRedeliver = true;
   }
 
-  private enter(record: ReferenceRecord, state: ReferenceState, nowMs: number): void {
+  enter(record: ReferenceRecord, state: ReferenceState, nowMs: number): void {
     const { retryBackoffMs, retryBackoffMsMax } = this.settings;
     const delayMs = Math.min(retryBackoffMs << (record.count - 1), retryBackoffMsMax);
     record.state = state;
@@ -83,6 +86,7 @@ export class Reference {
   expire(nowMs: number): void {
     for (const record of this.records) {
       if (record.state === "acquired" && record.pending === null && record.deadlineMs <= nowMs) {
+        record.failureTimes.add(record.deadlineMs);
         this.enter(record, this.outcome(record, AcknowledgeType.RELEASE), record.deadlineMs);
       }
       if (record.state === "available" && record.deadlineMs <= nowMs) record.deadlineMs = Infinity;

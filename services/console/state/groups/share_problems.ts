@@ -4,7 +4,11 @@ import {
   DEAD_LETTER_COPY,
   DEAD_LETTER_TOPIC,
 } from "../../../../config/dead_letter_configs.ts";
-import type { InFlightCounts, ReportedRange } from "../../../../protocol/share_report.ts";
+import {
+  type InFlightCounts,
+  type ReportedRange,
+  TRACKED_MAX,
+} from "../../../../protocol/share_report.ts";
 import type { Notice } from "../../api/common.ts";
 import { STALLED_SECONDS } from "../../api/groups.ts";
 
@@ -71,13 +75,22 @@ function windowProblem(
       values: { limit, offset: String(ranges[0].firstOffset) },
     };
   }
-  if (inFlight < limit || (!isStalled && counts.available * 2 < inFlight)) return null;
+  // With a backoff, waiting records have a separate limit, shared with the finished ranges between them.
+  const hasBackoff = Number(configs[BACKOFF]) > 0;
+  const isTrackingFull = hasBackoff && inFlight + Math.min(finished, inFlight) >= TRACKED_MAX &&
+    counts.acquired === 0;
+  const isFull = hasBackoff
+    ? isStalled && inFlight - counts.available >= limit
+    : inFlight >= limit && (isStalled || counts.available * 2 >= inFlight);
+  if (!isFull && !isTrackingFull) return null;
+  const size = isFull ? limit : inFlight;
   return {
     code: "windowFull",
     message:
-      `All ${limit} records of the in-flight window are unfinished, so no new ones are delivered.`,
-    remedy: `Fix the cause of their failures or delays, or raise the group's ${LOCKS_MAX}.`,
-    values: { limit, offset: String(ranges[0].firstOffset) },
+      `All ${size} records of the in-flight window are unfinished, so no new ones are delivered.`,
+    remedy:
+      `Fix the cause of their failures or delays. If they are running, raise the group's ${LOCKS_MAX}.`,
+    values: { limit: size, offset: String(ranges[0].firstOffset) },
   };
 }
 

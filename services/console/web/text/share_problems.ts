@@ -11,7 +11,8 @@ export const CHINESE_SHARE_PROBLEMS: Readonly<Record<string, Translation>> = {
   }),
   windowFull: ({ limit }) => ({
     message: `在途窗口中的 ${limit} 条消息均未完成，新消息无法投递。`,
-    remedy: "请排查失败或延迟的原因，或调大该组的 share.partition.max.record.locks。",
+    remedy:
+      "请排查失败或延迟的原因。如果这些消息正在处理中，请调大该组的 share.partition.max.record.locks。",
   }),
   recordsFailing: () => ({
     message: "有消息多次处理失败，正在重试。",
