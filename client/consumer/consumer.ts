@@ -16,7 +16,7 @@ import {
   sendCommitByTopicId,
 } from "../admin/group_offsets.ts";
 import type { FetchPosition, TopicPartition } from "./fetch.ts";
-import { type FetchedPartition, Fetcher, type FetcherOptions } from "./fetcher.ts";
+import { type FetchedPartition, Fetcher, type FetcherOptions, type FetchWait } from "./fetcher.ts";
 import { type Assigned, type MemberIdentity, NO_PARTITIONS } from "./group_session.ts";
 import { Membership, type MembershipOptions } from "./membership.ts";
 import { noResetPolicyError, type PositionOptions, Positions } from "./positions.ts";
@@ -190,6 +190,21 @@ export class Consumer implements AsyncDisposable {
   /** The next offset to fetch in each partition whose position is known. */
   get positions(): readonly FetchPosition[] {
     return this.fetcher.positions;
+  }
+
+  /** See `Membership`. */
+  get unconfirmedSinceMs(): number | undefined {
+    return this.membership?.unconfirmedSinceMs;
+  }
+
+  /** The lookup of a position has no cause here, because `cluster` retries it. */
+  fetchWait(partition: TopicPartition): FetchWait | undefined {
+    return this.fetcher.wait(partition) ?? this.checked?.wait(partition);
+  }
+
+  /** The last offset that this consumer started from or passed to `commit`, if `onPositionLost` is set. */
+  lastCommitted(partition: TopicPartition): number | undefined {
+    return this.checked?.lastCommitted(partition);
   }
 
   private requireMode(kind: Subscription["kind"]): void {

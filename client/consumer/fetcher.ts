@@ -27,6 +27,7 @@ import { withAbortedTransactions } from "./transactions.ts";
 
 const RETRY_BACKOFF_MS = 250;
 const NO_LEADER = -1;
+const OPEN_TRANSACTION = "an open transaction blocks the next record: check its producer";
 
 export interface FetcherOptions extends FetchOptions {
   readonly cluster: ClusterClient;
@@ -59,6 +60,12 @@ export interface PollResult {
   readonly outOfRange: readonly InvalidPosition[];
 }
 
+/** Why a partition has not been readable since a monotonic time. */
+export interface FetchWait {
+  readonly sinceMs: number;
+  readonly cause?: unknown;
+}
+
 interface OutOfRange {
   readonly invalid: Pick<InvalidPosition, "divergedAt" | "commonEpoch" | "hasOtherTopicId">;
 }
@@ -75,6 +82,7 @@ interface PartitionState extends FetchPosition {
   /** Set while a request is in flight, and during the backoff after it failed. */
   isBusy: boolean;
   failures: number;
+  wait: FetchWait | undefined;
   /** The outcome of the last request, until `poll` returns it. */
   outcome: Outcome | null;
 }
@@ -110,6 +118,7 @@ export class Fetcher implements Disposable {
   /** Sets the next offset to fetch, and assigns the partition if necessary. */
   seek({ topic, partition }: TopicPartition, offset: number, lineage: Lineage = {}): void {
     const name = partitionName(topic, partition);
+    const previous = this.partitions.get(name);
     const state = {
       topic,
       partition,
@@ -118,6 +127,7 @@ export class Fetcher implements Disposable {
       lineage,
       isBusy: false,
       failures: 0,
+      wait: previous?.offset === offset ? previous.wait : undefined,
       outcome: null,
     };
     this.partitions.set(name, state);
@@ -134,6 +144,10 @@ export class Fetcher implements Disposable {
     return this.partitions.get(partitionName(topic, partition))?.lineage.topicId;
   }
 
+  wait({ topic, partition }: TopicPartition): FetchWait | undefined {
+    return this.partitions.get(partitionName(topic, partition))?.wait;
+  }
+
   get positions(): FetchPosition[] {
     return Array.from(
       this.partitions.values(),
@@ -147,7 +161,11 @@ export class Fetcher implements Disposable {
   }
 
   resume({ topic, partition }: TopicPartition): void {
-    if (this.paused.delete(partitionName(topic, partition))) this.changed.resolve();
+    const name = partitionName(topic, partition);
+    if (!this.paused.delete(name)) return;
+    const state = this.partitions.get(name);
+    if (state !== undefined) state.wait = undefined;
+    this.changed.resolve();
   }
 
   /** Whether the last request for any partition failed. */
@@ -268,6 +286,7 @@ export class Fetcher implements Disposable {
 
   private async fetchFrom(leader: number, states: PartitionState[], topics: Topics): Promise<void> {
     const { cluster, guard } = this.options;
+    const sentMs = this.clock.monotonic();
     this.busyLeaders.add(leader);
     for (const state of states) state.isBusy = true;
     try {
@@ -276,7 +295,7 @@ export class Fetcher implements Disposable {
       const request = () => this.request(states, topics);
       this.complete(states, await (guard?.(leader, request) ?? request()), topics);
     } catch (error) {
-      this.fail(states, error);
+      this.fail(states, error, sentMs);
     }
     this.busyLeaders.delete(leader);
     this.changed.resolve();
@@ -362,6 +381,9 @@ export class Fetcher implements Disposable {
       }
       state.isBusy = false;
       state.failures = 0;
+      state.wait = this.isBehindTransaction(offset, result)
+        ? { sinceMs: state.wait?.sinceMs ?? this.clock.monotonic(), cause: OPEN_TRANSACTION }
+        : undefined;
       if (typeof result === "number") state.outcome = { invalid: {} };
       else if (result !== undefined && "invalid" in result) state.outcome = result;
       else if (result !== undefined) {
@@ -376,14 +398,25 @@ export class Fetcher implements Disposable {
     }
   }
 
+  private isBehindTransaction(offset: number, result: Result | undefined): boolean {
+    if (typeof result !== "object" || "invalid" in result) return false;
+    return this.options.isolation === "committed" && result.lastStableOffset <= offset &&
+      offset < result.highWatermark;
+  }
+
   /** Retries the partitions after a backoff, with fresh metadata, or leaves the error for `poll` to throw. */
-  private fail(states: readonly PartitionState[], error: unknown): void {
+  private fail(
+    states: readonly PartitionState[],
+    error: unknown,
+    sinceMs = this.clock.monotonic(),
+  ): void {
     if (this.isClosed) return;
     const { cluster, shouldRetry = () => true, retryBackoffMs = RETRY_BACKOFF_MS } = this.options;
     let failures = 0;
     for (const state of states) {
       cluster.invalidateTopic(state.topic);
       state.isBusy = true;
+      state.wait = { sinceMs: state.wait?.sinceMs ?? sinceMs, cause: error };
       failures = Math.max(failures, ++state.failures);
     }
     const release = (outcome: Outcome | null) => {

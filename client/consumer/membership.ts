@@ -73,6 +73,7 @@ export class Membership {
   private changes: Promise<void> = Promise.resolve();
   private running: Promise<void> = Promise.resolve();
   private woken = Promise.withResolvers<void>();
+  private readonly createdMs: number;
   private readonly clock: Clock;
   private readonly cluster: ClusterClient;
 
@@ -82,12 +83,18 @@ export class Membership {
   ) {
     this.cluster = options.groupCluster ?? options.cluster;
     this.clock = options.clock ?? this.cluster.clock;
+    this.createdMs = this.cluster.clock.monotonic();
     this.sessionTimeoutMs = options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS;
     this.session = this.createSession(options.protocol ?? "consumer");
   }
 
   get identity(): MemberIdentity | undefined {
     return this.session.identity;
+  }
+
+  /** The monotonic time since which the coordinator has not confirmed this member. */
+  get unconfirmedSinceMs(): number {
+    return this.renewedMs === Infinity ? this.createdMs : this.renewedMs + this.session.heartbeatMs;
   }
 
   /** See `Session.topicIds`. */

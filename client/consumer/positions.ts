@@ -14,7 +14,7 @@ import {
 } from "../admin/group_offsets.ts";
 import type { ClusterClient, TopicMetadata } from "../cluster.ts";
 import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
-import type { Fetcher } from "./fetcher.ts";
+import type { Fetcher, FetchWait } from "./fetcher.ts";
 import type { InvalidPosition, Lineage } from "./lineage.ts";
 import { resolvePosition, type StartPosition } from "./reader.ts";
 import { type TopicLayout, topicLayouts } from "./topic_layouts.ts";
@@ -74,7 +74,7 @@ const isOfOtherTopic = (located: Located | undefined, topicId: string) =>
 
 export class Positions {
   /** Removing a lookup discards its result. */
-  private readonly lookups = new Map<string, Promise<Resolution>>();
+  private readonly lookups = new Map<string, FetchWait>();
   private readonly invalid = new Map<string, InvalidPosition & { readonly sinceMs: number }>();
   private readonly histories = new Map<string, History>();
   /** Each topic when it was subscribed; undefined if it did not exist. */
@@ -104,6 +104,14 @@ export class Positions {
     const history = this.histories.get(nameOf(partition)) ?? {};
     this.histories.set(nameOf(partition), history);
     return history;
+  }
+
+  wait(partition: TopicPartition): FetchWait | undefined {
+    return this.lookups.get(nameOf(partition));
+  }
+
+  lastCommitted(partition: TopicPartition): number | undefined {
+    return this.history(partition).committed?.offset;
   }
 
   /** Discards a partition's position and any lookup. */
@@ -165,8 +173,9 @@ export class Positions {
 
   private async complete(at: TopicPartition, lookup: Promise<Resolution>): Promise<void> {
     const name = nameOf(at);
-    this.lookups.set(name, lookup);
-    const isCurrent = () => this.lookups.get(name) === lookup;
+    const wait = { sinceMs: this.options.cluster.clock.monotonic() };
+    this.lookups.set(name, wait);
+    const isCurrent = () => this.lookups.get(name) === wait;
     const finish = async () => {
       if (!isCurrent()) return;
       try {

@@ -6,9 +6,10 @@ import { Calls } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS, type RetryOptions } from "../runtime/clients.ts";
 import { portableClock } from "../runtime/clock.ts";
 import { toMilliseconds } from "../runtime/duration.ts";
+import { type Log, logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import { messageOf } from "../runtime/thrown.ts";
-import type { CallOptions, ClientOptions } from "./api.d.ts";
+import type { CallOptions, ClientErrorCode, ClientOptions } from "./api.d.ts";
 import { events } from "./diagnostics.ts";
 import { ClientError, detailsOf, type Effect, toClientError } from "./errors.ts";
 
@@ -44,13 +45,14 @@ export interface Call<T> {
 }
 
 interface Interruption {
-  readonly code: string;
+  readonly code: ClientErrorCode;
   readonly cause?: unknown;
 }
 
 export class ClientContext<Options extends ClientOptions = ClientOptions> {
   readonly clock = portableClock;
   readonly clientId: string;
+  readonly log: Log;
   readonly timeoutMs: number;
   /** Is called if authentication fails, for work outside `call`. Retrying would only hide the error. */
   onDenied: ((error: ClientError) => void) | null = null;
@@ -69,6 +71,7 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
     requireKnownOptions(kind, options, [...CONNECTION_OPTIONS, "timeout", ...names]);
     this.timeoutMs = toMilliseconds("timeout", options.timeout ?? DEFAULT_TIMEOUT_MS, 1);
     this.clientId = options.clientId ?? `takhin-${kind.toLowerCase()}`;
+    this.log = logOf(options.logger);
     this.omittedSecurity = (["tls", "sasl"] as const).filter((name) => !options[name]);
     try {
       this.createCluster = clientFactory(options, this.clientId, {
@@ -84,7 +87,12 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
   connect(retries?: RetryOptions): ClusterClient {
     for (const cluster of this.clusters) if (cluster.isClosed) this.clusters.delete(cluster);
     const onRetry = (error: Error) => this.reportRetry(error);
-    const cluster = this.createCluster({ retryTimeoutMs: Infinity, onRetry, ...retries });
+    const cluster = this.createCluster({
+      retryTimeoutMs: Infinity,
+      callTimeoutMs: this.timeoutMs,
+      onRetry,
+      ...retries,
+    });
     this.clusters.add(cluster);
     return cluster;
   }

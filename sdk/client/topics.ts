@@ -17,7 +17,7 @@ export function topicOf(argument: unknown): AnyTopic {
       `Invalid topic (${
         describe(argument)
       }): pass a name such as "orders", or the result of topic(). ` +
-        "Patterns and objects such as { topic, messages } are not supported",
+        "Objects such as { topic, messages } are not supported, and only a consumer takes patterns",
     );
   }
   return topic(name, key, value);

@@ -6,6 +6,7 @@ import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { TopicPartition } from "../api.d.ts";
 import { events } from "../diagnostics.ts";
+import type { AnyTopic } from "../topics.ts";
 import type { Consumption } from "./consumption.ts";
 import { codecError, fatalError, notAssignedError, positionLostError } from "./failures.ts";
 import {
@@ -35,20 +36,28 @@ export class Assignment {
 
   constructor(private readonly consumption: Consumption) {}
 
-  async prepare(): Promise<void> {
-    const { cluster, settings: { topics, from, isolation } } = this.consumption;
-    await Promise.all(topics.map(async (topic) => {
+  /** A topic that is not `isInitial` was created after the start, so all its records are new. */
+  async prepare(topics: readonly AnyTopic[], isInitial: boolean): Promise<void> {
+    const { cluster, waits, settings: { from, isolation } } = this.consumption;
+    const prepare = async (topic: AnyTopic) => {
       const { name } = topic;
-      if (from === "end") this.latest.set(name, await latestOffsets(cluster, name, isolation));
+      if (from === "end") {
+        this.latest.set(name, isInitial ? await latestOffsets(cluster, name, isolation) : null);
+      }
       this.decoders.set(
         name,
         await RecordDecoder.bind(topic).catch((cause) => Promise.reject(codecError(cause))),
       );
-    }));
+    };
+    await Promise.all(
+      topics.map((topic) =>
+        waits.request(`Loading the offsets and schemas of ${topic.name}`, prepare(topic))
+      ),
+    );
   }
 
   add(added: readonly Requested[]): Promise<void> {
-    const { scheduler, committer, settings } = this.consumption;
+    const { scheduler, committer, settings, waits } = this.consumption;
     return this.changes.run(async () => {
       if (scheduler.isStopped) return;
       const partitions = added.map((id) =>
@@ -62,9 +71,11 @@ export class Assignment {
         for (const [i, { offset }] of added.entries()) {
           if (offset !== undefined) await this.moveTo(partitions[i], offset, false);
         }
-        if (settings.from === "end") await this.startAtLatest(partitions);
+        if (settings.from === "end") {
+          await waits.request("Storing the start offsets", this.startAtLatest(partitions));
+        }
         const ids = this.publish("assigned", partitions);
-        await this.consumption.callBack(settings.onAssigned, ids);
+        await waits.callback("onAssigned", this.consumption.callBack(settings.onAssigned, ids));
       };
       // A failure must stop delivery before the hold ends.
       await scheduler.hold(partitions, () => this.consumption.watch(start()));
@@ -124,7 +135,8 @@ export class Assignment {
       await awaitWithTimeout(clock, timeoutMs, consumption.watch(committer.flush(partitions)));
       for (const [isLost, same] of Map.groupBy(partitions, ({ isLost }) => isLost)) {
         const ids = this.publish(isLost ? "lost" : "revoked", same);
-        await consumption.watch(consumption.callBack(settings.onRevoked, ids, isLost));
+        const called = consumption.callBack(settings.onRevoked, ids, isLost);
+        await consumption.watch(consumption.waits.callback("onRevoked", called));
       }
       for (const { name, topicId } of partitions) {
         scheduler.partitions.delete(name);
@@ -236,6 +248,9 @@ export class Assignment {
     const offset = reason !== "deleted" && hasFetched ? buffer.position : lost.offset;
     const report = { ...id, offset, reason, resumeOffset };
     if (onPositionLost === undefined) throw positionLostError(report);
-    await consumption.callBack(onPositionLost, report);
+    await consumption.waits.callback(
+      "onPositionLost",
+      consumption.callBack(onPositionLost, report),
+    );
   }
 }

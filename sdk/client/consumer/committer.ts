@@ -125,13 +125,32 @@ export class Committer implements RecordOwner {
     }
   }
 
-  /** Waits for the pending commits, and then commits the processed records under `autoCommit`. */
+  /** Waits for the pending commits, and then commits the processed records under `autoCommit`, or else only gaps. */
   flush(partitions: Iterable<Partition>): Promise<void> {
-    return this.commitIfOwned(this.consumption.settings.autoCommit ? partitions : []);
+    const { settings, scheduler, context } = this.consumption;
+    if (settings.autoCommit) return this.commitIfOwned(partitions);
+    const quiet = [...partitions].filter((each) => this.endsWithGap(each));
+    // Without the hold, this commit could overwrite that of a later transaction.
+    // The application has not requested it, so a rejection must not end consumption.
+    return scheduler.hold(quiet, () => this.commitProcessed(quiet))
+      .catch((error) => context.reportRetry(error));
+  }
+
+  /** Whether only markers and aborted batches follow the committed offset. Their deletion would look like a loss. */
+  private endsWithGap(
+    { id, progress, buffer, isIdle, holds, sought, skipped }: Partition,
+  ): boolean {
+    if (!isIdle || !buffer.isDrained || holds > 0 || sought !== UNKNOWN || skipped.length > 0) {
+      return false;
+    }
+    const { start, lastProcessed, processed } = progress;
+    const resumed = start === this.consumption.member.lastCommitted(id) ? start : UNKNOWN;
+    const committed = Math.max(progress.committed, resumed);
+    return lastProcessed < committed && committed < processed;
   }
 
   private async send(all: readonly Commit[]): Promise<void> {
-    const { member, cluster, settings } = this.consumption;
+    const { member, cluster, settings, waits } = this.consumption;
     const commits = all.filter(({ progress, offset }) => offset > progress.committed).map(
       (commit) => {
         const { sent } = commit.progress;
@@ -145,13 +164,14 @@ export class Committer implements RecordOwner {
     if (commits.length === 0 || settings.group === null) return;
     for (const { progress, offset } of commits) progress.sent = offset;
     const offsets = commits.map(offsetOf);
-    const failure = await cluster.withRetries(() =>
+    const sending = cluster.withRetries(() =>
       member.commit(offsets).catch((error) => {
         const isFinal = error instanceof KafkaError && this.isOwnershipError(error.errorName);
         if (isRetriableError(error) && !isFinal) throw error;
         return { error };
       })
     );
+    const failure = await waits.request(`Committing for group "${settings.group}"`, sending);
     if (failure) throw failure.error;
     this.markCommitted(commits);
   }
@@ -166,7 +186,7 @@ export class Committer implements RecordOwner {
   }
 
   link(records: readonly Position[]): TransactionLink {
-    const { member, settings, scheduler } = this.consumption;
+    const { member, settings, scheduler, context: { clock } } = this.consumption;
     if (settings.group === null || settings.autoCommit) {
       throw new TypeError("consumed requires a consumer with a group and autoCommit: false");
     }
@@ -196,6 +216,7 @@ export class Committer implements RecordOwner {
       },
       committed: () => {
         for (const { progress, offset } of commits) progress.transacted = offset;
+        for (const partition of open) partition.clearFailure();
         this.markCommitted(commits);
         end();
       },
@@ -204,6 +225,7 @@ export class Committer implements RecordOwner {
         const isInDoubt = error instanceof ClientError && error.outcome === "unknown";
         for (const partition of open) {
           if (!lastOffsets.has(partition.progress)) continue;
+          partition.noteFailure(lastOffsets.get(partition.progress)!, error, clock.monotonic());
           const attempted = commits.find((each) => each.partition === partition)?.offset;
           this.consumption.watch(this.rewind(partition, isInDoubt ? attempted : undefined));
         }

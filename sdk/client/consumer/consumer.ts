@@ -37,6 +37,17 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
   constructor(options: api.ConsumerOptions<T>) {
     const context = new ClientContext("Consumer", options, OPTION_NAMES);
     this.#consumption = new Consumption(context, parseOptions(options));
+    if ("group" in options && options.group === undefined) {
+      context.log.warn(
+        "The consumer's group is undefined, so it reads all partitions and commits nothing: " +
+          "check the variable that it comes from, or omit the option",
+        "TAKHIN_UNDEFINED_GROUP",
+      );
+    }
+  }
+
+  status(): api.Status {
+    return this.#consumption.status();
   }
 
   [Symbol.asyncIterator](): Records<T> {
@@ -127,7 +138,7 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
     options?: api.CallOptions,
   ): Promise<void> {
     const { context, assignment, settings } = this.#consumption;
-    requirePartitions([partition], settings.topics);
+    requirePartitions([partition], settings);
     const target = typeof to === "number"
       ? requireInteger("offset", to, 0)
       : parseStart("seek target", to);
@@ -152,7 +163,7 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
 
   #setPaused(isPaused: boolean, partitions?: readonly api.TopicPartition[]): void {
     const { assignment, settings } = this.#consumption;
-    if (partitions !== undefined) requirePartitions(partitions, settings.topics);
+    if (partitions !== undefined) requirePartitions(partitions, settings);
     assignment.setPaused(isPaused, partitions);
   }
 

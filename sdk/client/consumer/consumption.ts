@@ -4,37 +4,50 @@ import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts
 import { Consumer } from "../../../client/consumer/consumer.ts";
 import { awaitWithTimeout, sleep } from "../../../lib/async/clock.ts";
 import { keepingAlive } from "../../runtime/clock.ts";
-import type { TopicPartition } from "../api.d.ts";
+import { ProgressMonitor } from "../../runtime/progress.ts";
+import { messageOf } from "../../runtime/thrown.ts";
+import type { Status, TopicPartition } from "../api.d.ts";
 import type { ClientContext } from "../context.ts";
 import { toClientError } from "../errors.ts";
 import { Assignment, REBALANCE_TIMEOUT_MS } from "./assignment.ts";
 import { Committer } from "./committer.ts";
-import { warnIfMissing } from "./missing_topics.ts";
 import type { Settings } from "./options.ts";
 import { Scheduler } from "./scheduler.ts";
+import { Subscription } from "./subscription.ts";
+import { Waits } from "./waits.ts";
 
 const FETCH_BYTES_MAX = 4 * 1024 * 1024;
 const PARTITION_FETCH_BYTES_MAX = 1024 * 1024;
 const POLL_MS = 500;
 const RETRY_BACKOFF_MS = 250;
 const AUTO_COMMIT_MS = 1_000;
+const GAP_COMMIT_MS = 5_000;
 
 /** The time to commit and leave the group after handlers have used up the timeout of `close`. */
 const CLOSE_GRACE_MS = 1_000;
+
+/** A handler that blocks the event loop beyond the session would otherwise repeat its records without a trace. */
+const SESSION_LOST =
+  "The consumer lost its group session, so uncommitted records are delivered again: " +
+  "check the network, and that no handler blocks the event loop for the session timeout";
 
 /** A wrapper, because a callback can throw `undefined`. */
 type Failure = { readonly error: unknown } | null;
 
 export class Consumption {
   readonly cluster: ClusterClient;
+  readonly groupCluster: ClusterClient;
   readonly member: Consumer;
+  readonly monitor: ProgressMonitor;
+  readonly waits: Waits = new Waits(this);
+  readonly subscription: Subscription;
   readonly scheduler: Scheduler;
   readonly committer: Committer = new Committer(this);
   readonly assignment: Assignment = new Assignment(this);
   /** Ends the waiting in `close`. */
   readonly interruption = new AbortController();
   /** The first error that ended consumption. */
-  failure: Failure = null;
+  failure: { readonly error: unknown; readonly atMs: number } | null = null;
   /** The signal of `run`, which handlers may also use. */
   stopSignal: AbortSignal | undefined;
   private closing: Promise<Failure> | null = null;
@@ -43,12 +56,16 @@ export class Consumption {
   constructor(readonly context: ClientContext, readonly settings: Settings) {
     const { assignment } = this;
     this.cluster = context.connect();
+    this.groupCluster = context.connect();
+    this.monitor = new ProgressMonitor(context.clock, context.log);
+    this.subscription = new Subscription(this);
     this.member = new Consumer({
       cluster: this.cluster,
       fetchCluster: context.connect(),
-      groupCluster: context.connect(),
+      groupCluster: this.groupCluster,
       groupId: settings.group,
       protocol: settings.protocol,
+      sessionTimeoutMs: settings.sessionTimeoutMs,
       isolation: settings.isolation,
       requireStable: true,
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
@@ -60,7 +77,10 @@ export class Consumption {
       onAssigned: (added) => assignment.add(added),
       onRevoked: (retained) =>
         assignment.revoke(({ topic, partition }) => !retained.get(topic)?.includes(partition)),
-      onLost: (lost) => assignment.lose(lost),
+      onLost: (lost) => {
+        assignment.lose(lost);
+        context.log.warn(SESSION_LOST, "TAKHIN_SESSION_LOST");
+      },
       onPositionLost: (lost, resumeEpoch) => assignment.handleLostPosition(lost, resumeEpoch),
     });
     this.scheduler = new Scheduler(this.member, context.clock);
@@ -71,20 +91,28 @@ export class Consumption {
     const { scheduler, settings } = this;
     void keepingAlive(scheduler.until(() => this.closing !== null));
     this.watch(this.fetchContinuously());
-    if (settings.autoCommit && settings.group !== null) this.watch(this.commitPeriodically());
+    if (settings.group !== null) this.watch(this.commitPeriodically());
+    this.monitor.watch(() => this.waits.current());
+  }
+
+  status(): Status {
+    if (this.failure === null) return this.monitor.status();
+    const message = `Consumption has ended: ${messageOf(this.failure.error)}`;
+    const durationMs = Math.floor(this.context.clock.monotonic() - this.failure.atMs);
+    return { healthy: false, problems: [{ code: "FAILED", message, durationMs }] };
   }
 
   private async fetchContinuously(): Promise<void> {
-    const { member, scheduler, context, settings: { topics, partitions } } = this;
+    const { member, scheduler, context, subscription, settings: { partitions } } = this;
     // Later outages are retried without a limit, but an incorrect address or CA must not look like an empty topic.
     await context.call("Connecting", {
       start: () => this.cluster.withRetries(() => this.cluster.metadata([])),
       abandon: () => "failed",
     });
-    warnIfMissing(this).catch((error) => context.reportRetry(error));
-    await this.assignment.prepare();
+    await subscription.prepare();
     if (scheduler.isStopped) return;
-    if (partitions === undefined) member.subscribe(topics.map(({ name }) => name));
+    this.watch(subscription.follow());
+    if (partitions === undefined) member.subscribe(subscription.topics);
     else {
       member.assign(byTopic(partitions));
       await this.assignment.add(partitions);
@@ -105,7 +133,8 @@ export class Consumption {
 
   private async commitPeriodically(): Promise<void> {
     const { scheduler } = this;
-    while (!await scheduler.until(() => scheduler.isStopped, AUTO_COMMIT_MS)) {
+    const intervalMs = this.settings.autoCommit ? AUTO_COMMIT_MS : GAP_COMMIT_MS;
+    while (!await scheduler.until(() => scheduler.isStopped, intervalMs)) {
       await this.committer.flush(scheduler.partitions.values());
     }
   }
@@ -118,7 +147,7 @@ export class Consumption {
   fail(error: unknown): void {
     // Disconnecting fails the remaining requests.
     if (this.context.isClosed) return;
-    this.failure ??= { error };
+    this.failure ??= { error, atMs: this.context.clock.monotonic() };
     void this.close();
   }
 
@@ -167,7 +196,9 @@ export class Consumption {
       });
     let failure: Failure = null;
     const noteFailure = (error: unknown) => void (failure ??= { error });
-    await step(Infinity, () => scheduler.until(() => busy().length === 0, timeoutMs)).catch(
+    const isSettled = () =>
+      [...scheduler.partitions.values()].every((each) => each.isIdle || each.hasTimedOut);
+    await step(Infinity, () => scheduler.until(isSettled, timeoutMs)).catch(
       noteFailure,
     );
     // Two requests remain, so a short timeout also shortens the grace period.
@@ -186,6 +217,7 @@ export class Consumption {
     await step(Infinity, () => awaitWithTimeout(clock, remainingMs(), left)).catch(noteFailure);
     scheduler.partitions.clear();
     await context.close(AbortSignal.abort());
+    this.monitor.close();
     this.callbacks.disable();
     return failure;
   }

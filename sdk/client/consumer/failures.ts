@@ -1,9 +1,9 @@
 /** The consumer's own error codes. */
 import { messageOf } from "../../runtime/thrown.ts";
-import type { Position } from "../api.d.ts";
+import type { ClientErrorCode, Position } from "../api.d.ts";
 import { ClientError } from "../errors.ts";
 
-export function fatalError(code: string, message: string, cause?: unknown): ClientError {
+export function fatalError(code: ClientErrorCode, message: string, cause?: unknown): ClientError {
   return new ClientError(code, message, { outcome: "failed", retriable: false, cause });
 }
 

@@ -1,17 +1,24 @@
 /** Validates the consumer's options and arguments. */
+import { types } from "node:util";
 import type { Isolation } from "../../../client/consumer/fetch.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { describe } from "../../codecs/describe.ts";
+import { toMilliseconds } from "../../runtime/duration.ts";
 import { requireKnownOptions, requireNotBlank } from "../../runtime/options.ts";
 import type { ConsumerOptions, TopicPartition } from "../api.d.ts";
 import { type AnyTopic, topicOf } from "../topics.ts";
 
-export type TopicLike = string | {
-  readonly name: string;
+export type TopicLike = string | RegExp | {
+  readonly name: string | RegExp;
   readonly key: object;
   readonly value: object;
 };
 type Options = ConsumerOptions<TopicLike>;
+
+type Pattern = Omit<AnyTopic, "name"> & { readonly name: RegExp };
+
+/** The protocol's field is an int32. Brokers reject far lower values. */
+const SESSION_TIMEOUT_MS_MAX = 0x7fffffff;
 
 const CALLBACKS = ["onError", "onPositionLost", "onAssigned", "onRevoked"] as const;
 export const OPTION_NAMES = [
@@ -22,16 +29,32 @@ export const OPTION_NAMES = [
   "isolation",
   "protocol",
   "autoCommit",
+  "sessionTimeout",
+  "handlerTimeout",
   ...CALLBACKS,
 ] as const;
 
 export interface Settings
   extends Pick<Options, typeof CALLBACKS[number] | "partitions" | "protocol"> {
   readonly topics: readonly AnyTopic[];
+  readonly patterns: readonly Pattern[];
   readonly group: string | null;
   readonly from: StartPosition;
   readonly isolation: Isolation;
   readonly autoCommit: boolean;
+  readonly sessionTimeoutMs?: number;
+  readonly handlerTimeoutMs?: number;
+}
+
+type Selection = Pick<Settings, "topics" | "patterns">;
+
+/** Returns the listed topic, or else one with the codecs of the first matching pattern. */
+export function findTopic({ topics, patterns }: Selection, name: string): AnyTopic | undefined {
+  const listed = topics.find((each) => each.name === name);
+  if (listed !== undefined || name.startsWith("__")) return listed;
+  // Unlike `test`, `search` keeps no state under the flags g and y.
+  const pattern = patterns.find((each) => name.search(each.name) >= 0);
+  return pattern && { ...pattern, name };
 }
 
 export function requireOneOf<T>(name: string, value: T, allowed: readonly T[]): T {
@@ -53,14 +76,16 @@ export function requireFunction(name: string, value: unknown): void {
 
 export function requirePartitions(
   partitions: readonly TopicPartition[],
-  topics: readonly AnyTopic[],
+  selection: Selection,
 ): void {
   if (!Array.isArray(partitions)) {
     throw new TypeError("partitions must be an array of { topic, partition }");
   }
-  const names = topics.map(({ name }) => name);
+  const names = [...selection.topics, ...selection.patterns].map(({ name }) => String(name));
   for (const each of partitions) {
-    requireOneOf("topic of a partition", each?.topic, names);
+    if (typeof each?.topic !== "string" || findTopic(selection, each.topic) === undefined) {
+      requireOneOf("topic of a partition", each?.topic, names);
+    }
     requireInteger("partition", each.partition, 0);
   }
 }
@@ -84,14 +109,36 @@ function requireDistinct(option: string, names: readonly string[]): void {
   }
 }
 
+function parseTopics(all: Options["topics"]): Selection {
+  if (!Array.isArray(all)) throw new TypeError("topics must be an array of topics or names");
+  const topics: AnyTopic[] = [];
+  const patterns: Pattern[] = [];
+  for (const each of all) {
+    if (types.isRegExp(each)) patterns.push({ ...topicOf("pattern"), name: each });
+    else if (!types.isRegExp(each?.name)) topics.push(topicOf(each));
+    else patterns.push({ ...topicOf({ ...each, name: "pattern" }), name: each.name });
+  }
+  requireDistinct("topics", [...topics, ...patterns].map(({ name }) => String(name)));
+  return { topics, patterns };
+}
+
+/** Only the classic protocol lets a member choose its session timeout. */
+function parseSession({ sessionTimeout, protocol }: Options): Partial<Settings> {
+  if (sessionTimeout === undefined) return {};
+  if (protocol === "consumer") {
+    throw new TypeError(
+      'sessionTimeout has no effect with protocol "consumer": remove one of them, ' +
+        "or set the group's consumer.session.timeout.ms instead",
+    );
+  }
+  const timeoutMs = toMilliseconds("sessionTimeout", sessionTimeout, 1);
+  return { protocol: "classic", sessionTimeoutMs: Math.min(timeoutMs, SESSION_TIMEOUT_MS_MAX) };
+}
+
 export function parseOptions(options: Options): Settings {
   const { group, partitions, protocol, from = "earliest" } = options;
-  const { isolation = "read_committed", autoCommit = true } = options;
-  if (!Array.isArray(options.topics)) {
-    throw new TypeError("topics must be an array of topics or names");
-  }
-  const topics = options.topics.map(topicOf);
-  requireDistinct("topics", topics.map(({ name }) => name));
+  const { isolation = "read_committed", autoCommit = true, handlerTimeout } = options;
+  const selection = parseTopics(options.topics);
   if (group !== undefined && typeof group !== "string") {
     throw new TypeError("group must be a string");
   }
@@ -101,7 +148,10 @@ export function parseOptions(options: Options): Settings {
     if (options[name] !== undefined) requireFunction(name, options[name]);
   }
   if (partitions !== undefined) {
-    requirePartitions(partitions, topics);
+    if (selection.patterns.length > 0) {
+      throw new TypeError("partitions cannot be combined with a pattern: list the topics by name");
+    }
+    requirePartitions(partitions, selection);
     requireDistinct(
       "partitions",
       partitions.map(({ topic, partition }) => `${topic}-${partition}`),
@@ -113,7 +163,11 @@ export function parseOptions(options: Options): Settings {
   }
   return {
     ...options,
-    topics,
+    ...selection,
+    ...parseSession(options),
+    handlerTimeoutMs: handlerTimeout === undefined
+      ? undefined
+      : toMilliseconds("handlerTimeout", handlerTimeout, 1),
     partitions: partitions?.map((each) => ({ ...each })),
     group: requireNotBlank("group", group) ?? null,
     from: parseStart("from", from),

@@ -7,6 +7,8 @@ import type { Origin, RecordOwner } from "./transaction_link.ts";
 
 /** The offsets since a partition was assigned or repositioned. They only increase. Records retain this object. */
 export class Progress implements Origin {
+  /** The offset of the first fetch. */
+  start: number | null = null;
   /** All records before this offset were processed. */
   processed = UNKNOWN;
   epoch = UNKNOWN;
@@ -27,6 +29,17 @@ export class Progress implements Origin {
   }
 }
 
+/** Consecutive failures to get past an offset. */
+interface Failure {
+  readonly offset: number;
+  readonly sinceMs: number;
+  readonly cause: unknown;
+  /** The offset that must pass the record. A transaction can fail after its records count as processed. */
+  readonly until: "processed" | "committed";
+  /** Whether `onError` paused the partition. */
+  hasPaused?: boolean;
+}
+
 export class Partition {
   readonly id: TopicPartition;
   readonly name: string;
@@ -41,6 +54,8 @@ export class Partition {
   isRevoked = false;
   /** Whether a handler or the loop has its records. */
   isBusy = false;
+  /** Whether its handler has exceeded `handlerTimeout`, so that closing does not wait for it. */
+  hasTimedOut = false;
   /** Delivery and fetching stop during each callback, seek, rewind, backoff or schema lookup. */
   holds = 0;
   openTransactions = 0;
@@ -54,6 +69,9 @@ export class Partition {
   loaded = UNKNOWN;
   /** The uncommitted ranges that `onError` skipped, which a rewind must not deliver again. */
   skipped: { readonly first: number; readonly last: number }[] = [];
+  /** Whether the last failure of the handler was an expired transaction. */
+  hasExpired = false;
+  private lastFailure: Failure | null = null;
   private failedOffset = UNKNOWN;
   private failures = 0;
 
@@ -79,6 +97,23 @@ export class Partition {
     return !this.isBusy && this.openTransactions === 0;
   }
 
+  /** Null once the failed record is processed. */
+  get failure(): Failure | null {
+    const { lastFailure, progress } = this;
+    return lastFailure !== null && progress[lastFailure.until] <= lastFailure.offset
+      ? lastFailure
+      : null;
+  }
+
+  noteFailure(offset: number, cause: unknown, nowMs: number): void {
+    const until = this.progress.processed > offset ? "committed" : "processed";
+    this.lastFailure = { offset, cause, until, sinceMs: this.failure?.sinceMs ?? nowMs };
+  }
+
+  clearFailure(): void {
+    this.lastFailure = null;
+  }
+
   /** Drops the prefetched records, and makes the delivered ones stale. */
   reset(): void {
     this.buffer = new RecordBuffer();
@@ -91,6 +126,7 @@ export class Partition {
     this.reset();
     this.skipped = [];
     this.moves++;
+    this.clearFailure();
   }
 
   /** Returns the number of consecutive failures at this offset. */

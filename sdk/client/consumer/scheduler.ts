@@ -40,11 +40,17 @@ export class Scheduler {
   private readonly decompressed = new Set<Partition>();
   private readonly waiters = new Set<() => void>();
   private busyCount = 0;
+  private fullSinceMs: number | null = null;
 
   constructor(private readonly member: Member, private readonly clock: Clock) {}
 
   find({ topic, partition }: TopicPartition): Partition | undefined {
     return this.partitions.get(partitionName(topic, partition));
+  }
+
+  /** How long fetching has waited for room. */
+  get fullForMs(): number {
+    return this.fullSinceMs === null ? 0 : this.clock.monotonic() - this.fullSinceMs;
   }
 
   stop(): void {
@@ -154,13 +160,16 @@ export class Scheduler {
         !buffer.append(fetched.offset, fetched.batches, (end) => this.member.advance(fetched, end))
       ) continue;
       partition.topicId = fetched.topicId;
+      partition.progress.start ??= fetched.offset;
       partition.progress.acceptTarget();
       this.update(partition);
       if (isFull(partition)) filled.push(partition);
     }
     if (filled.length > 0) await this.until(() => !filled.every(isFull), ROOM_WAIT_MS);
     const hasRoom = () => this.isStopped || this.bufferedBytes() < PREFETCH_BYTES_MAX;
+    this.fullSinceMs = this.clock.monotonic();
     while (!await this.until(hasRoom, ROOM_WAIT_MS)) await this.evict();
+    this.fullSinceMs = null;
   }
 
   /** Omits the partitions of running handlers, so that a stuck handler does not stop the other partitions. */

@@ -2,6 +2,10 @@
 import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
 import type { GroupMetadata } from "../../../client/consumer/consumer.ts";
 import type { Position } from "../api.d.ts";
+import { ClientError } from "../errors.ts";
+
+/** A transaction exceeded `transactionTimeout`. */
+export class ExpiryError extends ClientError {}
 
 /** The consumer's part of a transaction. Call exactly one of `committed` and `failed`. */
 export interface TransactionLink {

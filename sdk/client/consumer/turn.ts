@@ -1,16 +1,17 @@
 /** Delivers consecutive records of one partition, until it is another partition's turn. */
 import { backoffMs } from "../../../lib/async/backoff.ts";
-import { sleep } from "../../../lib/async/clock.ts";
+import { sleep, type Timer } from "../../../lib/async/clock.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { codec } from "../../codecs/codecs.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import { messageOf } from "../../runtime/thrown.ts";
-import { RecordError } from "../errors.ts";
+import { ClientError, detailsOf, RecordError } from "../errors.ts";
 import type { Consumption } from "./consumption.ts";
 import { codecError, fatalError } from "./failures.ts";
 import type { Partition, Progress } from "./partition.ts";
 import { type RecordBuffer, UNKNOWN } from "./record_buffer.ts";
 import { type AnyRecord, RecordDecoder } from "./record_decoder.ts";
-import { OriginTag } from "./transaction_link.ts";
+import { ExpiryError, OriginTag } from "./transaction_link.ts";
 
 const TURN_RECORDS_MAX = 500;
 const RETRY_BACKOFF_MS_MIN = 100;
@@ -29,6 +30,8 @@ export class Turn {
   private readonly progress: Progress;
   private readonly sliceEndMs: number;
   private readonly moves: number;
+  private readonly unwatch: () => void;
+  private readonly timeout?: Timer;
   private count = 0;
   /** The first record that was delivered but not processed. */
   private pending = UNKNOWN;
@@ -41,6 +44,35 @@ export class Turn {
     this.progress = partition.progress;
     this.moves = partition.moves;
     this.sliceEndMs = consumption.scheduler.sliceEndMs;
+    const { monitor, context: { clock }, settings: { handlerTimeoutMs } } = consumption;
+    // Every call of the handler starts within the slice, so records need no timestamps or timers.
+    const remainingMs = Math.max(0, this.sliceEndMs - clock.monotonic());
+    this.unwatch = monitor.watch(() => [this.describe()]);
+    if (handlerTimeoutMs === undefined) return;
+    this.timeout = clock.schedule(remainingMs + handlerTimeoutMs, () => this.timeOut());
+  }
+
+  private describe(): Wait {
+    const { partition: { id, name }, pending, failure, sliceEndMs: sinceMs } = this;
+    const cause = failure === null
+      ? `the call for offset ${pending} has not returned. Set handlerTimeout to limit it`
+      : "the handler or onError has not returned";
+    return { ...id, code: "HANDLER_STUCK", subject: `The handler of ${name}`, cause, sinceMs };
+  }
+
+  /** The call may still have effects, so `onError` can neither retry nor skip its records. */
+  private timeOut(): void {
+    const { consumption, partition, pending } = this;
+    const { context, settings } = consumption;
+    if (context.isClosed) return;
+    const message = `The handler of ${partition.name} did not finish offset ${pending} within ` +
+      `${settings.handlerTimeoutMs} ms, so the consumer closes: fix it, or raise handlerTimeout`;
+    // A loop whose body hangs never receives the error.
+    context.log.warn(message, "TAKHIN_NO_PROGRESS");
+    partition.hasTimedOut = true;
+    consumption.fail(
+      new ClientError("HANDLER_TIMED_OUT", message, detailsOf("unknown", false, undefined)),
+    );
   }
 
   /** Marks the delivered records as processed. Returns the next one, or null at the end of the turn. */
@@ -109,9 +141,14 @@ export class Turn {
     const loading = partition.decoder.load(buffer);
     if (loading === undefined) return true;
     partition.loaded = buffer.offset;
+    const loaded = consumption.waits.request(
+      `Loading a schema of ${partition.name}`,
+      loading,
+      partition.id,
+    );
     void consumption.scheduler.hold(
       [partition],
-      () => loading.catch((cause) => consumption.fail(codecError(cause))),
+      () => loaded.catch((cause) => consumption.fail(codecError(cause))),
     );
     return false;
   }
@@ -129,6 +166,7 @@ export class Turn {
   async end(): Promise<void> {
     const { failure, partition, buffer, consumption, pending } = this;
     const last = buffer.lastTaken;
+    this.timeout?.cancel();
     if (pending !== UNKNOWN) buffer.returnTo(pending);
     try {
       // The next owner of a lost partition receives the records again.
@@ -146,6 +184,7 @@ export class Turn {
     } catch (error) {
       consumption.fail(error);
     } finally {
+      this.unwatch();
       consumption.scheduler.release(partition);
     }
   }
@@ -160,8 +199,14 @@ export class Turn {
     const first = records[0].offset;
     const attempt = partition.countFailure(first);
     partition.loaded = UNKNOWN;
+    if (partition.moves === this.moves) {
+      partition.noteFailure(first, cause, context.clock.monotonic());
+    }
+    // One expiry can be due to an outage or a process pause. A second one shows that the work does not fit.
+    const isTooSlow = cause instanceof ExpiryError && attempt > 1 && partition.hasExpired;
+    partition.hasExpired = cause instanceof ExpiryError;
     let action: string | undefined = "retry";
-    if (committer.isTransient(cause)) context.reportRetry(cause);
+    if (committer.isTransient(cause) && !isTooSlow) context.reportRetry(cause);
     else {
       const error = new RecordError(code, records, attempt, cause);
       if (onError === undefined) throw error;
@@ -169,6 +214,7 @@ export class Turn {
         try {
           return await onError(error);
         } catch (thrown) {
+          if (isTooSlow && thrown === cause) throw error;
           if (committer.isTransient(thrown)) return "retry";
           throw thrown;
         }
@@ -181,6 +227,7 @@ export class Turn {
     }
     if (action === "skip") return this.skip(first, last);
     if (buffer.position < progress.transacted) buffer.returnTo(progress.transacted);
+    if (partition.failure !== null) partition.failure.hasPaused = action === "pause";
     if (action === "pause") return consumption.assignment.setPaused(true, [partition.id]);
     const delayMs = backoffMs(
       attempt - 1,
@@ -217,6 +264,7 @@ export class Turn {
   private skip(first: number, last: number): void {
     const { buffer, partition } = this;
     while (buffer.position <= last && buffer.peek()) buffer.take();
+    partition.clearFailure();
     this.pending = first;
     this.markProcessed();
     if (this.consumption.settings.autoCommit || partition.moves !== this.moves) return;

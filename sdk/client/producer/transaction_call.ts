@@ -6,7 +6,7 @@ import {
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { Calls } from "../../runtime/calls.ts";
 import type { ProducerOptions, Transaction } from "../api.d.ts";
-import type { TransactionLink } from "../consumer/transaction_link.ts";
+import { ExpiryError, type TransactionLink } from "../consumer/transaction_link.ts";
 import type { ClientContext } from "../context.ts";
 import { traces, traceSend } from "../diagnostics.ts";
 import { ClientError, detailsOf, type Outcome, toClientError } from "../errors.ts";
@@ -166,6 +166,6 @@ export class TransactionCall {
     const message =
       `The transaction was aborted after ${this.environment.settings.transactionTimeoutMs} ms: ` +
       "do less work in it, or raise transactionTimeout";
-    return new ClientError("TIMED_OUT", message, detailsOf("failed", true, cause));
+    return new ExpiryError("TIMED_OUT", message, detailsOf("failed", true, cause));
   }
 }

@@ -338,6 +338,11 @@ Deno.test("client consumer: invalid options are rejected", () => {
     { from: new Date(NaN) },
     { autoCommit: "false" },
     { onError: "skip" },
+    { logger: console.warn },
+    { handlerTimeout: 0 },
+    { sessionTimeout: "10s", protocol: "consumer" },
+    { topics: [{ name: /a/ }] },
+    { topics: [/a/], partitions: [{ topic: "a", partition: 0 }] },
     { partitions: [{ topic: "b", partition: 0 }] },
   ];
   for (const options of invalid) {
