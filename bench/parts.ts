@@ -38,6 +38,7 @@ import { unbatched } from "./parts/unbatched.ts";
 import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
+import { delayedJobResults } from "./share/delayed_jobs.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
 import { storageResults } from "./storage.ts";
@@ -151,6 +152,11 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   client: standalone(
     "takhin/client compared with other JavaScript clients",
     clientResults,
+    "extra",
+  ),
+  "delayed-jobs": standalone(
+    "takhin/queue with a million delayed jobs",
+    delayedJobResults,
     "extra",
   ),
   faults: {

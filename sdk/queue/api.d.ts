@@ -1,10 +1,13 @@
 /** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.3 or later. */
-import type { CompressionType, ConnectionOptions } from "../connection.d.ts";
+import type { CompressionType, ConnectionOptions, Status } from "../connection.d.ts";
 
 export type {
   CompressionType,
   ConnectionOptions,
+  Logger,
+  Problem,
   SaslOptions,
+  Status,
   TlsOptions,
 } from "../connection.d.ts";
 
@@ -53,6 +56,8 @@ export interface SetupOptions {
    * or Apache Kafka 4.4.
    */
   readonly deadLetterTopic?: string;
+  /** Creates the topic of delayed jobs now, so that `add` needs no Create permission (default: false). */
+  readonly delayedJobs?: boolean;
   /** Other configs of the group, such as `share.isolation.level`. They override the options above. */
   readonly groupConfigs?: Configs;
 }
@@ -61,10 +66,14 @@ export interface AddOptions {
   /** Selects the partition. Jobs with the same key can still run concurrently and out of order. */
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
+  /** The job starts no sooner than this long after the broker has stored it (default: 0). */
+  readonly delayMs?: number;
+  /** Instead of `delayMs`: the earliest start by the broker's clock, as a date or Unix time in milliseconds. */
+  readonly runAt?: Date | number;
 }
 
 export interface JobPosition {
-  /** `topic:partition:offset`. It is the same in every delivery, so it can serve as an idempotency key. */
+  /** `topic:partition:offset`, or a UUID for a delayed job. It is the same in every delivery, so it can serve as an idempotency key. */
   readonly id: string;
   readonly topic: string;
   readonly partition: number;
@@ -75,7 +84,7 @@ export interface JobInfo extends JobPosition {
   readonly key: string | null;
   /** The last value of each header, decoded as UTF-8. */
   readonly headers: Readonly<Record<string, string | null>>;
-  /** When the job was added, as Unix time in milliseconds. */
+  /** When the job was added, or reached the queue after its delay, as Unix time in milliseconds. */
   readonly timestamp: number;
   /** 1 for the first attempt. */
   readonly deliveryCount: number;
@@ -112,6 +121,8 @@ export interface StopOptions {
 }
 
 export interface Worker {
+  /** Lists the work that has made no progress for a minute. It sends no request, so it suits a health probe. */
+  status(): Status;
   /** Stops fetching jobs, waits for the acquired ones to finish, and leaves the group. */
   stop(options?: StopOptions): Promise<void>;
 }
@@ -126,6 +137,8 @@ export interface JobCounts {
   readonly active: number | null;
   /** Jobs that wait for another attempt. */
   readonly retrying: number | null;
+  /** Jobs that wait for their due time, or for a worker to move them to the queue. No other count includes them. */
+  readonly delayed: number | null;
   /** Dead letters that have not been replayed. */
   readonly deadLetters: number | null;
 }

@@ -67,7 +67,7 @@ export function toJobCounts(
   unfinished: number | null,
   inFlight: readonly InFlightCounts[] | null,
   deadLetters: number | null,
-): JobCounts {
+): Omit<JobCounts, "delayed"> {
   if (inFlight === null) {
     return { unfinished, waiting: null, active: null, retrying: null, deadLetters };
   }

@@ -10,7 +10,7 @@ import { DeadLetterHeader } from "../../protocol/dead_letter_headers.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { Codec, DeadLetter } from "./api.d.ts";
-import { positionOf, textOf } from "./jobs.ts";
+import { positionOf, textOf, withStoredId } from "./jobs.ts";
 import type { QueueName } from "./policy.ts";
 
 /** The size of one page, before and after decompression. Its last batch may exceed it. */
@@ -88,7 +88,7 @@ export function toDeadLetter<T>(letter: Record, codec: Codec<T>): DeadLetter<T> 
   const failure = (name: string) => headers.get(name) ?? null;
   // A view would keep the whole page in memory.
   const value = letter.value && new Uint8Array(letter.value);
-  return {
+  return withStoredId({
     ...positionOf(topic, partition, offset),
     key: textOf(letter.key),
     headers: Object.fromEntries([...headers].filter(([name]) => !SHARE_HEADERS.test(name))),
@@ -101,7 +101,7 @@ export function toDeadLetter<T>(letter: Record, codec: Codec<T>): DeadLetter<T> 
     },
     deliveryCount: Number(failure(DeadLetterHeader.DELIVERY_COUNT)) || null,
     failedAt: letter.timestamp,
-  };
+  });
 }
 
 /** Counting reads the letters, so it resumes where the previous count stopped or timed out. */

@@ -1,16 +1,15 @@
 /** Writes jobs to a queue's topic, each within its deadline, and follows changes of the topic's partitions. */
 import { setImmediate } from "node:timers";
 import type { ClusterClient } from "../../client/cluster.ts";
-import type { RecordMetadata } from "../../client/producer/producer.ts";
+import type { ProducerOptions, RecordMetadata } from "../../client/producer/producer.ts";
 import { TopicSender, type TrackedRecord } from "../../client/producer/topic_sender.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import type { CompressionId } from "../../protocol/records/compression/codecs.ts";
 import type { Calls } from "../runtime/calls.ts";
 import { TimeoutError } from "../runtime/timeout_error.ts";
 import { explainMissingTopic } from "./setup.ts";
 
 /** Longer than Kafka's `broker.session.timeout.ms`, after which a dead leader is replaced. */
-const ADD_TIMEOUT_MS = 10_000;
+export const ADD_TIMEOUT_MS = 10_000;
 
 /** A worker receives the whole batch for each job that it acquires, so batches are small. */
 const BATCH_RECORDS_MAX = 100;
@@ -28,11 +27,11 @@ export class JobSender {
     private readonly cluster: ClusterClient,
     private readonly calls: Calls,
     private readonly topic: string,
-    compression?: CompressionId,
+    encoding: Pick<ProducerOptions, "compression" | "compressesOversized">,
   ) {
     this.sender = new TopicSender(cluster, {
       topic,
-      compression,
+      ...encoding,
       // The group of an automatically created topic would start at the end, and skip this job.
       allowAutoTopicCreation: false,
       linger: () => new Promise((resolve) => setImmediate(resolve)),
@@ -43,11 +42,17 @@ export class JobSender {
 
   /**
    * Throws `TimeoutError`, or the broker's permanent error. A bulk load must not fail on a healthy broker, so the default
-   * timeout starts over whenever a job ahead of this one is acknowledged.
+   * timeout starts over whenever a job ahead of this one is acknowledged. The job is sent only once `ready` resolves.
    */
-  send(record: RecordInput, timeoutMs?: number): Promise<RecordMetadata> {
+  send(
+    record: RecordInput,
+    timeoutMs?: number,
+    requestedPartition?: number,
+    ready?: Promise<void>,
+  ): Promise<RecordMetadata> {
     const job: Job = {
       ...record,
+      requestedPartition,
       isCanceled: false,
       isInDoubt: false,
       partition: null,
@@ -58,7 +63,8 @@ export class JobSender {
     const progressMs = timeoutMs === undefined
       ? () => this.acknowledgedMs.get(job.partition)
       : undefined;
-    this.sender.send(job);
+    if (ready === undefined) this.sender.send(job);
+    else ready.then(() => this.sender.send(job), job.result.reject);
     return this.calls.limit(timeoutMs ?? ADD_TIMEOUT_MS, job.result.promise, (reason) => {
       job.isCanceled = true;
       const { lastRetry } = this.cluster;

@@ -1,19 +1,26 @@
 /** A topic and a share group, used as a job queue. `api.d.ts` documents the members. */
 import type { ClusterClient } from "../../client/cluster.ts";
+import type { CompressionId } from "../../protocol/records/compression/codecs.ts";
 import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { portableClock } from "../runtime/clock.ts";
 import { parseCompression } from "../runtime/compression.ts";
+import { logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
-import { JobSender } from "./job_sender.ts";
+import { dueOf } from "./delayed/levels.ts";
+import { DelayedSender } from "./delayed/sender.ts";
+import { ForwarderSupervisor } from "./delayed/supervisor.ts";
+import { ADD_TIMEOUT_MS, JobSender } from "./job_sender.ts";
 import { positionOf, recordOf } from "./jobs.ts";
 import { jsonCodec } from "./json_codec.ts";
+import { OFFSET_RESET } from "./policy.ts";
 import { QueueAdmin } from "./queue_admin.ts";
 import { RetentionWatch } from "./retention_watch.ts";
-import { setUpQueue } from "./setup.ts";
+import { setUpQueue, storeStartOffsets } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
+const START_OFFSETS_MS_MAX = 5_000;
 const CLOSE_TIMEOUT_MS = 30_000;
 
 /** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
@@ -22,11 +29,15 @@ const CLOSE_FLUSH_MS_MIN = 500;
 export class Queue<T = unknown> implements api.Queue<T> {
   readonly group: string;
   readonly #codec: api.Codec<T>;
-  readonly #openCluster: () => ClusterClient;
+  readonly #openCluster: ReturnType<typeof clientFactory>;
   readonly #cluster: ClusterClient;
   readonly #workers = new Set<api.Worker>();
   readonly #calls = new Calls(portableClock);
   readonly #sender: JobSender;
+  readonly #delayedSender: DelayedSender;
+  readonly #compression: CompressionId | undefined;
+  readonly #logger: api.Logger | undefined;
+  readonly #warn: (message: string) => void;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
   #retention: RetentionWatch | null = null;
@@ -52,22 +63,44 @@ export class Queue<T = unknown> implements api.Queue<T> {
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
     this.#openCluster = clientFactory(options, "takhin-queue");
-    this.#cluster = this.#openCluster();
+    this.#logger = options.logger;
+    this.#warn = options.logger === undefined
+      ? (message) => console.warn(message)
+      : logOf(options.logger).warn;
     this.#timeoutMs = requireTimeout(options.timeoutMs);
-    const compression = parseCompression(options.compression);
-    this.#sender = new JobSender(this.#cluster, this.#calls, topic, compression);
+    this.#cluster = this.#openCluster({ callTimeoutMs: this.#timeoutMs ?? ADD_TIMEOUT_MS });
+    const compression = this.#compression = parseCompression(options.compression);
+    this.#sender = new JobSender(this.#cluster, this.#calls, topic, { compression });
+    this.#delayedSender = new DelayedSender(
+      this.#cluster,
+      this.#calls,
+      topic,
+      this.#warn,
+      compression,
+    );
     this.#admin = new QueueAdmin(this, this.#openCluster, this.#administer.bind(this));
   }
 
   async setup(options: api.SetupOptions = {}): Promise<void> {
-    await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options));
+    await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options, this.#warn));
     this.#sender.invalidate();
+    if ((options.groupConfigs?.[OFFSET_RESET] ?? "earliest") !== "earliest") return;
+    const timeoutMs = Math.min(this.#timeoutMs ?? Infinity, START_OFFSETS_MS_MAX);
+    // This fails without Read permission, a coordinator or an empty group, none of which setup() requires.
+    await this.#administer("setup()", (cluster) => storeStartOffsets(cluster, this), timeoutMs)
+      .catch((error) =>
+        logOf(this.#logger).info(
+          `The first worker of ${this.topic} will store its start offsets: ${error}`,
+        )
+      );
   }
 
   async add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
     this.#requireOpen();
     const record = recordOf(this.#codec.encode(data), options);
-    this.#retention ??= new RetentionWatch(this.#cluster, this, "producer", console.warn);
+    this.#retention ??= new RetentionWatch(this.#cluster, this, "producer", this.#warn);
+    const due = dueOf(options, record.timestamp);
+    if (due !== null) return await this.#delayedSender.send(record, due, this.#timeoutMs);
     const { partition, offset } = await this.#sender.send(record, this.#timeoutMs);
     return positionOf(this.topic, partition, offset);
   }
@@ -83,6 +116,11 @@ export class Queue<T = unknown> implements api.Queue<T> {
       "onCompleted",
       "onError",
     ]);
+    const forwarding = {
+      queue: this.topic,
+      compression: this.#compression,
+      openCluster: this.#openCluster,
+    };
     const worker: api.Worker = new QueueWorker({
       ...options,
       openCluster: this.#openCluster,
@@ -90,6 +128,9 @@ export class Queue<T = unknown> implements api.Queue<T> {
       group: this.group,
       codec: this.#codec,
       handler,
+      logger: this.#logger,
+      startForwarder: (monitor, report) =>
+        new ForwarderSupervisor({ ...forwarding, report }, monitor),
       onStopped: () => this.#workers.delete(worker),
     });
     this.#workers.add(worker);

@@ -15,6 +15,7 @@ import {
   toDeadLetter,
   unreplayedRanges,
 } from "./dead_letter_reader.ts";
+import { countDelayed } from "./delayed/topic.ts";
 import type { QueueName } from "./policy.ts";
 import { replayDeadLetters } from "./replay.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
@@ -61,10 +62,11 @@ export class QueueAdmin {
         nullOn("GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "OFFSET_OUT_OF_RANGE"),
       );
     try {
-      const [unfinished, inFlight, deadLetters, missing] = await Promise.all([
+      const [unfinished, inFlight, deadLetters, delayed, missing] = await Promise.all([
         ifKnown(countUnfinished(cluster, queue)),
         ifKnown(readInFlight({ cluster, monitor }, queue)),
         ifKnown(this.#counter.count(cluster)),
+        ifKnown(countDelayed(cluster, queue.topic)),
         // This error is retriable, so it would otherwise look like an outage.
         ifKnown(
           cluster.topic(queue.topic).catch((error) =>
@@ -73,7 +75,7 @@ export class QueueAdmin {
         ),
       ]);
       if (isMissingTopic(missing)) throw explainMissingTopic(missing, queue.topic);
-      return toJobCounts(unfinished, inFlight, deadLetters);
+      return { ...toJobCounts(unfinished, inFlight, deadLetters), delayed };
     } finally {
       for (const probe of probes) probe.close();
     }

@@ -18,11 +18,15 @@ import {
   inheritConfigs,
   withSupportedConfigs,
 } from "../../client/admin/derived_topics.ts";
+import { alterShareOffsets, shareOffsets } from "../../client/admin/share_groups.ts";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
+import { EARLIEST, listOffsets } from "../../client/consumer/reader.ts";
+import { partitionsOf } from "../../client/consumer/start_offsets.ts";
 import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
+import { setUpDelayedTopic } from "./delayed/topic.ts";
 import {
   BACKOFF,
   BACKOFF_MAX,
@@ -57,6 +61,7 @@ const SETUP_OPTIONS = [
   "backoffMs",
   "backoffMaxMs",
   "deadLetterTopic",
+  "delayedJobs",
   "groupConfigs",
   "partitions",
   "replicationFactor",
@@ -235,11 +240,26 @@ export async function applyDefaults(
     `setup() with a deadLetterTopic, or with Create and Write permission on topic ${name}. ${error.message}`;
 }
 
+/** The broker reports the lag and the expired jobs of a group only from its start offsets on. */
+export async function storeStartOffsets(
+  cluster: ClusterClient,
+  { topic, group }: QueueName,
+): Promise<void> {
+  const isStarted = async () =>
+    (await shareOffsets(cluster, group)).some((each) => each.topic === topic);
+  if (await isStarted()) return;
+  const starts = await listOffsets(cluster, topic, await partitionsOf(cluster, topic), EARLIEST);
+  const offsets = Array.from(starts, ([partition, offset]) => ({ topic, partition, offset }));
+  // The lookup can wait for a leader, and a reset would repeat the jobs of a worker that ran meanwhile.
+  if (!await isStarted()) await alterShareOffsets(cluster, group, offsets);
+}
+
 /** The topic is created last, so that a running worker cannot fetch from it with the old configs. */
 export async function setUpQueue(
   cluster: ClusterClient,
   queue: QueueName,
   options: SetupOptions,
+  warn: (message: string) => void,
 ): Promise<void> {
   requireKnownOptions("setup()", options, SETUP_OPTIONS);
   const { topic, group } = queue;
@@ -251,7 +271,14 @@ export async function setUpQueue(
   const requested = groupConfigsOf(
     isImplied ? { ...options, deadLetterTopic: undefined } : options,
   );
-  const configs = await withoutConflicts(cluster, queue, current, requested, options.groupConfigs);
+  const configs = await withoutConflicts(
+    cluster,
+    queue,
+    current,
+    requested,
+    warn,
+    options.groupConfigs,
+  );
   const letterTopic = configs[DEAD_LETTER_TOPIC];
   if (letterTopic && letterTopic !== current.overrides[DEAD_LETTER_TOPIC]) {
     await requireDeadLetterPrefix(cluster, letterTopic);
@@ -271,8 +298,9 @@ export async function setUpQueue(
   await awaitConfigs(cluster, group, Object.keys(configs), configs[OFFSET_RESET]);
   const overrides = { ...current.overrides, ...configs };
   const warning = await applyDefaults(cluster, queue, { ...current, overrides }, options);
-  if (warning !== null) console.warn(warning);
+  if (warning !== null) warn(warning);
   await createIfMissing(cluster, topic, options);
+  if (options.delayedJobs) await setUpDelayedTopic(cluster, topic);
 }
 
 export function isMissingTopic(error: unknown): error is KafkaError {

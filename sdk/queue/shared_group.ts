@@ -54,6 +54,7 @@ export async function withoutConflicts(
   queue: QueueName,
   current: GroupConfigs,
   requested: Record<string, string>,
+  warn: (message: string) => void,
   forced: Configs = {},
 ): Promise<Record<string, string>> {
   const chosen = chosenSettings(queue, current);
@@ -63,7 +64,7 @@ export async function withoutConflicts(
   );
   if (conflicts.length === 0 || !await isShared(cluster, queue)) return requested;
   const kept = conflicts.map((name) => `${name}=${chosen[name]} instead of ${requested[name]}`);
-  console.warn(
+  warn(
     `Queue ${queue.topic} shares group ${queue.group} with another queue, so it keeps ${
       kept.join(", ")
     }. ` +

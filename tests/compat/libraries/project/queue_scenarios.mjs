@@ -72,6 +72,13 @@ async function stopTimeout() {
   assert.ok((await complete(queue, 1)).jobs[0].deliveryCount <= 2);
 }
 
+async function delay() {
+  const queue = await open("delay");
+  const { id } = await queue.add("soon", { delayMs: 1000 });
+  await queue.add("next year", { runAt: new Date(Date.now() + 365 * 86_400_000) });
+  assert.equal((await complete(queue, 1)).jobs[0].id, id);
+}
+
 async function secured(name, options) {
   const queue = await open(name, options);
   await queue.add(name);
@@ -91,6 +98,7 @@ await Promise.all([
   results(),
   ...["gzip", "snappy", "lz4", "zstd"].map(compression),
   stopTimeout(),
+  delay(),
   secured("mutual-tls", { bootstrapServers: mutualTls, tls: { ca, cert, key } }),
   ...["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"].map((each) => secured(each, overTls(user(each)))),
   secured("oauth", overTls({ mechanism: "OAUTHBEARER", token: () => token })),

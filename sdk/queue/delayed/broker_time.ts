@@ -1,0 +1,27 @@
+/** Follows the broker's clock, so that a worker with a fast clock starts no job early. */
+import type { Clock } from "../../../lib/async/clock.ts";
+
+const VALID_MS = 30_000;
+
+/** A reading is behind by up to its round trip, so a slow one is replaced soon. */
+const ROUND_TRIP_MS_MAX = 200;
+const SLOW_VALID_MS = 1_000;
+
+export class BrokerTime {
+  private offsetMs = 0;
+  private expiryMs = -Infinity;
+
+  constructor(private readonly clock: Clock, private readonly read: () => Promise<number>) {}
+
+  /** Returns a lower bound of the broker's Unix time. */
+  async now(): Promise<number> {
+    const startMs = this.clock.monotonic();
+    if (startMs >= this.expiryMs) {
+      const brokerMs = await this.read();
+      const endMs = this.clock.monotonic();
+      this.offsetMs = brokerMs - endMs;
+      this.expiryMs = endMs + (endMs - startMs > ROUND_TRIP_MS_MAX ? SLOW_VALID_MS : VALID_MS);
+    }
+    return Math.floor(this.clock.monotonic() + this.offsetMs);
+  }
+}

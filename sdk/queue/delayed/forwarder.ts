@@ -1,0 +1,204 @@
+/** Moves the delayed jobs of its assigned levels to their next level or to the queue, and then commits them. */
+import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
+import { deleteRecords } from "../../../client/admin/topics.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { Consumer } from "../../../client/consumer/consumer.ts";
+import type { FetchedPartition } from "../../../client/consumer/fetcher.ts";
+import type { LostPosition } from "../../../client/consumer/positions.ts";
+import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
+import { currentTopic } from "../../../client/producer/topic_sender.ts";
+import { SerialQueue } from "../../../lib/async/serial_queue.ts";
+import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
+import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
+import { recordsOf } from "../../../protocol/records/read.ts";
+import { Calls } from "../../runtime/calls.ts";
+import type { Wait } from "../../runtime/progress.ts";
+import { JobSender } from "../job_sender.ts";
+import { BrokerTime } from "./broker_time.ts";
+import { delayed, type Hop, Page } from "./levels.ts";
+import { CLOCK_PARTITION, delayedTopicOf } from "./topic.ts";
+
+/** Bounds the memory of each level, and how long a burst in one delays the others. Its last batch may exceed it. */
+const PAGE_BYTES = 128 * 1024;
+const POLL_MS = 100;
+
+/** The jobs of a crashed worker wait this long. Only the classic protocol lets a client choose it. */
+const SESSION_TIMEOUT_MS = 10_000;
+const HEARTBEAT_MS = 500;
+
+const REJECTIONS: readonly unknown[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_RECORD];
+const REJECTED_DELAY_MS = 60_000;
+
+export interface ForwarderOptions {
+  readonly queue: string;
+  readonly compression?: CompressionId;
+  readonly openCluster: () => ClusterClient;
+  readonly report: (error: Error) => void;
+}
+
+interface Level {
+  readonly page: Page;
+  readonly batches: readonly DecodedBatch[];
+  committed: number;
+}
+
+export class Forwarder {
+  readonly cluster: ClusterClient;
+  readonly consumer: Consumer;
+  private readonly topic: string;
+  private readonly clusters: readonly ClusterClient[];
+  private readonly calls: Calls;
+  private readonly toQueue: JobSender;
+  private readonly toLevel: JobSender;
+  private readonly time: BrokerTime;
+  /** The partitions that have uncommitted jobs in memory. */
+  private readonly levels = new Map<number, Level>();
+  private readonly purged = new Map<number, number>();
+  /** A revocation waits for the current round, so that a rebalance repeats no job. */
+  private readonly rounds = new SerialQueue();
+
+  constructor(private readonly options: ForwarderOptions, readonly topicId: string) {
+    const { queue, compression, openCluster } = options;
+    this.topic = delayedTopicOf(queue);
+    this.clusters = [openCluster(), openCluster(), openCluster()];
+    const [cluster, fetchCluster, groupCluster] = this.clusters;
+    this.cluster = cluster;
+    this.calls = new Calls(cluster.clock);
+    // A job may have met the size limit only because its producer compressed it.
+    const encoding = { compression, compressesOversized: true };
+    this.toQueue = new JobSender(cluster, this.calls, queue, encoding);
+    this.toLevel = new JobSender(cluster, this.calls, this.topic, encoding);
+    this.time = new BrokerTime(cluster.clock, async () => {
+      const probe = { timestamp: cluster.clock.now() };
+      return (await this.toLevel.send(probe, Infinity, CLOCK_PARTITION)).timestamp;
+    });
+    this.consumer = new Consumer({
+      cluster,
+      fetchCluster,
+      groupCluster,
+      groupId: this.topic,
+      protocol: "classic",
+      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      heartbeatMsMax: HEARTBEAT_MS,
+      partitionBytesMax: PAGE_BYTES,
+      initial: () => "beginning",
+      onLost: () => this.levels.clear(),
+      // The classic protocol always revokes all partitions.
+      onRevoked: () => this.rounds.run(() => Promise.resolve(this.levels.clear())),
+      onPositionLost: (lost) => this.reportLoss(lost),
+    });
+    this.consumer.subscribe([this.topic]);
+  }
+
+  /** The consumer retries these in the background, so `step` does not fail. */
+  *waits(): Iterable<Wait> {
+    const { topic, consumer, clusters: [cluster, , groupCluster] } = this;
+    const sinceMs = consumer.unconfirmedSinceMs ?? Infinity;
+    const cause = groupCluster.lastRetry?.error ?? "the coordinator has not responded";
+    yield { code: "UNAVAILABLE", subject: `Joining group ${topic}`, cause, sinceMs, topic };
+    for (const partition of consumer.assignment.get(topic) ?? []) {
+      const wait = consumer.fetchWait({ topic, partition });
+      if (wait === undefined || this.levels.has(partition)) continue;
+      const cause = wait.cause ?? cluster.lastRetry?.error ?? "the leader has not responded";
+      yield { ...wait, code: "UNAVAILABLE", subject: `Fetching ${topic}`, cause, topic, partition };
+    }
+  }
+
+  private reportLoss({ topic, partition, offset, reason }: LostPosition): void {
+    const message =
+      `Delayed jobs may be lost: ${topic}-${partition} was ${reason} at offset ${offset}`;
+    this.options.report(new Error(message));
+  }
+
+  /** Forwards at most one page of each level. After an error, the next call continues with the remaining jobs. */
+  async step(): Promise<void> {
+    const responses = await this.consumer.pollBatches(POLL_MS);
+    await this.rounds.run(async () => {
+      for (const fetched of responses) await this.accept(fetched);
+      if (this.levels.size === 0) return;
+      const nowMs = await this.time.now();
+      if (!this.consumer.checkSession()) return;
+      const results = await Promise.allSettled(
+        Array.from(
+          this.levels.values(),
+          ({ page }) => page.forward(nowMs, (hop) => this.send(hop)),
+        ),
+      );
+      await this.commit();
+      for (const result of results) if (result.status === "rejected") throw result.reason;
+    });
+  }
+
+  private async accept(fetched: FetchedPartition): Promise<void> {
+    const { partition, offset, topicId } = fetched;
+    if (topicId !== this.topicId) throw new Error(`Topic ${this.topic} was created again`);
+    const budget = { bytes: PAGE_BYTES };
+    const { batches, nextOffset } = await decodeBatches(fetched.batches, offset, budget);
+    const jobs = batches.flatMap(({ batch, data }) => [...recordsOf(batch, data)])
+      .filter((job) =>
+        job.offset >= offset && (partition !== CLOCK_PARTITION || job.value !== null)
+      );
+    if (!this.consumer.advance(fetched, nextOffset) || nextOffset === offset) return;
+    const page = new Page(partition, jobs, nextOffset);
+    this.levels.set(partition, { page, batches, committed: offset });
+    this.consumer.pause(fetched);
+  }
+
+  /** It has no deadline, because only the producer's own retries are idempotent. */
+  private async send({ record, level }: Hop): Promise<void> {
+    try {
+      await (level === undefined ? this.toQueue : this.toLevel).send(record, Infinity, level);
+    } catch (error) {
+      if (level !== undefined || !REJECTIONS.includes(codeOf(error))) throw error;
+      // The job must neither be lost nor block its level.
+      const { queue, report } = this.options;
+      report(
+        new Error(`Topic ${queue} rejects a due job, which is retried every minute: ${error}`),
+      );
+      await this.send(delayed(record, { delayMs: REJECTED_DELAY_MS }));
+    }
+  }
+
+  private async commit(): Promise<void> {
+    const { topic, topicId } = this;
+    const moved = [...this.levels].filter(([, { page, committed }]) => page.offset > committed);
+    await this.consumer.commit(moved.map(([partition, level]): OffsetAndMetadata => {
+      const { offset } = level.page;
+      const last = level.batches.findLast(({ batch }) => batch.baseOffset < offset);
+      const leaderEpoch = last?.batch.leaderEpoch;
+      return { topic, topicId, partition, offset, leaderEpoch, metadata: topicId };
+    }));
+    for (const [partition, level] of moved) {
+      level.committed = level.page.offset;
+      if (level.committed < level.page.endOffset) continue;
+      this.levels.delete(partition);
+      this.consumer.resume({ topic, partition });
+    }
+  }
+
+  /**
+   * Deletes the forwarded jobs, which would otherwise run again once the group's offsets expire. An offset's metadata
+   * proves that a forwarder committed it, and for this topic. A purge waits for the followers, so it needs another client.
+   */
+  async purge(admin: ClusterClient): Promise<void> {
+    const { topic, topicId, consumer, purged } = this;
+    const committed = [...(await consumer.committed()).values()];
+    const positions = new Map(consumer.positions.map((each) => [each.partition, each.offset]));
+    const proven = committed.filter(({ partition, offset, metadata }) => {
+      // After a truncation, the committed offset is ahead of the position.
+      const position = this.levels.get(partition)?.committed ?? positions.get(partition) ?? -1;
+      return metadata === topicId && offset <= position && offset !== purged.get(partition);
+    });
+    if (proven.length === 0 || (await currentTopic(admin, topic, false)).topicId !== topicId) {
+      return;
+    }
+    await deleteRecords(admin, topic, proven);
+    for (const { partition, offset } of proven) purged.set(partition, offset);
+  }
+
+  /** Ends all pending work. */
+  disconnect(): void {
+    for (const cluster of this.clusters) cluster.close();
+    this.calls.interrupt("was interrupted");
+  }
+}

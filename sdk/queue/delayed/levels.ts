@@ -1,0 +1,117 @@
+/**
+ * Decides where and how long a delayed job waits (ADR 64). Each level is a partition that holds all its jobs for the
+ * same time, so only its first jobs need to be in memory. All times are the broker's.
+ */
+import { isDate } from "node:util/types";
+import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { Record } from "../../../protocol/records/read.ts";
+import type { AddOptions } from "../api.d.ts";
+import { textOf } from "../jobs.ts";
+
+export const LEVELS = 24;
+
+/** Unix time in milliseconds, or "+" and the delay after the record's timestamp. */
+const DUE_HEADER = "__takhin.job.due";
+
+/** The header has a fixed length, so that a job that fits the size limit once fits it at every level. */
+const DUE_LENGTH = 16;
+
+/** A job leaves a level with a quarter of the holding time to spare, in which a burst ahead of it can move on. */
+const SLACK = 1.25;
+
+/** A longer delay is usually a Unix time, or has the wrong unit. */
+const DELAY_MS_MAX = 10 * 366 * 86_400_000;
+
+/** An earlier time, before 1973, is usually in seconds, and the job would run immediately. */
+const DUE_MS_MIN = 1e11;
+
+const encoder = new TextEncoder();
+
+/** Level 0 instead holds each job until it is due. */
+export const holdMs = (level: number): number => 250 * 2 ** level;
+
+export function levelFor(remainingMs: number): number {
+  let level = 0;
+  while (level + 1 < LEVELS && holdMs(level + 1) * SLACK <= remainingMs) level++;
+  return level;
+}
+
+/** A record for a level, or for the queue if it has none. */
+export interface Hop {
+  readonly record: RecordInput;
+  readonly level?: number;
+}
+
+export type Due = { readonly delayMs: number } | { readonly dueMs: number };
+
+/** Returns null for an immediate job. Throws `TypeError` or `RangeError`. */
+export function dueOf({ delayMs, runAt }: AddOptions, nowMs: number): Due | null {
+  if (runAt !== undefined) {
+    if (delayMs !== undefined) throw new TypeError("Set either delayMs or runAt, but not both");
+    const dueMs = isDate(runAt) ? runAt.getTime() : runAt;
+    if (isBetween(dueMs, DUE_MS_MIN, nowMs + DELAY_MS_MAX)) return { dueMs: Math.ceil(dueMs) };
+    throw new RangeError(
+      `Invalid runAt ${runAt}: use a Date or Unix time in milliseconds, at most 10 years from now`,
+    );
+  }
+  if (delayMs === undefined || delayMs === 0) return null;
+  if (isBetween(delayMs, 0, DELAY_MS_MAX)) return { delayMs: Math.ceil(delayMs) };
+  throw new RangeError(
+    `Invalid delayMs ${delayMs}: use a number from 0 to ${DELAY_MS_MAX} (10 years)`,
+  );
+}
+
+const isBetween = (value: unknown, min: number, max: number): boolean =>
+  typeof value === "number" && value >= min && value <= max;
+
+/** `record.timestamp` must be the current time. */
+export function delayed(record: RecordInput, due: Due): Hop {
+  const [text, remainingMs] = "delayMs" in due
+    ? [`+${due.delayMs}`, due.delayMs]
+    : [String(due.dueMs), due.dueMs - record.timestamp];
+  const header = [encoder.encode(DUE_HEADER), encoder.encode(text.padEnd(DUE_LENGTH))] as const;
+  const headers = [...record.headers ?? [], header];
+  return { record: { ...record, headers }, level: levelFor(remainingMs) };
+}
+
+/** Like any record in the queue's topic, one without a due time is a job that can run now. */
+function dueTimeOf({ headers, timestamp }: Record): number {
+  const text = textOf(headers.findLast(([name]) => textOf(name) === DUE_HEADER)?.[1] ?? null);
+  if (text === null || !/^\+?\d{1,15} *$/.test(text)) return timestamp;
+  return Number(text) + (text.startsWith("+") ? timestamp : 0);
+}
+
+/** The queue's retention counts from the new timestamp. */
+function nextHop(job: Record, nowMs: number): Hop {
+  const dueMs = dueTimeOf(job);
+  const headers = job.headers.filter(([name]) => textOf(name) !== DUE_HEADER);
+  const record = { key: job.key, value: job.value, headers, timestamp: nowMs };
+  return dueMs <= nowMs ? { record } : delayed(record, { dueMs });
+}
+
+/** Fetched jobs of one level. */
+export class Page {
+  constructor(private readonly level: number, private jobs: Record[], readonly endOffset: number) {}
+
+  /** All jobs before this offset have been forwarded. */
+  get offset(): number {
+    return this.jobs[0]?.offset ?? this.endOffset;
+  }
+
+  private releaseTimeOf(job: Record): number {
+    const dueMs = dueTimeOf(job);
+    // A producer with a fast clock can choose level 0 too early. That job must not block the level.
+    if (this.level === 0) return levelFor(dueMs - job.timestamp) === 0 ? dueMs : job.timestamp;
+    return Math.min(dueMs, job.timestamp + holdMs(this.level));
+  }
+
+  /** Sends the jobs whose wait is over. It keeps only those that fail, so a retry repeats no other job. */
+  async forward(nowMs: number, send: (hop: Hop) => Promise<unknown>): Promise<void> {
+    const waiting = this.jobs.findIndex((job) => this.releaseTimeOf(job) > nowMs);
+    if (waiting === 0) return;
+    const released = waiting < 0 ? this.jobs : this.jobs.slice(0, waiting);
+    const results = await Promise.allSettled(released.map((job) => send(nextHop(job, nowMs))));
+    this.jobs = this.jobs.filter((_, i) => results[i]?.status !== "fulfilled");
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+}

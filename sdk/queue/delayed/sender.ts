@@ -1,0 +1,80 @@
+/** Adds delayed jobs, once their topic is known to be safe. */
+import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
+import type { RecordInput } from "../../../protocol/records/builder.ts";
+import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
+import type { Calls } from "../../runtime/calls.ts";
+import type { JobPosition } from "../api.d.ts";
+import { JobSender } from "../job_sender.ts";
+import { withNewId } from "../jobs.ts";
+import { explainMissingTopic, isMissingTopic } from "../setup.ts";
+import { delayed, type Due } from "./levels.ts";
+import { delayedTopicOf, hasOverdueJobs, setUpDelayedTopic } from "./topic.ts";
+
+/** Configs can change at any time, so the topic is checked again after this long. */
+const CHECK_VALID_MS = 5_000;
+
+const OVERDUE_MS = 300_000;
+
+export class DelayedSender {
+  private readonly sender: JobSender;
+  private checked: Promise<void> = Promise.resolve();
+  private expiryMs = -Infinity;
+  private inspectedMs = -Infinity;
+  private pendingCount = 0;
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    calls: Calls,
+    private readonly queue: string,
+    private readonly warn: (message: string) => void,
+    compression?: CompressionId,
+  ) {
+    this.sender = new JobSender(cluster, calls, delayedTopicOf(queue), { compression });
+  }
+
+  async send(job: RecordInput, due: Due, timeoutMs?: number): Promise<JobPosition> {
+    if (this.cluster.clock.monotonic() >= this.expiryMs) this.checked = this.check();
+    const { id, record: identified } = withNewId(job);
+    const { record, level } = delayed(identified, due);
+    this.pendingCount++;
+    const { partition, offset, timestamp } = await this.sender.send(
+      record,
+      timeoutMs,
+      level,
+      this.checked,
+    )
+      .finally(() => this.pendingCount--);
+    // A failure is an outage or close(), which add() reports itself.
+    if (timestamp >= this.inspectedMs + OVERDUE_MS) {
+      void Promise.allSettled([this.warnIfOverdue(timestamp)]);
+    }
+    return { id, topic: delayedTopicOf(this.queue), partition, offset };
+  }
+
+  /** A worker that is too old, or may not see the topic, cannot report this itself. */
+  private async warnIfOverdue(nowMs: number): Promise<void> {
+    this.inspectedMs = nowMs;
+    const topic = delayedTopicOf(this.queue);
+    if (!await hasOverdueJobs(this.cluster, topic, nowMs - OVERDUE_MS)) return;
+    this.warn(
+      `No worker forwards the delayed jobs of queue ${this.queue}. Start or upgrade one, and check its permissions on ${topic}`,
+    );
+  }
+
+  /** It retries an outage for as long as a job waits, so that each job has its own deadline. */
+  private async check(): Promise<void> {
+    const { cluster, queue } = this;
+    this.expiryMs = Infinity;
+    for (;;) {
+      try {
+        await setUpDelayedTopic(cluster, queue);
+        this.expiryMs = cluster.clock.monotonic() + CHECK_VALID_MS;
+        return;
+      } catch (error) {
+        if (isRetriableError(error) && !isMissingTopic(error) && this.pendingCount > 0) continue;
+        this.expiryMs = -Infinity;
+        throw explainMissingTopic(error, queue);
+      }
+    }
+  }
+}

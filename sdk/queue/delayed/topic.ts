@@ -1,0 +1,128 @@
+/** Creates, checks and counts the topic of a queue's delayed jobs. */
+import { configValues, readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import {
+  describeInherited,
+  inheritConfigs,
+  type VisibleTopic,
+  withSupportedConfigs,
+} from "../../../client/admin/derived_topics.ts";
+import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
+import { nullOn } from "../../../client/admin/requests.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
+import {
+  derivedConfigs,
+  ENCRYPTION,
+  MASK_SOURCES,
+  SIZE_LIMIT,
+} from "../../../protocol/derived_topic.ts";
+import { holdMs, LEVELS } from "./levels.ts";
+
+/** Forwarders read the broker's time by appending an empty record to this partition. */
+export const CLOCK_PARTITION = LEVELS;
+
+/** The name is invalid if that of the queue is close to the maximum length. */
+export const ABSENT = ["UNKNOWN_TOPIC_OR_PARTITION", "INVALID_TOPIC_EXCEPTION"] as const;
+
+const ALL_LEVELS = Array.from({ length: LEVELS }, (_, level) => level);
+
+const TIMESTAMPS = { "message.timestamp.type": "LogAppendTime" };
+const RETENTION = { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" };
+const COPIED = [SIZE_LIMIT, "min.insync.replicas", "unclean.leader.election.enable"];
+
+/** A purge frees only whole segments. */
+const SEGMENTS = { "segment.bytes": String(64 * 1024 * 1024) };
+
+/** It also names the forwarders' group, which all share groups of the queue's topic have in common. */
+export const delayedTopicOf = (queue: string): string => `${queue}.takhin-delayed`;
+
+const configsOf = (cluster: ClusterClient, topic: string, keys: readonly string[]) =>
+  cluster.withRetries(() => readConfigs(cluster, topicResource(topic), { keys }));
+
+async function describe(cluster: ClusterClient, topic: string): Promise<VisibleTopic> {
+  const described = await describeInherited(cluster, topic);
+  if (described.isKnown) return described;
+  throw new Error(`Delayed jobs require the DescribeConfigs permission on topic ${topic}`);
+}
+
+async function requireConfigs(
+  cluster: ClusterClient,
+  topic: string,
+  required: Readonly<Record<string, string>>,
+): Promise<void> {
+  const actual = configValues(await configsOf(cluster, topic, Object.keys(required)));
+  for (const [key, value] of Object.entries(required)) {
+    if (actual[key] === value) continue;
+    throw new Error(`Topic ${topic} has ${key}=${actual[key]}, but delayed jobs require ${value}`);
+  }
+}
+
+/** Throws if the topic was created for another purpose, or would expose jobs that the queue's topic protects. */
+export async function requireUsable(cluster: ClusterClient, queue: string): Promise<void> {
+  const topic = delayedTopicOf(queue);
+  await describe(cluster, topic);
+  const { length } = (await cluster.withRetries(() => cluster.topic(topic))).partitions;
+  if (length <= CLOCK_PARTITION) {
+    throw new Error(
+      `Topic ${topic} has ${length} partitions, so it was not created for delayed jobs. Delete it, or rename the queue`,
+    );
+  }
+  await requireConfigs(cluster, topic, TIMESTAMPS);
+  const missing = await inheritConfigs(cluster, "state", [await describe(cluster, queue)], topic);
+  const key = [ENCRYPTION, MASK_SOURCES].find((each) => each in missing);
+  if (key === undefined) return;
+  throw new Error(`Topic ${topic} would expose the jobs of ${queue}: set ${key}=${missing[key]}`);
+}
+
+export function requireRetention(cluster: ClusterClient, queue: string): Promise<void> {
+  return requireConfigs(cluster, delayedTopicOf(queue), RETENTION);
+}
+
+/** Creates the topic if it is missing, and throws unless jobs are safe in it. */
+export async function setUpDelayedTopic(cluster: ClusterClient, queue: string): Promise<void> {
+  const inherited = derivedConfigs("state", [await describe(cluster, queue)]);
+  const copied = configValues(await configsOf(cluster, queue, COPIED), "topic");
+  const { partitions } = await cluster.withRetries(() => cluster.topic(queue));
+  // A reassignment adds replicas temporarily.
+  const replicationFactor = Math.min(...partitions.map((each) => each.replicaNodes.length));
+  const layout = { partitions: CLOCK_PARTITION + 1, replicationFactor };
+  await withSupportedConfigs(
+    { ...inherited, ...copied, ...TIMESTAMPS, ...RETENTION, ...SEGMENTS },
+    (configs) => createTopicIfMissing(cluster, delayedTopicOf(queue), { ...layout, configs }),
+  );
+  await requireUsable(cluster, queue);
+  await requireRetention(cluster, queue);
+}
+
+/** Whether a level still has a job that should have left it before `cutoffMs`. It needs no permission on the group. */
+export async function hasOverdueJobs(
+  cluster: ClusterClient,
+  topic: string,
+  cutoffMs: number,
+): Promise<boolean> {
+  const ends = await listOffsets(cluster, topic, ALL_LEVELS, LATEST);
+  for (const [level, start] of await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST)) {
+    if (start >= ends.get(level)!) continue;
+    const recent = await listOffset(cluster, topic, level, cutoffMs - holdMs(level));
+    if (recent !== start && await listOffset(cluster, topic, level, EARLIEST) === start) {
+      return true;
+    }
+  }
+  return false;
+}
+
+/** The end offsets are read last, so a job that changes its level can count twice, but is never missed. */
+export async function countDelayed(cluster: ClusterClient, queue: string): Promise<number> {
+  const topic = delayedTopicOf(queue);
+  const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
+  if (metadata === null || metadata.partitions.length <= CLOCK_PARTITION) return 0;
+  const committed = await committedOffsets(cluster, topic);
+  const starts = await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST);
+  let count = 0;
+  for (const [level, end] of await listOffsets(cluster, topic, ALL_LEVELS, LATEST)) {
+    const forwarded = committed.get(partitionName(topic, level))?.offset ?? 0;
+    count += Math.max(0, end - Math.max(starts.get(level)!, forwarded));
+  }
+  return count;
+}

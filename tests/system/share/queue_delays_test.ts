@@ -1,0 +1,188 @@
+/** Delayed jobs in `takhin/queue`, and the start offsets that `setup()` stores. */
+import { fileURLToPath } from "node:url";
+import {
+  configValues,
+  readConfigs,
+  topicResource,
+  writeConfigs,
+} from "../../../client/admin/configs.ts";
+import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { deleteGroup } from "../../../client/admin/groups.ts";
+import { shareOffsets } from "../../../client/admin/share_groups.ts";
+import { ClusterClient } from "../../../client/cluster.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { hasOverdueJobs } from "../../../sdk/queue/delayed/topic.ts";
+import { type Job, Queue, type QueueOptions, RejectError } from "../../../sdk/queue/mod.ts";
+import type { AclDraft } from "../../../security/testing/acls.ts";
+import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
+import { spawn } from "../../support/processes/spawn.ts";
+import { SecuredBroker } from "../../support/secured_broker.ts";
+import { TestBroker } from "../../support/test_broker.ts";
+
+const WORKER = fileURLToPath(new URL("queue_delays_worker.ts", import.meta.url));
+const DELAYED = "jobs.takhin-delayed";
+const HOUR_MS = 3_600_000;
+const CONFIGS = {
+  "offsets.topic.num.partitions": "1",
+  "share.coordinator.state.topic.num.partitions": "1",
+  "group.share.assignment.interval.ms": "0",
+  "takhin.encryption.keys": `test=${new Uint8Array(32).fill(1).toBase64()}`,
+};
+
+const addressOf = (node: TestBroker) => ({ bootstrapServers: `127.0.0.1:${node.port}` });
+const until = (condition: () => boolean | Promise<boolean>) =>
+  waitUntil(condition, String(condition), { intervalMs: 50, timeoutMs: 90_000 });
+
+function queueOn(node: TestBroker, options: QueueOptions<string> = {}) {
+  const queue = new Queue<string>("jobs", { ...addressOf(node), timeoutMs: 60_000, ...options });
+  return Object.assign(queue, { [Symbol.asyncDispose]: () => queue.close() });
+}
+
+function observe(queue: Queue<string>) {
+  const [jobs, errors]: [Job<string>[], string[]] = [[], []];
+  const worker = queue.work((job) => jobs.push(job), {
+    onError: ({ message }) => errors.push(message),
+  });
+  return { worker, jobs, errors };
+}
+
+Deno.test("delayed jobs: each group receives a job once, and expired offsets do not repeat it", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await using audit = queueOn(node, { group: "audit" });
+  for (const each of [queue, audit]) await each.setup();
+  const observed = [queue, audit].map(observe);
+  const ids = [(await queue.add("now")).id];
+  await until(() => observed.every(({ jobs }) => jobs.length === 1));
+  await assertRejects(() => cluster.topic(DELAYED));
+  await queue.add("next year", { runAt: new Date(Date.now() + 8760 * HOUR_MS) });
+  for (let i = 1; i <= 20; i++) ids.push((await queue.add("soon", { delayMs: 70 * i })).id);
+  await until(() => observed.every(({ jobs }) => jobs.length >= ids.length));
+  await Promise.all(observed.map(({ worker }) => worker.stop()));
+  for (const { jobs, errors } of observed) {
+    assertEquals([jobs.map(({ id }) => id).sort(), errors], [ids.sort(), []]);
+  }
+  const { worker } = observe(queue);
+  await until(async () => !await hasOverdueJobs(cluster, DELAYED, Date.now() + HOUR_MS));
+  await worker.stop();
+  await deleteGroup(cluster, DELAYED);
+  const { delayed, unfinished } = await queue.counts();
+  assertEquals([delayed, unfinished], [1, 0]);
+});
+
+Deno.test("delayed jobs: the ID, key and headers survive a dead letter and its replay", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  await using queue = queueOn(node);
+  await queue.setup();
+  const options = { key: "k", headers: { trace: "1" } };
+  const added = await queue.add("job", { ...options, delayMs: 1 });
+  const failing = queue.work(() => Promise.reject(new RejectError("invalid")), { onError() {} });
+  await until(async () => (await queue.counts()).deadLetters === 1);
+  await failing.stop();
+  const [letter] = await Array.fromAsync(queue.deadLetters());
+  await queue.replay();
+  const { jobs } = observe(queue);
+  await until(() => jobs.length > 0);
+  for (const { id, key, headers } of [letter, jobs[0]]) {
+    assertEquals({ id, key, headers }, { id: added.id, ...options });
+  }
+});
+
+Deno.test("delayed jobs: the topic inherits the queue's protection, but not its retention", async () => {
+  await using node = await TestBroker.start({ ...CONFIGS, "log.retention.bytes": "1000000" });
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  const inherited = { "takhin.encryption": "true", "max.message.bytes": "5000" };
+  await queue.setup({ topicConfigs: { ...inherited, "retention.ms": 1000 }, delayedJobs: true });
+  const own = { "takhin.mask.sources": "jobs", "retention.ms": "-1", "retention.bytes": "-1" };
+  const configs = configValues(await readConfigs(cluster, topicResource(DELAYED)));
+  assertEquals(configs, { ...configs, ...inherited, ...own });
+  await writeConfigs(cluster, topicResource(DELAYED), [["retention.ms", "1000"]]);
+  await assertRejects(() => queue.add("job", { delayMs: 1 }), Error, "retention.ms=1000");
+});
+
+Deno.test("delayed jobs: another application's topic is neither written nor forwarded", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await createTopicIfMissing(cluster, DELAYED, {});
+  await using queue = queueOn(node);
+  await queue.setup();
+  await assertRejects(() => queue.add("job", { delayMs: 1 }), Error, "not created for delayed");
+  const { errors } = observe(queue);
+  await until(() => errors.some((each) => each.includes("not created for delayed")));
+});
+
+Deno.test("delayed jobs: a job that the queue rejects is kept, and blocks no other", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await queue.setup();
+  for (const data of [systemRandom.bytes(5000).toBase64(), "small"]) {
+    await queue.add(data, { delayMs: 1 });
+  }
+  assertEquals(await hasOverdueJobs(cluster, DELAYED, Date.now() + HOUR_MS), true);
+  await writeConfigs(cluster, topicResource("jobs"), [["max.message.bytes", "1000"]]);
+  const { jobs, errors } = observe(queue);
+  await until(() => jobs.length > 0 && errors.some((each) => each.includes("rejects a due job")));
+  await until(async () => (await queue.counts()).delayed === 1);
+});
+
+Deno.test("delayed jobs: the documented permissions suffice, and a missing one is reported", async () => {
+  await using secured = await SecuredBroker.start(CONFIGS);
+  const allow = (type: AclDraft["type"], name: string, ...operations: AclDraft["operation"][]) =>
+    secured.allow(...operations.map((operation) => ({ type, name, operation })));
+  await allow("GROUP", "jobs", "ALTER_CONFIGS", "READ");
+  for (const topic of ["jobs", "dlq.jobs"]) await allow("TOPIC", topic, "CREATE", "WRITE", "READ");
+  await allow("TOPIC", DELAYED, "CREATE", "WRITE", "DESCRIBE_CONFIGS");
+  const sasl = { mechanism: "PLAIN", username: "alice", password: "alice-secret" } as const;
+  await using queue = queueOn(secured.node, { sasl });
+  await queue.setup();
+  await assertRejects(() => queue.add("job", { delayMs: 1 }), Error, "DescribeConfigs");
+  await allow("TOPIC", "jobs", "DESCRIBE_CONFIGS");
+  await queue.add("job", { delayMs: 1 });
+  const { jobs, errors } = observe(queue);
+  await until(() => errors.some((each) => each.includes(DELAYED)));
+  await allow("TOPIC", DELAYED, "READ", "DELETE");
+  await allow("GROUP", DELAYED, "READ");
+  await until(() => jobs.length === 1);
+});
+
+Deno.test("delayed jobs: none is lost or early if a worker with a fast clock and the broker are killed", async () => {
+  using ports = ReservedPorts.find([0], systemRandom);
+  const address = `127.0.0.1:${ports.first}`;
+  await using node = await TestBroker.start({ ...CONFIGS, listeners: `PLAINTEXT://${address}` });
+  await using stack = new AsyncDisposableStack();
+  const path = stack.adopt(await Deno.makeTempFile(), (each) => Deno.remove(each));
+  await using queue = queueOn(node);
+  await queue.setup();
+  const future = await queue.add("future", { delayMs: HOUR_MS });
+  const added = await Promise.all(
+    Array.from({ length: 200 }, (_, i) => queue.add("job", { delayMs: 1 + 40 * i })),
+  );
+  const command = [Deno.execPath(), "run", "-A", WORKER, address, path];
+  await spawn(command, { stdout: "null", stderr: "inherit" }).status;
+  const { jobs } = observe(queue);
+  await node.restart({ crash: true });
+  const started = () => [...Deno.readTextFileSync(path).split("\n"), ...jobs.map(({ id }) => id)];
+  await until(() => new Set(started()).isSupersetOf(new Set(added.map(({ id }) => id))));
+  await until(async () => (await queue.counts()).delayed === 1);
+  assertEquals(started().includes(future.id), false);
+});
+
+Deno.test("queue: setup() stores the start offsets once, so the broker knows of jobs without a worker", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  const lags = async () => (await shareOffsets(cluster, "jobs")).map(({ lag }) => lag);
+  await queue.setup();
+  await queue.add("job");
+  await until(async () => (await queue.setup(), (await lags())[0] === 1));
+  const { worker, jobs } = observe(queue);
+  await until(() => jobs.length === 1);
+  await worker.stop();
+  await queue.setup();
+  assertEquals(await lags(), [0]);
+});
