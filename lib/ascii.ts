@@ -4,6 +4,8 @@ import { Buffer } from "node:buffer";
 /** Up to this length, a loop is faster than a call into the runtime. */
 const LOOP_CHARACTERS_MAX = 24;
 
+type Latin1Buffer = Buffer & { latin1Write(text: string, at: number, length: number): number };
+
 const buffers = new WeakMap<Uint8Array, Buffer>();
 
 export function isAscii(text: string): boolean {
@@ -19,5 +21,6 @@ export function writeAscii(text: string, target: Uint8Array, at: number): void {
   if (buffer === undefined) {
     buffers.set(target, buffer = Buffer.from(target.buffer, target.byteOffset, target.length));
   }
-  buffer.write(text, at, text.length, "latin1");
+  // Every supported runtime has this method, which skips the argument handling of `write`.
+  (buffer as Latin1Buffer).latin1Write(text, at, text.length);
 }

@@ -105,13 +105,16 @@ interface PartitionQueue {
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
 export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): number {
   if (record instanceof EncodedRecord) return RECORD_OVERHEAD_BYTES + record.fieldBytes;
-  const { key, asciiKey, value, asciiValue, headers } = record;
+  const { key, asciiKey, value, asciiValue, headers, asciiHeaders } = record;
   let bytes = RECORD_OVERHEAD_BYTES + (asciiKey?.length ?? key?.length ?? 0) +
     (asciiValue?.length ?? value?.length ?? 0);
+  if (asciiHeaders !== undefined) return asciiHeaders.reduce(addLength, bytes);
   if (headers === undefined) return bytes;
   for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
   return bytes;
 }
+
+const addLength = (sum: number, text: string): number => sum + text.length;
 
 function isStateError(error: unknown): boolean {
   return error instanceof KafkaError && PRODUCER_STATE_ERRORS.includes(error.code);
@@ -245,7 +248,7 @@ export class Producer implements AsyncDisposable {
   ): PartitionQueue {
     const { topic, batchRecordsMax = Infinity } = this.options;
     if (this.identity === null) throw new Error(`the producer for ${topic} is not running`);
-    const { key, asciiKey, value, asciiValue, headers, timestamp } = record;
+    const { key, asciiKey, value, asciiValue, headers, asciiHeaders, timestamp } = record;
     const count = this.queues.length;
     const hash = partition == null ? hashKey(record) : null;
     const target = partition ??
@@ -269,6 +272,7 @@ export class Producer implements AsyncDisposable {
       value,
       asciiValue,
       headers,
+      asciiHeaders,
       timestamp,
       original: record,
       callback,

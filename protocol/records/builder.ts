@@ -21,9 +21,11 @@ import { EncodedRecord, type Headers, writeBlob, writeHeaders } from "./encoded_
 export interface RecordInput {
   readonly key?: Uint8Array | null;
   readonly value?: Uint8Array | null;
-  /** These replace `key` and `value`, and save encoding a string into a separate array. */
+  /** These replace `key`, `value` and `headers`, and save encoding a string into a separate array. */
   readonly asciiKey?: string;
   readonly asciiValue?: string;
+  /** Names and values alternate. */
+  readonly asciiHeaders?: readonly string[];
   /** They must not change while a batch is being built. */
   readonly headers?: Headers;
   /** Unix time in milliseconds, or -1 for none. */
@@ -31,7 +33,7 @@ export interface RecordInput {
 }
 
 /** A record with every field set, and its key and value as bytes. */
-export type CompleteRecord = Required<Omit<RecordInput, "asciiKey" | "asciiValue">>;
+export type CompleteRecord = Required<Omit<RecordInput, `ascii${string}`>>;
 
 export interface BatchOptions {
   readonly baseOffset?: number;
@@ -49,6 +51,11 @@ export interface BatchOptions {
 
 /** Returns an array of exactly this length, with any contents. */
 export type Allocator = (length: number) => Uint8Array;
+
+const NONE: readonly string[] = [];
+
+/** Includes the length prefix, whose zigzag encoding adds one bit. */
+const blobSize = (length: number): number => length + Math.ceil((33 - Math.clz32(length)) / 7);
 
 /** Collects records into one batch with consecutive offsets. */
 export class BatchBuilder {
@@ -91,24 +98,24 @@ export class BatchBuilder {
     this.count++;
   }
 
-  /** The value bypasses `record`, so that it is copied only once. */
-  private finishRecord({ key = null, asciiKey, value, asciiValue, headers }: RecordInput): void {
+  /** The value and ASCII headers bypass `record`, so that they are copied only once. */
+  private finishRecord(input: RecordInput): void {
+    const { key = null, asciiKey, value, asciiValue, headers, asciiHeaders = NONE } = input;
     const { record: r, writer } = this;
     const valueBytes = asciiValue?.length ?? value?.length ?? -1;
-    if (asciiKey === undefined) writeBlob(r, key);
-    else {
-      r.varint(asciiKey.length);
-      r.ascii(asciiKey);
-    }
+    writeBlob(r, asciiKey ?? key);
     r.varint(valueBytes);
     const valueStart = r.pos;
-    if (headers == null) r.varint(0);
+    if (headers == null || asciiHeaders !== NONE) r.varint(asciiHeaders.length / 2);
     else this.headers(headers);
-    writer.varint(r.pos + Math.max(0, valueBytes));
+    let size = r.pos + Math.max(0, valueBytes);
+    for (let i = 0; i < asciiHeaders.length; i++) size += blobSize(asciiHeaders[i].length);
+    writer.varint(size);
     writer.range(r.bytes, 0, valueStart);
     if (asciiValue !== undefined) writer.ascii(asciiValue);
     else if (value != null) writer.raw(value);
     writer.range(r.bytes, valueStart, r.pos);
+    for (let i = 0; i < asciiHeaders.length; i++) writeBlob(writer, asciiHeaders[i]);
   }
 
   /** Consecutive records often share one array of headers, which is then encoded only twice. */

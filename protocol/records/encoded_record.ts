@@ -6,10 +6,12 @@ export type Headers = readonly (readonly [key: Uint8Array, value: Uint8Array | n
 
 const TIMESTAMP_BYTES = 8;
 
-export function writeBlob(writer: Writer, bytes: Uint8Array | null): void {
+/** A string must be ASCII. */
+export function writeBlob(writer: Writer, bytes: Uint8Array | string | null): void {
   if (bytes === null) return writer.varint(-1);
   writer.varint(bytes.length);
-  writer.raw(bytes);
+  if (typeof bytes === "string") writer.ascii(bytes);
+  else writer.raw(bytes);
 }
 
 export function writeHeaders(writer: Writer, headers: Headers): void {

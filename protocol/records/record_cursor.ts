@@ -130,14 +130,22 @@ export class RecordCursor {
 
   /** The headers, as views into the batch. */
   headers(): [key: Uint8Array, value: Uint8Array | null][] {
+    return this.mapHeaders((keyAt, keyLength, at, length) => {
+      return [this.slice(keyAt, keyLength)!, this.slice(at, length)];
+    });
+  }
+
+  /** Calls `map` with each header's position. A null value has a negative length. */
+  mapHeaders<T>(map: (keyAt: number, keyLength: number, at: number, length: number) => T): T[] {
     const after = this.pos;
     this.pos = this.headersStart;
-    const headers: [Uint8Array, Uint8Array | null][] = [];
+    const headers = new Array<T>(this.headerCount);
     for (let i = 0; i < this.headerCount; i++) {
       const keyLength = this.varint();
-      const key = this.bytes.subarray(this.pos, this.pos += keyLength);
+      const keyAt = this.pos;
+      this.pos += keyLength;
       const valueLength = this.varint();
-      headers.push([key, this.slice(this.pos, valueLength)]);
+      headers[i] = map(keyAt, keyLength, this.pos, valueLength);
       if (valueLength > 0) this.pos += valueLength;
     }
     this.pos = after;

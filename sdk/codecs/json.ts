@@ -29,9 +29,10 @@ function findChange(written: unknown, read: unknown): PropertyKey[] | undefined 
   }
 }
 
-function requireSupported(value: unknown, allowsToJson: boolean): void {
+function requireSupported<T>(value: T, allowsToJson: boolean): T {
   const unsupported = findUnsupported(value, allowsToJson);
   if (unsupported !== undefined) throw unsupportedError(unsupported);
+  return value;
 }
 
 /** Returns the value as a consumer with the same schema would read it. */
@@ -40,11 +41,8 @@ function readBack<T>(value: T, validate: (value: unknown) => T): T {
   if (!isPlain) requireSupported(value, true);
   const read = validate(isPlain ? value : JSON.parse(JSON.stringify(value)));
   const changed = findChange(value, read);
-  if (changed === undefined) {
-    // The schema's defaults have not been checked yet.
-    requireSupported(read, true);
-    return read;
-  }
+  // The schema's defaults have not been checked yet.
+  if (changed === undefined) return requireSupported(read, true);
   throw new TypeError(
     `The schema would change ${formatPath(changed)} when the value is read again: ` +
       "write with a schema that does not transform it, and transform it with map() instead",
@@ -55,7 +53,11 @@ function readBack<T>(value: T, validate: (value: unknown) => T): T {
 const WRITE_ADVICE =
   ". Values are also validated when they are written or stored: if the schema transforms them, use map() instead";
 
-const unchecked = (value: unknown) => value;
+const unchecked = <T>(value: unknown) => value as T;
+
+/** The text forms of each JSON codec's `encode` and `decode`. With them, a client needs no array for each value. */
+export const textEncoders = new WeakMap<object, (value: unknown) => string>();
+export const textDecoders = new WeakMap<object, (text: string) => unknown>();
 
 export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): Codec<T> {
   requireKnownOptions("the JSON codec", options, ["largeNumbers"]);
@@ -63,23 +65,15 @@ export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): 
   if (largeNumbers !== "reject" && largeNumbers !== "string") {
     throw new TypeError(`Invalid largeNumbers "${largeNumbers}": use "reject" or "string"`);
   }
-  if (schema === undefined) {
-    return {
-      format: "json",
-      encode: poolable((value, allocate) => {
-        requireSupported(value, false);
-        return encodeUtf8(JSON.stringify(value), allocate);
-      }),
-      decode: (bytes) => parseJson(bytes, largeNumbers, unchecked) as T,
-    };
-  }
-  const validate = validatorOf(schema);
-  const validateWritten = validatorOf(schema, WRITE_ADVICE);
-  return {
-    format: "json",
-    encode: poolable((value, allocate) =>
-      encodeUtf8(JSON.stringify(readBack(value, validateWritten)), allocate)
-    ),
-    decode: (bytes) => parseJson(bytes, largeNumbers, validate),
-  };
+  const validate = schema === undefined ? unchecked<T> : validatorOf(schema);
+  const validateWritten = schema && validatorOf(schema, WRITE_ADVICE);
+  const stringify = (value: unknown): string =>
+    JSON.stringify(
+      validateWritten ? readBack(value, validateWritten) : requireSupported(value, false),
+    );
+  const encode = poolable<T>((value, allocate) => encodeUtf8(stringify(value), allocate));
+  const decode = (input: Uint8Array | string): T => parseJson(input, largeNumbers, validate);
+  textEncoders.set(encode, stringify);
+  textDecoders.set(decode, decode);
+  return { format: "json", encode, decode };
 }

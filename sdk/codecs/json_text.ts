@@ -8,8 +8,6 @@ const DEPTH_MAX = 256;
 const TOKEN_CHARACTERS_SHOWN_MAX = 40;
 const BYTE_ORDER_MARK = 0xfeff;
 
-/** Matches every text with a number that may not fit into a double, and few others. */
-const LARGE_NUMBER = /(?:^|[:,[\s])-?(?:\d{16}|\d+(?:\.\d+)?[eE])/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 export interface Unsupported {
@@ -59,7 +57,7 @@ function hasToJson(value: unknown): boolean {
 export function unsupportedError({ path, value }: Unsupported): TypeError {
   const remedy = hasToJson(value)
     ? "convert it to a string or a number, or use a schema that restores it, such as z.coerce.date()"
-    : "use only plain objects, arrays, strings, finite numbers, booleans and null";
+    : "use only plain objects, arrays, strings, finite numbers, booleans and null. For a DTO, use structuredClone(dto)";
   return new TypeError(
     `JSON cannot represent ${describe(value)} at ${formatPath(path)}: ${remedy}`,
   );
@@ -76,23 +74,33 @@ export function isInexact(token: string): boolean {
   return isUnsafeInteger(token) && String(number) !== token;
 }
 
-function textOf(bytes: Uint8Array): string {
-  if (bytes[0] === 0) {
+function textOf(input: Uint8Array | string): string {
+  if (input[0] === 0 || input[0] === "\0") {
     throw new SyntaxError(
       "The bytes are not JSON: they start with 0, like those of a schema registry codec",
     );
   }
-  const text = decodeUtf8(bytes);
+  const text = typeof input === "string" ? input : decodeUtf8(input);
   // RFC 8259, section 8.1, lets a parser ignore it.
   return text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
 }
 
-function requireShallow(parsed: unknown, depth = 0): void {
-  if (typeof parsed !== "object" || parsed === null) return;
+/** Counts the numbers that may have lost digits, which is faster than a search of the text. It also limits the depth. */
+function countLargeNumbers(parsed: unknown, depth = 0): number {
+  if (typeof parsed === "number") return Math.abs(parsed) > Number.MAX_SAFE_INTEGER ? 1 : 0;
+  if (typeof parsed !== "object" || parsed === null) return 0;
   if (depth > DEPTH_MAX) throw new RangeError(`The JSON is nested deeper than ${DEPTH_MAX} levels`);
-  for (const item of Array.isArray(parsed) ? parsed : Object.values(parsed)) {
-    requireShallow(item, depth + 1);
+  let count = 0;
+  if (Array.isArray(parsed)) {
+    for (let i = 0; i < parsed.length; i++) count += countLargeNumbers(parsed[i], depth + 1);
+    return count;
   }
+  for (const key in parsed) {
+    // V8 removes this form of the check from the loop, but not `Object.hasOwn`.
+    if (!Object.prototype.hasOwnProperty.call(parsed, key)) continue;
+    count += countLargeNumbers(parsed[key as keyof object], depth + 1);
+  }
+  return count;
 }
 
 /** Quotes every unsafe integer, so that a field's type does not depend on its last digits. */
@@ -108,17 +116,16 @@ function resultsIn<T>(expected: T, validate: (value: unknown) => T, text: string
   }
 }
 
-/** Returns the result of `validate` for the parsed bytes. */
+/** Returns the result of `validate` for the parsed bytes or text. */
 export function parseJson<T>(
-  bytes: Uint8Array,
+  input: Uint8Array | string,
   largeNumbers: "reject" | "string",
   validate: (value: unknown) => T,
 ): T {
-  const text = textOf(bytes);
-  // Parsing comes first, because the patterns take linear time only on valid JSON.
+  const text = textOf(input);
+  // Parsing comes first, because the pattern takes linear time only on valid JSON.
   const parsed = JSON.parse(text);
-  if (text.length > 2 * DEPTH_MAX) requireShallow(parsed);
-  if (!LARGE_NUMBER.test(text)) return validate(parsed);
+  if (countLargeNumbers(parsed) === 0) return validate(parsed);
   if (largeNumbers === "string") {
     return validate(JSON.parse(text.replace(STRING_OR_NUMBER, quoteLarge)));
   }

@@ -3,6 +3,7 @@ import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import type { Codec } from "../../codecs.d.ts";
 import { bindCodec } from "../../codecs/binding.ts";
 import { codec as codecs } from "../../codecs/codecs.ts";
+import { textDecoders } from "../../codecs/json.ts";
 import { schemaIdHeaders } from "../../codecs/registry/schema_id_headers.ts";
 import type { ConsumerRecord } from "../api.d.ts";
 import type { AnyTopic } from "../topics.ts";
@@ -44,23 +45,45 @@ function decodePart<T>(buffer: RecordBuffer, codec: Codec<T>, isKey: boolean): T
   const { cursor } = buffer;
   const length = isKey ? cursor.keyLength : cursor.valueLength;
   if (length < 0) return null;
-  if (codec as unknown === codecs.string) {
+  const isString = codec as unknown === codecs.string;
+  const parse = isString ? undefined : textDecoders.get(codec.decode);
+  if (isString || parse !== undefined) {
     const text = textAt(buffer, isKey ? cursor.keyStart : cursor.valueStart, length);
-    if (!text.includes("\ufffd")) return text as T;
+    if (!text.includes("\ufffd")) return (parse ? parse(text) ?? null : text) as T | null;
   }
   return codec.decode(bytesOf(buffer, codec, isKey)!) ?? null;
 }
 
+/** The last header name of each length. Names repeat, and a new string is slow as a property key. */
+const recentNames: string[] = Array.from({ length: 64 }, () => "");
+
+function nameAt(buffer: RecordBuffer, start: number, length: number): string {
+  if (length >= recentNames.length) return textAt(buffer, start, length);
+  const recent = recentNames[length];
+  let same = 0;
+  while (same < recent.length && recent.charCodeAt(same) === buffer.data[start + same]) same++;
+  return same === length ? recent : recentNames[length] = textAt(buffer, start, length);
+}
+
+/** V8 keeps an array of up to this length on its heap, where a loop fills it faster than a view does. */
+const HEAP_ARRAY_BYTES_MAX = 64;
+
+function copyAt({ data }: RecordBuffer, start: number, length: number): Uint8Array {
+  if (length > HEAP_ARRAY_BYTES_MAX) return new Uint8Array(data.subarray(start, start + length));
+  const copy = new Uint8Array(length);
+  for (let i = 0; i < length; i++) copy[i] = data[start + i];
+  return copy;
+}
+
 function headersOf(buffer: RecordBuffer): Pick<AnyRecord, "headers" | "rawHeaders"> {
-  const base = buffer.data.byteOffset;
   let headers: Record<string, string | null> = {};
-  const rawHeaders = buffer.cursor.headers().map(([key, value]) => {
-    const name = textAt(buffer, key.byteOffset - base, key.length);
-    const text = value && textAt(buffer, value.byteOffset - base, value.length);
+  const rawHeaders = buffer.cursor.mapHeaders((nameStart, nameLength, start, length) => {
+    const name = nameAt(buffer, nameStart, nameLength);
+    const text = length < 0 ? null : textAt(buffer, start, length);
     // Assigning this name would set the prototype.
     if (name === "__proto__") headers = { ...headers, [name]: text };
     else headers[name] = text;
-    return [name, value && new Uint8Array(value)] as const;
+    return [name, length < 0 ? null : copyAt(buffer, start, length)] as const;
   });
   return { headers, rawHeaders };
 }

@@ -7,6 +7,7 @@ import type { Headers } from "../../../protocol/records/encoded_record.ts";
 import type { Codec } from "../../codecs.d.ts";
 import { codec as builtIn } from "../../codecs/codecs.ts";
 import { describe } from "../../codecs/describe.ts";
+import { textEncoders } from "../../codecs/json.ts";
 import { pooledEncoder } from "../../codecs/pooled_encoders.ts";
 import { usesSchemaIds } from "../../codecs/registry/schema_id_headers.ts";
 import { encodeUtf8 } from "../../codecs/utf8.ts";
@@ -66,9 +67,25 @@ function encodeHeader(header: unknown): Headers[number] {
   throw new TypeError(`Header "${name}" is ${describe(value)}: use a string, a Uint8Array or null`);
 }
 
-function encoderOf(codec: Codec<unknown>): (data: unknown) => Uint8Array {
+/** A string is ASCII, which a batch copies without a separate array. */
+type Encoded = Uint8Array | string;
+
+function isAsciiString(data: unknown): data is string {
+  return typeof data === "string" && isAscii(data);
+}
+
+function encoderOf(codec: Codec<unknown>): (data: unknown) => Encoded {
+  const pooled = pooledEncoder(codec.encode);
+  if (codec.encode === builtIn.string.encode) {
+    return (data) => isAsciiString(data) ? data : pooled!(data);
+  }
+  const stringify = textEncoders.get(codec.encode);
+  if (stringify !== undefined) {
+    const encodeText = encoderOf(builtIn.string as Codec<unknown>);
+    return (data) => encodeText(stringify(data));
+  }
   const isVerbatim = codec.encode === builtIn.bytes.encode;
-  return pooledEncoder(codec.encode) ?? ((data) => {
+  return pooled ?? ((data) => {
     const bytes = isVerbatim && isBytes(data) ? data : codec.encode(data);
     // A codec may reuse the result's memory.
     if (isBytes(bytes)) return pooledCopy(bytes);
@@ -85,35 +102,36 @@ function replacesSchemaId(codec: Codec<unknown>): boolean {
     (codec.format !== "string" && pooledEncoder(codec.encode) !== undefined);
 }
 
+/** Returns `RecordInput.asciiHeaders`, or undefined if the headers need `RecordEncoder.headers`. */
+export function asciiHeadersOf(given: AnyRecord["headers"]): string[] | undefined {
+  if (typeof given !== "object" || given === null || Symbol.iterator in given) return undefined;
+  const names = Object.keys(given);
+  const headers = new Array<string>(2 * names.length);
+  for (let i = 0; i < names.length; i++) {
+    const value = given[names[i]];
+    // A schema ID header starts with an underscore, and may have to be removed.
+    if (names[i][0] === "_" || !isAscii(names[i]) || !isAsciiString(value)) return undefined;
+    headers[2 * i] = names[i];
+    headers[2 * i + 1] = value;
+  }
+  return headers;
+}
+
 export class RecordEncoder {
-  private readonly encodeKey: (data: unknown) => Uint8Array;
-  private readonly encodeValue: (data: unknown) => Uint8Array;
-  private readonly hasStringKeys: boolean;
-  private readonly hasStringValues: boolean;
+  private readonly encodeKey: (data: unknown) => Encoded;
+  private readonly encodeValue: (data: unknown) => Encoded;
   private readonly replacesKeyId: boolean;
   private readonly replacesValueId: boolean;
 
   constructor(private readonly topic: string, key: Codec<unknown>, value: Codec<unknown>) {
     this.encodeKey = encoderOf(key);
     this.encodeValue = encoderOf(value);
-    this.hasStringKeys = key.encode === builtIn.string.encode;
-    this.hasStringValues = value.encode === builtIn.string.encode;
     this.replacesKeyId = replacesSchemaId(key);
     this.replacesValueId = replacesSchemaId(value);
   }
 
-  /** Returns the key if it needs no encoding. */
-  asciiKey(data: unknown): string | undefined {
-    return this.hasStringKeys && typeof data === "string" && isAscii(data) ? data : undefined;
-  }
-
-  /** Returns the value if it needs no encoding. */
-  asciiValue(data: unknown): string | undefined {
-    return this.hasStringValues && typeof data === "string" && isAscii(data) ? data : undefined;
-  }
-
   /** Throws `TypeError` if the codec rejects the data. */
-  encode(part: "key" | "value", data: unknown): Uint8Array | null {
+  encode(part: "key" | "value", data: unknown): Encoded | null {
     if (data === null || data === undefined) return null;
     try {
       return part === "key" ? this.encodeKey(data) : this.encodeValue(data);

@@ -8,7 +8,7 @@ import { messageOf } from "../../runtime/thrown.ts";
 import type { Position } from "../api.d.ts";
 import { ClientError, detailsOf, toClientError } from "../errors.ts";
 import type { Destination } from "./destinations.ts";
-import { type AnyRecord, bufferedSize, requireRecord } from "./record_encoder.ts";
+import { type AnyRecord, asciiHeadersOf, bufferedSize, requireRecord } from "./record_encoder.ts";
 
 /** An array is encoded in chunks of this size. An invalid record in the first chunk keeps all from being sent. */
 const CHUNK_BYTES = 4 * 1024 * 1024;
@@ -69,14 +69,16 @@ export class SendCall {
       const index = this.encodedCount++;
       const input = this.inputs[index];
       requireRecord(input);
-      const asciiKey = encoder.asciiKey(input.key);
-      const asciiValue = encoder.asciiValue(input.value);
+      const key = encoder.encode("key", input.key);
+      const value = encoder.encode("value", input.value);
+      const asciiHeaders = asciiHeadersOf(input.headers);
       const record: OutgoingRecord = {
-        key: asciiKey === undefined ? encoder.encode("key", input.key) : null,
-        asciiKey,
-        value: asciiValue === undefined ? encoder.encode("value", input.value) : null,
-        asciiValue,
-        headers: encoder.headers(input.headers),
+        key: typeof key === "string" ? null : key,
+        asciiKey: typeof key === "string" ? key : undefined,
+        value: typeof value === "string" ? null : value,
+        asciiValue: typeof value === "string" ? value : undefined,
+        headers: asciiHeaders === undefined ? encoder.headers(input.headers) : undefined,
+        asciiHeaders,
         timestamp: input.timestamp ?? this.timestamp,
         requestedPartition: input.partition,
         isCanceled: false,
@@ -140,7 +142,7 @@ export class SendCall {
 function withUnknownOutcome(error: Error): ClientError {
   const [code, cause] = error instanceof ClientError
     ? [error.code, error.cause]
-    : ["INVALID_RECORD", error];
+    : ["INVALID_RECORD" as const, error];
   const message = `${
     messageOf(error).replace(/\.$/, "")
   }. Records of this call may have been written.`;

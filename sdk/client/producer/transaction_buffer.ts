@@ -6,6 +6,7 @@ import { ClientError, detailsOf } from "../errors.ts";
 import type { Destination, Destinations } from "./destinations.ts";
 import {
   type AnyRecord,
+  asciiHeadersOf,
   bufferedSize,
   type RecordEncoder,
   requireRecord,
@@ -73,16 +74,18 @@ export class TransactionBuffer {
     const nowMs = sink.clock.now();
     for (const input of inputs) {
       requireRecord(input);
-      const asciiKey = encoder.asciiKey(input.key);
-      const asciiValue = encoder.asciiValue(input.value);
+      const key = encoder.encode("key", input.key);
+      const value = encoder.encode("value", input.value);
+      const asciiHeaders = asciiHeadersOf(input.headers);
       const record: ProducerRecord = {
         topic: destination.topic.name,
         partition: input.partition,
-        key: asciiKey === undefined ? encoder.encode("key", input.key) : null,
-        asciiKey,
-        value: asciiValue === undefined ? encoder.encode("value", input.value) : null,
-        asciiValue,
-        headers: encoder.headers(input.headers),
+        key: typeof key === "string" ? null : key,
+        asciiKey: typeof key === "string" ? key : undefined,
+        value: typeof value === "string" ? null : value,
+        asciiValue: typeof value === "string" ? value : undefined,
+        headers: asciiHeaders === undefined ? encoder.headers(input.headers) : undefined,
+        asciiHeaders,
         timestamp: input.timestamp ?? nowMs,
       };
       this.records.push(record);
