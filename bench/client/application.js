@@ -1,5 +1,6 @@
-/** `application.js CLIENT MODE ADDRESS TOPIC WARMUP RECORDS` runs one measurement, and prints it as JSON. */
+/** `application.js CLIENT MODE FORMAT ADDRESS TOPIC WARMUP RECORDS` runs one measurement, and prints it as JSON. */
 import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CLIENTS } from "./clients.js";
@@ -9,10 +10,36 @@ const RECORDS_IN_FLIGHT = 1000;
 /** The slow handler sleeps for a millisecond after this many records, so that fetching always outruns it. */
 const RECORDS_PER_SLEEP = 500;
 const RECORDS_PER_SAMPLE = 10_000;
+const TRACEPARENT_BYTES = 55;
 
-const [name, mode, address, topic, ...counts] = process.argv.slice(2);
+const randomHex = (bytes) => randomBytes(bytes).toString("hex");
+
+const FORMATS = {
+  string: {
+    fields: (i) => ({ value: Buffer.alloc(VALUE_BYTES, `value ${i} `).toString() }),
+    isValid: (value) => value.length === VALUE_BYTES,
+  },
+  json: {
+    fields: (i) => ({
+      value: {
+        id: 1_000_000 + i,
+        customer: `customer-${i}`,
+        status: "paid",
+        total: i + 0.99,
+        items: [{ sku: `sku-${i}`, quantity: 2 }],
+      },
+      traceparent: ["00", randomHex(16), randomHex(8), "01"].join("-"),
+    }),
+    isValid: (value, traceparent) =>
+      value.items.length === 1 && traceparent.length === TRACEPARENT_BYTES,
+  },
+};
+
+const [name, mode, format, address, topic, ...counts] = process.argv.slice(2);
 const [warmup, records] = counts.map(Number);
-const clientIn = (group) => CLIENTS[name](address, topic, `${group}-${process.pid}`);
+const { fields, isValid } = FORMATS[format];
+const clientIn = (group) =>
+  CLIENTS[name](address, topic, `${group}-${process.pid}`, format === "json");
 const client = await clientIn("measured");
 
 function cpuUs() {
@@ -22,14 +49,13 @@ function cpuUs() {
 
 async function produce() {
   const { sendAll, sendOne } = await client.producer();
-  const { record = (key, value) => ({ key, value }) } = client;
-  const pairs = Array.from(
+  const inputs = Array.from(
     { length: RECORDS_IN_FLIGHT },
-    (_, i) => [`key-${i}`, Buffer.alloc(VALUE_BYTES, `value ${i} `).toString()],
+    (_, i) => ({ key: `key-${i}`, ...fields(i) }),
   );
   const send = async (count) => {
     for (let left = count; left > 0; left -= RECORDS_IN_FLIGHT) {
-      const chunk = pairs.slice(0, left).map((pair) => record(pair[0], pair[1]));
+      const chunk = inputs.slice(0, left).map(client.record);
       await (mode === "arrays" ? sendAll(chunk) : Promise.all(chunk.map((each) => sendOne(each))));
     }
   };
@@ -42,8 +68,8 @@ async function produce() {
 function consumeAll(consumers) {
   let count = 0;
   return new Promise((resolve, reject) =>
-    consumers[mode]((key, value) => {
-      if (key.length === 0 || value.length !== VALUE_BYTES) reject(new Error("invalid record"));
+    consumers[mode]((key, value, traceparent) => {
+      if (key.length === 0 || !isValid(value, traceparent)) reject(new Error("invalid record"));
       if (++count === warmup + records) resolve(count);
     }).catch(reject)
   );

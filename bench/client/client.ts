@@ -19,9 +19,13 @@ const WARMUP_SHARE = 0.2;
 interface Load {
   readonly name: string;
   readonly mode: string;
+  /** The default is strings. */
+  readonly format?: "json";
   /** Includes the warm-up. */
   readonly records: number;
 }
+
+const JSON_LOAD = "JSON records with a header";
 
 const LOADS: readonly Load[] = [
   { name: "produce, arrays", mode: "arrays", records: 500_000 },
@@ -29,6 +33,9 @@ const LOADS: readonly Load[] = [
   { name: "consume, iterator", mode: "iterator", records: 400_000 },
   { name: "consume, handler", mode: "handler", records: 400_000 },
   { name: "consume, batches", mode: "batches", records: 400_000 },
+  { name: `produce, ${JSON_LOAD}`, mode: "arrays", format: "json", records: 500_000 },
+  { name: `consume, ${JSON_LOAD}, iterator`, mode: "iterator", format: "json", records: 400_000 },
+  { name: `consume, ${JSON_LOAD}, handler`, mode: "handler", format: "json", records: 400_000 },
   { name: "slow handler", mode: "slow", records: 10_000_000 },
 ];
 
@@ -43,6 +50,8 @@ const DESCRIPTION =
   "as concurrent calls. The other clients do not batch across calls.\n" +
   "- **Consume** reads the same topic in a new group, with automatic commits. KafkaJS has no " +
   "iterator, and uses `eachMessage` there. `@platformatic/kafka` uses `data` events in place of both handlers.\n" +
+  `- **${JSON_LOAD}** have an order of about 110 bytes as their value, and a \`traceparent\` that differs ` +
+  "from record to record. They are sent as arrays, and the application reads the value and the header. There is no schema.\n" +
   "- **Slow handler** sleeps after every 500 of 10 million records, in one round.";
 
 /** Returns the application's command. It finds Takhin's package in its parent directory. */
@@ -58,6 +67,9 @@ async function installClients(directory: string): Promise<string[]> {
   return [joinPath(cwd, "node_modules/.bin/node"), joinPath(cwd, "application.js")];
 }
 
+const formatOf = (load: Load): string => load.format ?? "string";
+const topicOf = (load: Load): string => `${load.mode}-${formatOf(load)}`;
+
 class Trials {
   readonly results = new Results("JavaScript client", DESCRIPTION);
 
@@ -69,21 +81,21 @@ class Trials {
 
   private async run<T>(client: string, load: Load, mode = load.mode): Promise<T> {
     const warmup = Math.ceil(load.records * WARMUP_SHARE);
-    const args = [client, mode, this.broker.address, load.mode, warmup, load.records - warmup];
+    const counts = [warmup, load.records - warmup];
+    const args = [client, mode, formatOf(load), this.broker.address, topicOf(load), ...counts];
     return JSON.parse(
       new TextDecoder().decode(await mustRun([...this.command, ...args.map(String)])),
     );
   }
 
-  /** Each load has a topic that is named after its mode. */
   async measure(load: Load): Promise<void> {
     const { broker } = this;
     const isProducing = load.name.startsWith("produce");
-    await broker.createTopic(load.mode, PARTITIONS.length);
+    await broker.createTopic(topicOf(load), PARTITIONS.length);
     if (!isProducing) await this.run(TAKHIN, load, "arrays");
     await (load.mode === "slow" ? this.measureMemory(load) : this.compareCpu(load));
     const ends = await broker.withClient((client) =>
-      listOffsets(client, load.mode, PARTITIONS, LATEST)
+      listOffsets(client, topicOf(load), PARTITIONS, LATEST)
     );
     const written = ends.values().reduce((sum, end) => sum + end);
     const expected = load.records * (isProducing ? this.rounds * CLIENTS.length : 1);
@@ -92,7 +104,7 @@ class Trials {
         `${load.name}: the topic has ${written} records instead of ${expected}`,
       );
     }
-    await broker.deleteTopic(load.mode);
+    await broker.deleteTopic(topicOf(load));
   }
 
   private compareCpu(load: Load): Promise<void> {
