@@ -20,7 +20,13 @@ import {
 
 const HEARTBEAT_MS = 3_000;
 
-function groupError(groupId: string, errorCode: number): KafkaError {
+function groupError(groupId: string, sessionTimeoutMs: number, errorCode: number): KafkaError {
+  if (errorCode === ErrorCode.INVALID_SESSION_TIMEOUT) {
+    const message =
+      `cannot join group ${groupId} with a session timeout of ${sessionTimeoutMs} ms: ` +
+      "use one from the broker's group.min.session.timeout.ms to its group.max.session.timeout.ms";
+    return new KafkaError("INVALID_SESSION_TIMEOUT", message);
+  }
   const message = errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     ? `cannot join group ${groupId}: its members do not all support the assignor ` +
       `${STRATEGIES.join(" or ")}; add one to their partition.assignment.strategy, ` +
@@ -60,7 +66,7 @@ export class ClassicSession implements Session {
       rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? REBALANCE_TIMEOUT_MS,
       assignor,
       otherAssignors,
-      errorOf: (errorCode) => groupError(groupId, errorCode),
+      errorOf: (errorCode) => groupError(groupId, sessionTimeoutMs, errorCode),
       onRejoin: (isLost) => {
         this.isLost ||= isLost;
         this.hasJoined = false;

@@ -15,8 +15,11 @@ const PROCESS_WARNINGS: Log = {
 /** Throws `TypeError` for an invalid logger. The result never throws, because background work calls it. */
 export function logOf(logger: Logger | undefined): Log {
   if (logger === undefined) return PROCESS_WARNINGS;
-  if (typeof logger?.info !== "function" || typeof logger.warn !== "function") {
-    throw new TypeError(`Invalid logger ${logger}: use an object with the methods info and warn`);
+  const missing = (["info", "warn"] as const).find((name) => typeof logger?.[name] !== "function");
+  if (missing !== undefined) {
+    throw new TypeError(
+      `Invalid logger (no method ${missing}): use an object with the methods info and warn`,
+    );
   }
   const log = (level: keyof Logger) => async (message: string) => {
     try {

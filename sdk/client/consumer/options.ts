@@ -110,7 +110,9 @@ function requireDistinct(option: string, names: readonly string[]): void {
 }
 
 function parseTopics(all: Options["topics"]): Selection {
-  if (!Array.isArray(all)) throw new TypeError("topics must be an array of topics or names");
+  if (!Array.isArray(all)) {
+    throw new TypeError("topics must be an array of topics, names or patterns");
+  }
   const topics: AnyTopic[] = [];
   const patterns: Pattern[] = [];
   for (const each of all) {
