@@ -11,6 +11,7 @@ import type { EventCounts } from "./core/simulation.ts";
 import { CLIENT_FAULTS, simulateClients } from "./workloads/client/history.ts";
 import { MODES } from "./workloads/client/readers.ts";
 import { REQUEST_FAULTS } from "./workloads/client/request_faults.ts";
+import { STALLS } from "./workloads/client/stalls.ts";
 
 const SEEDS = seedsOf("CLIENT", IS_FULL_SIZE ? 12 : 2);
 const FULL_RUNS = 60;
@@ -18,6 +19,7 @@ const FULL_RUNS = 60;
 const REQUIRED_EVENTS = [
   ...CLIENT_FAULTS,
   ...REQUEST_FAULTS,
+  ...STALLS,
   ...MODES,
   "aborted call",
   "aborted transaction",
@@ -40,9 +42,23 @@ Deno.test("client simulation: records and commits stay correct under faults", as
   assertEquals(required.filter((event) => !counts.has(event)), [], "these events never occurred");
 });
 
+Deno.test("client simulation: a history without faults reports nothing", async () => {
+  await simulateClients(SEEDS[0], await prepareCluster(), new Map(), { stall: "no fault" });
+});
+
+Deno.test("client simulation: silently dropped connections cost only a reconnect", async () => {
+  await simulateClients(SEEDS[0], await prepareCluster(), new Map(), {
+    stall: "dropped connections",
+  });
+});
+
 for (const [name, bug] of Object.entries(CLIENT_BUGS)) {
   Deno.test(`client simulation: detects that ${name}`, async (t) => {
     const cluster = await prepareCluster();
-    await findBug(t, bug, (seed) => simulateClients(seed, cluster, new Map(), bug));
+    await findBug(
+      t,
+      bug,
+      (seed) => simulateClients(seed, cluster, new Map(), { stall: null, ...bug }),
+    );
   });
 }

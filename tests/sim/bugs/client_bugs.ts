@@ -1,11 +1,14 @@
 /** Planted bugs of `takhin/client`. */
 import { Consumer } from "../../../client/consumer/consumer.ts";
 import { TransactionRequests } from "../../../client/producer/transaction_requests.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
 import { Committer } from "../../../sdk/client/consumer/committer.ts";
 import { Consumption } from "../../../sdk/client/consumer/consumption.ts";
 import { RecordBuffer } from "../../../sdk/client/consumer/record_buffer.ts";
+import { Turn } from "../../../sdk/client/consumer/turn.ts";
 import { SendCall } from "../../../sdk/client/producer/send_call.ts";
 import { overrideMethod } from "../core/overrides.ts";
+import { isInClientProcess } from "../workloads/client/client_process.ts";
 import type { Variant } from "../workloads/client/history.ts";
 import type { PlantedBug } from "./planted_bug.ts";
 
@@ -91,5 +94,39 @@ export const CLIENT_BUGS: Readonly<Record<string, PlantedBug & Partial<Variant>>
     ),
     symptom: /hangs/,
     workload: "group",
+  },
+  "a hung handler is not reported": {
+    plant: overrideMethod(Turn.prototype, (self) => self["describe"], (describe) =>
+      function () {
+        return { ...describe.call(this), sinceMs: Infinity };
+      }),
+    symptom: /makes progress or reports the cause/,
+    stall: "hung handler",
+  },
+  "an unreachable leader looks like an empty partition": {
+    plant: overrideMethod(Consumer.prototype, (self) => self.fetchWait, () => () => undefined),
+    symptom: /makes progress or reports the cause/,
+    stall: "unreachable leader",
+  },
+  "an idle partition is reported as stuck": {
+    plant: overrideMethod(
+      Consumer.prototype,
+      (self) => self.fetchWait,
+      () => () => ({ sinceMs: -50_000 }),
+    ),
+    symptom: /false alarm/,
+    stall: "no fault",
+  },
+  "a dead connection is used until the request timeout": {
+    plant: overrideMethod(
+      ClientConnection.prototype,
+      (self) => self["startTimeouts"],
+      (start) =>
+        function (readTimeoutMs) {
+          return start.call(this, isInClientProcess() ? Infinity : readTimeoutMs);
+        },
+    ),
+    symptom: /an idle producer failed/,
+    stall: "dropped connections",
   },
 };

@@ -5,6 +5,7 @@ import type { Simulation } from "../../core/simulation.ts";
 import { BOOTSTRAP_SERVERS, ClientProcess } from "./client_process.ts";
 import type { Ledger } from "./ledger.ts";
 import type { RequestFaults } from "./request_faults.ts";
+import type { Stall } from "./stalls.ts";
 
 export const INPUT = "a";
 export const OUTPUT = "b";
@@ -21,6 +22,7 @@ export interface World {
   readonly sim: Simulation;
   readonly network: Network;
   readonly requestFaults: RequestFaults;
+  readonly stall: Stall;
   readonly input: Ledger;
   readonly output: Ledger;
   readonly protocol: "consumer" | "classic";
@@ -65,6 +67,7 @@ export class Instance extends ClientProcess {
     if (!(error instanceof ClientError)) throw error;
     this.world.sim.count(`${call}: ${error.code}, ${error.outcome}`);
     this.log(`${call}: ${error.code}, ${error.outcome}: ${error.message}`);
+    this.world.stall.onError(this.application, `${error.code}: ${error.message}`);
     return error.outcome;
   }
 

@@ -8,14 +8,16 @@ import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import type { Decoded } from "../../../../protocol/schema/schema.ts";
 import { Admin } from "../../../../sdk/client/admin/admin.ts";
+import { Producer } from "../../../../sdk/client/producer/producer.ts";
 import { clientFactory } from "../../../../sdk/runtime/clients.ts";
 import { Consumer } from "../../clients/consumer.ts";
 import type { PreparedCluster } from "../../clusters/prepared_cluster.ts";
 import { SimulatedCluster } from "../../clusters/simulated_cluster.ts";
+import { CLIENT_PORT } from "../../core/machine.ts";
 import { allOf, overrideMethod } from "../../core/overrides.ts";
 import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
 import { FaultInjector, type FaultKind } from "../../faults/fault_injector.ts";
-import { Application, GROUP, INPUT, OUTPUT, type World } from "./application.ts";
+import { Application, GROUP, INPUT, Instance, OUTPUT, type World } from "./application.ts";
 import {
   BOOTSTRAP_SERVERS,
   ClientProcess,
@@ -25,6 +27,7 @@ import {
 import { Ledger, type Logs } from "./ledger.ts";
 import { auditRecords, copyRecords, readRecords } from "./readers.ts";
 import { RequestFaults } from "./request_faults.ts";
+import { REPORT_MS_MAX, Stall, type StallKind, STALLS } from "./stalls.ts";
 import { writeRecords, writeTransactions } from "./writers.ts";
 
 /** Consecutive seeds cycle through the workloads, the group protocols and the transaction versions. */
@@ -41,6 +44,12 @@ export interface Variant {
   readonly workload: Workload;
   readonly protocol: World["protocol"];
   readonly transactionVersion: 1 | 2;
+  readonly stall: StallKind | null;
+}
+
+/** A stall makes a history several times as expensive, so only three of seven seeds have one. */
+function stallOf(seed: number): StallKind | null {
+  return seed % 7 % 2 === 1 ? STALLS[(seed - 1) % STALLS.length] : null;
 }
 
 export const CLIENT_FAULTS = [
@@ -80,7 +89,7 @@ const CONFIG = {
 
 /** The time that the applications have to finish after the last fault. */
 const RECOVERY_MS_MAX = 60_000;
-const HISTORY_MS_MAX = 200_000;
+const HISTORY_MS_MAX = 300_000;
 const POLL_MS = 200;
 
 /** The network address of the admin client. The applications have the following ones. */
@@ -125,6 +134,7 @@ class History {
   private readonly sim: Simulation;
   private readonly operator: ClientProcess;
   private readonly applications: Application[] = [];
+  private readonly observer = clientFactory({ bootstrapServers: BOOTSTRAP_SERVERS }, "operator")();
   private partitions = 2;
 
   constructor(
@@ -155,23 +165,22 @@ class History {
     for (const [name, program] of Object.entries(programs)) {
       applications.push(new Application(world, name, OPERATOR + 1 + applications.length, program));
     }
-    world.requestFaults.percent = sim.pick([0.5, 2, 5]);
-    await sim.sleep(sim.between(0, 1000));
-    await Promise.all([this.disturbClients(), this.disturbCluster()]);
+    if (world.hasFaults) {
+      world.requestFaults.percent = sim.pick([0.5, 2, 5]);
+      await sim.sleep(sim.between(0, 1000));
+      await Promise.all([this.disturbClients(), this.disturbCluster()]);
+    }
     sim.log("the faults end");
     world.hasFaults = false;
     world.requestFaults.percent = 0;
     await this.stopWriters(applications.slice(0, 2));
+    if (world.stall.kind !== null) await this.stall(world.stall.kind);
     const logs = await this.readLogs(INPUT, this.partitions);
     world.input.checkWrites(logs);
     world.input.checkReads(logs);
-    await this.untilCommitted(logs);
-    await this.until(
-      "the auditor has read all records",
-      () =>
-        logs.every((log, partition) => log.every(({ value }) => world.isAudited(partition, value))),
-    );
-    if (sim.chance(30)) {
+    await this.untilConsumed(logs);
+    await this.until("all consumers are healthy", () => world.stall.isHealthy);
+    if (world.stall.kind !== "no fault" && sim.chance(30)) {
       sim.log("the consumers close without a network");
       for (const { instance } of applications) world.network.isolated.add(instance.machine);
     }
@@ -184,6 +193,68 @@ class History {
     }
   }
 
+  /** Writes to every partition during a long fault. The consumers must get there, or report why not. */
+  private async stall(kind: StallKind): Promise<void> {
+    const { sim, world, world: { network, requestFaults, stall } } = this;
+    // Only the connections of an `Instance` have request faults.
+    const writer = kind === "dropped connections"
+      ? new Instance(world, "idler", 0, OPERATOR)
+      : this.operator;
+    const producer = writer.enter(() =>
+      new Producer({ bootstrapServers: BOOTSTRAP_SERVERS, timeout: "5s" })
+    );
+    await writer.enter(() => this.writeToAll(producer, "before"));
+    await this.untilConsumed(await this.readLogs(INPUT, this.partitions));
+    await sim.sleep(sim.between(1000, 3000));
+    await this.startStall(kind);
+    await writer.enter(() => this.writeToAll(producer, "during").then(() => producer.close()));
+    const deadlineMs = sim.nowMs + REPORT_MS_MAX;
+    const logs = await this.readLogs(INPUT, this.partitions);
+    if (kind === "no fault") await sim.sleep(REPORT_MS_MAX);
+    const goal = `makes progress or reports the cause (${kind})`;
+    await this.until(
+      `the auditor ${goal}`,
+      () => stall.isReportedBy("auditor") || this.isAudited(logs),
+      deadlineMs,
+    );
+    await this.until(
+      `the group ${goal}`,
+      () => stall.isReportedBy("one") || stall.isReportedBy("two") || this.isCommitted(logs),
+      deadlineMs,
+    );
+    sim.log("the stall ends");
+    stall.isActive = false;
+    requestFaults.refusedHost = null;
+    network.heal();
+  }
+
+  private async startStall(kind: StallKind): Promise<void> {
+    const { sim, world: { network, requestFaults, stall } } = this;
+    const { topics } = await this.operator.enter(() => this.observer.metadata([INPUT]));
+    const { leaderId } = sim.pick(topics[0].partitions);
+    sim.count(kind);
+    sim.log(`the stall starts: ${kind}`);
+    stall.isActive = true;
+    if (kind === "dropped connections") requestFaults.dropConnections();
+    else if (kind === "refused leader") requestFaults.refusedHost = `10.0.0.${leaderId}`;
+    else if (kind === "unreachable leader") {
+      for (const { instance } of this.applications) {
+        network.block(instance.machine, leaderId, CLIENT_PORT);
+      }
+    }
+  }
+
+  private async writeToAll(producer: Producer, name: string): Promise<void> {
+    for (let partition = 0; partition < this.partitions; partition++) {
+      const value = `${name}/${partition}`;
+      const write = this.world.input.startWrite(name, [value], false);
+      await producer.send(INPUT, { partition, value }).then(
+        () => write.outcome = "acknowledged",
+        (error) => this.sim.fail(`an idle producer failed on a healthy cluster: ${error}`),
+      );
+    }
+  }
+
   private administer<T>(call: (admin: Admin) => Promise<T>): Promise<T> {
     return this.operator.enter(async () => {
       await using admin = new Admin({ bootstrapServers: BOOTSTRAP_SERVERS });
@@ -192,7 +263,7 @@ class History {
   }
 
   private async disturbClients(): Promise<void> {
-    const { sim, world: { network, protocol } } = this;
+    const { sim, world: { network, protocol, requestFaults, stall } } = this;
     for (let remaining = sim.between(2, 6); remaining > 0; remaining--) {
       const application = sim.pick(this.applications);
       const { instance } = application;
@@ -200,6 +271,7 @@ class History {
       const durationMs = sim.between(1, sim.pick([300, protocol === "classic" ? 6000 : 2500]));
       sim.count(fault);
       instance.log(fault);
+      if (stall.kind === "dropped connections" && sim.chance(20)) requestFaults.dropConnections();
       if (fault === "client killed") application.kill();
       else if (fault === "client restarted") application.terminate();
       else if (fault === "client paused") {
@@ -242,9 +314,12 @@ class History {
     await cluster.heal();
   }
 
-  private async until(goal: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  private async until(
+    goal: string,
+    holds: () => boolean | Promise<boolean>,
+    deadlineMs = this.sim.nowMs + RECOVERY_MS_MAX,
+  ): Promise<void> {
     const { sim } = this;
-    const deadlineMs = sim.nowMs + RECOVERY_MS_MAX;
     while (!await holds()) {
       if (sim.nowMs > deadlineMs) sim.fail(`stalled after the faults, waiting until ${goal}`);
       await sim.sleep(POLL_MS);
@@ -277,17 +352,21 @@ class History {
     }));
   }
 
-  private untilCommitted(logs: Logs): Promise<void> {
+  private async isCommitted(logs: Logs): Promise<boolean> {
+    const committed = await this.operator.enter(() => committedOffsets(this.observer, GROUP));
+    return logs.every((log, i) =>
+      (committed.get(partitionName(INPUT, i))?.offset ?? 0) > (log.at(-1)?.offset ?? -1)
+    );
+  }
+
+  private isAudited(logs: Logs): boolean {
+    return logs.every((log, i) => log.every(({ value }) => this.world.isAudited(i, value)));
+  }
+
+  private async untilConsumed(logs: Logs): Promise<void> {
     const lastOffsets = logs.map((log) => log.at(-1)?.offset ?? -1);
-    return this.operator.enter(async () => {
-      using client = clientFactory({ bootstrapServers: BOOTSTRAP_SERVERS }, "operator")();
-      await this.until(`the commits pass offsets ${lastOffsets}`, async () => {
-        const committed = await committedOffsets(client, GROUP);
-        return lastOffsets.every((last, i) =>
-          (committed.get(partitionName(INPUT, i))?.offset ?? 0) > last
-        );
-      });
-    });
+    await this.until(`the commits pass offsets ${lastOffsets}`, () => this.isCommitted(logs));
+    await this.until("the auditor has read all records", () => this.isAudited(logs));
   }
 
   private async checkCopies(input: Logs): Promise<void> {
@@ -316,8 +395,11 @@ export async function simulateClients(
   prepared: PreparedCluster,
   counts: EventCounts,
   {
-    workload = WORKLOADS[(seed - 1) % WORKLOADS.length],
-    protocol = seed % 3 === 0 ? "classic" : "consumer",
+    stall = stallOf(seed),
+    workload = stall === "slow transactions"
+      ? "pipeline"
+      : WORKLOADS[(seed - 1) % WORKLOADS.length],
+    protocol = (seed + Math.floor(seed / STALLS.length)) % 3 === 0 ? "classic" : "consumer",
     transactionVersion = seed % 5 < 2 ? 1 : 2,
   }: Partial<Variant> = {},
 ): Promise<string> {
@@ -327,14 +409,16 @@ export async function simulateClients(
     sim,
     network: cluster.network,
     requestFaults: new RequestFaults(sim),
+    stall: new Stall(sim, stall),
     input: new Ledger(sim),
     output: new Ledger(sim),
     protocol,
     recreatesTopic: workload.endsWith("re-creation"),
-    hasFaults: true,
+    hasFaults: stall !== "no fault",
     isAudited: () => false,
   };
-  const variant = `${workload}, ${protocol} protocol, transaction version ${transactionVersion}`;
+  const variant =
+    `${workload}, ${protocol} protocol, transaction version ${transactionVersion}, stall: ${stall}`;
   const undo = allOf(simulatedRuntime(sim), interceptRequests(world, transactionVersion === 1))();
   try {
     const history = new History(cluster, world, workload).run();

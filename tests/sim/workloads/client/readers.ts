@@ -6,13 +6,16 @@ import type {
 } from "../../../../sdk/client/api.d.ts";
 import { Consumer } from "../../../../sdk/client/consumer/consumer.ts";
 import { RecordError } from "../../../../sdk/client/errors.ts";
-import { GROUP, InjectedError, INPUT, type Instance } from "./application.ts";
-import { createProducer, transact } from "./writers.ts";
+import { GROUP, InjectedError, INPUT, type Instance, OUTPUT } from "./application.ts";
+import { createProducer, transact, TRANSACTION_TIMEOUT_MS } from "./writers.ts";
 
 export const MODES = ["for await", "run", "runBatches"] as const;
 
 /** A slow handler can outlast the session of a KIP-848 member. */
 const HANDLER_MS_MAX = [20, 20, 200, 1500];
+
+const LONG_HANDLER_MS = 55_000;
+const HANDLER_TIMEOUT_MS = 15_000;
 
 type Handler = (records: ConsumerRecord[]) => Promise<void>;
 
@@ -23,13 +26,16 @@ class Reader {
   readonly assigned = new Map<number, { isBusy: boolean; last?: ConsumerRecord }>();
 
   constructor(private readonly instance: Instance, options: Partial<ConsumerOptions>) {
-    const { sim, protocol, recreatesTopic } = instance.world;
+    const { sim, protocol, recreatesTopic, stall } = instance.world;
     this.consumer = new Consumer({
       ...instance.options,
       topics: [INPUT],
       ...options,
       ...options.group && { protocol },
+      ...stall.kind === "handler timeout" && { handlerTimeout: HANDLER_TIMEOUT_MS },
+      logger: stall.observe(instance.application, () => this.consumer.status()),
       onError: (error) => {
+        if (stall.is("failing handler")) return "retry";
         if (!(error.cause instanceof InjectedError) || sim.chance(10)) throw error;
         if (sim.chance(70)) return "retry";
         this.resumeLater(error);
@@ -103,7 +109,11 @@ class Reader {
     } catch (error) {
       const cause = error instanceof RecordError ? error.cause : error;
       instance.outcomeOf("consume", cause);
+      const { stall, stall: { kind } } = instance.world;
+      if (cause instanceof InjectedError) stall.onError(instance.application, "InjectedError");
       if (cause instanceof InjectedError || signal.aborted) return;
+      if (kind === "slow transactions" && String(cause).includes("transactionTimeout")) return;
+      if (kind === "handler timeout" && String(cause).includes("handlerTimeout")) return;
       // Only the first connection has a deadline.
       if (String(error).includes("Connecting timed out")) return;
       sim.fail(`${instance.name} did not survive a fault: ${error}`);
@@ -112,7 +122,13 @@ class Reader {
 }
 
 async function disturb(instance: Instance): Promise<void> {
-  const { sim } = instance.world;
+  const { sim, stall } = instance.world;
+  while (stall.is("hung handler", "handler timeout")) await instance.sleep(100);
+  if (stall.is("failing handler")) throw new InjectedError();
+  if (stall.is("handler below a minute")) {
+    await instance.sleep(LONG_HANDLER_MS);
+    stall.isActive = false;
+  }
   if (instance.injects("slow handler", 10)) {
     await instance.sleep(sim.between(1, sim.pick(HANDLER_MS_MAX)));
   }
@@ -178,6 +194,12 @@ export async function copyRecords(instance: Instance): Promise<void> {
   let attempts = 0;
   await new Reader(instance, { group: GROUP, autoCommit: false }).run(async (consumed) => {
     await disturb(instance);
+    if (instance.world.stall.is("slow transactions")) {
+      return producer.transaction(async (transaction) => {
+        await transaction.send(OUTPUT, { value: "expired" });
+        await instance.sleep(2 * TRANSACTION_TIMEOUT_MS);
+      }, { consumed });
+    }
     const copies = consumed.map(({ value }) => ({
       value: `${value} ${instance.name}#${attempts++}`,
     }));

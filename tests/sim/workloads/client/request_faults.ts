@@ -30,17 +30,30 @@ export class RequestFaults {
   drainedMs = 0;
   /** Releases the late request of a client, once its next transaction writes. */
   private readonly onProduce = new Map<string, () => void>();
+  /** Connections to this host are reset, as if it advertised a wrong port. */
+  refusedHost: string | null = null;
+  private drops = 0;
 
   constructor(private readonly sim: Simulation) {}
 
+  /** Discards all further data of the open connections without a reset, as a NAT gateway can. */
+  dropConnections(): void {
+    this.sim.log("the clients' connections are dropped silently");
+    this.drops++;
+  }
+
   /** The client must write one request at a time. */
   wrap(name: string, socket: Socket, sleep: (ms: number) => Promise<void>): Socket {
-    const { sim } = this;
+    const { sim, drops } = this;
+    const isDropped = () => drops < this.drops;
     const disconnected = Promise.withResolvers<null>();
     let isDisconnected = false;
     let stalledUntilMs = 0;
     const write = (bytes: Uint8Array): Promise<number> => {
-      if (isDisconnected) return Promise.resolve(bytes.length);
+      if (isDisconnected || isDropped()) return Promise.resolve(bytes.length);
+      if (socket.remoteAddr.hostname === this.refusedHost) {
+        return Promise.reject(new Deno.errors.ConnectionReset("connection reset"));
+      }
       const key = new DataView(bytes.buffer, bytes.byteOffset).getInt16(API_KEY_POSITION);
       if (key === Produce.key) this.onProduce.get(name)?.();
       if (!sim.chance(this.percent * (WEIGHTS.get(key) ?? 1))) return socket.write(bytes);
@@ -68,9 +81,15 @@ export class RequestFaults {
     const read = async (target: Uint8Array): Promise<number | null> => {
       const length = await Promise.race([socket.read(target), disconnected.promise]);
       if (sim.nowMs < stalledUntilMs) await sleep(stalledUntilMs - sim.nowMs);
+      if (isDropped()) return disconnected.promise;
       return isDisconnected ? null : length;
     };
-    return { ...socket, read, write, close: () => void (isDisconnected || socket.close()) };
+    return {
+      ...socket,
+      read,
+      write,
+      close: () => void (isDisconnected || isDropped() || socket.close()),
+    };
   }
 
   private delay(delayMs: number): Promise<void> {

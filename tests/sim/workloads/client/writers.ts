@@ -3,7 +3,7 @@ import type { ConsumerRecord, ProducerRecord } from "../../../../sdk/client/api.
 import { Producer } from "../../../../sdk/client/producer/producer.ts";
 import { InjectedError, INPUT, type Instance, OUTPUT } from "./application.ts";
 
-const TRANSACTION_TIMEOUT_MS = 2000;
+export const TRANSACTION_TIMEOUT_MS = 2000;
 const KEYS = 20;
 
 /** This exceeds the default `max.message.bytes`, unless it is compressed. */
