@@ -175,7 +175,10 @@ export interface ConsumerOptions<T extends TopicLike | Pattern = string> extends
   readonly group?: string;
   /** Reads only these partitions of `topics`, without joining `group`, which then only stores the offsets. */
   readonly partitions?: readonly (TopicPartition & { readonly offset?: number })[];
-  /** Where a partition without a committed offset starts (default: `"earliest"`). */
+  /**
+   * Where a partition without a committed offset starts (default: `"earliest"`). With `"latest"`, a group commits its starting
+   * offsets and partition count even without `autoCommit`, so a partition that is added later starts at its beginning.
+   */
   readonly from?: Start;
   /** Default: `"read_committed"`. */
   readonly isolation?: "read_committed" | "read_uncommitted";
@@ -232,7 +235,8 @@ type NamedRecordOf<T> = T extends unknown ? AnyRecordOf<T> & { readonly topic: N
 
 /**
  * If the topics differ in format, comparing `record.topic` with a string literal narrows the key and the value.
- * No record has the topic `""`: that case lets a `default` branch still use the record.
+ * A pattern or a computed name may match any literal. No record has the topic `""`: that case
+ * lets a `default` branch still use the record.
  */
 type RecordOf<T> = [T] extends [Topic<infer _K, infer _V>] | [string | RegExp] ? AnyRecordOf<T>
   : NamedRecordOf<T> | (ConsumerRecord<never, never> & { readonly topic: "" });
@@ -258,7 +262,7 @@ export class Consumer<T extends TopicLike | Pattern = string>
   [Symbol.asyncIterator](): AsyncIterableIterator<RecordOf<T>>;
   /** Like iterating the consumer, and equally unsafe for code that reads ahead. The signal ends the loop. */
   records(options?: Pick<RunOptions, "signal">): AsyncIterableIterator<RecordOf<T>>;
-  /** A record is processed once `handler` returns. Its signal is aborted if the partition is lost. Resolves after `close`. */
+  /** A record is processed once `handler` returns. Its signal is aborted if the partition is lost or `handlerTimeout` expires. Resolves after `close`. */
   run(
     handler: (record: RecordOf<T>, signal: AbortSignal) => unknown,
     options?: RunOptions,
@@ -268,15 +272,15 @@ export class Consumer<T extends TopicLike | Pattern = string>
     handler: (records: RecordOf<T>[], signal: AbortSignal) => unknown,
     options?: RunOptions & { readonly size?: number },
   ): Promise<void>;
-  /** Commits all processed records, or the partition of `record` up to and including it. */
+  /** Commits all processed records, or the partition of `record` up to and including it. Pass the delivered record, not a copy. */
   commit(record?: RecordOf<T> | AnyRecordOf<T>, options?: CallOptions): Promise<void>;
   /** Reports work that has made no progress for a minute, or the error that ended consumption. It sends no request. */
   status(): Status;
   /** The partitions that this consumer reads now. */
   readonly assignment: readonly TopicPartition[];
-  /** Selects the next record of an assigned partition. */
+  /** Selects the next record of an assigned partition. The target is committed like a processed record. */
   seek(partition: TopicPartition, to: Start | number, options?: CallOptions): Promise<void>;
-  /** Stops delivering the records of some partitions (default: all, including those assigned later). */
+  /** Stops delivering the records of some partitions (default: all, including those assigned later), also across rebalances. */
   pause(partitions?: readonly TopicPartition[]): void;
   resume(partitions?: readonly TopicPartition[]): void;
   /** Waits up to `timeout` for running handlers, commits, and leaves the group. */
@@ -330,6 +334,7 @@ export interface GroupOffset extends TopicPartition {
   readonly lag: number | null;
 }
 
+/** After changing a topic or a config, a call waits up to 2 seconds for all brokers to show the change. */
 export class Admin implements AsyncDisposable {
   /** Connects on first use. */
   constructor(options?: ClientOptions);

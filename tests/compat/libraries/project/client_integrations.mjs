@@ -80,8 +80,11 @@ scenario("the probe fails after a handler timeout, but not for unavailable broke
   assert.deepEqual(await probe(consumer), [200]);
   await assert.rejects(consumer.run(() => new Promise(() => {})), { code: "HANDLER_TIMED_OUT" });
   assert.deepEqual(await probe(consumer), [503, "FAILED"]);
-  const status = () => ({ problems: [{ code: "UNAVAILABLE" }] });
-  assert.deepEqual(await probe({ status }), [200, "UNAVAILABLE"]);
+  // A real consumer needs a minute to report these problems.
+  const responses = { HANDLER_STUCK: 503, HANDLER_FAILING: 200, UNAVAILABLE: 200 };
+  for (const [code, expected] of Object.entries(responses)) {
+    assert.deepEqual(await probe({ status: () => ({ problems: [{ code }] }) }), [expected, code]);
+  }
 });
 
 scenario("NestJS delivers a DTO with a date, and commits and leaves on shutdown", async (f) => {
