@@ -1,10 +1,17 @@
 /** Stream processing with the results of Kafka Streams. It works with Takhin and Apache Kafka. */
 /// <reference lib="esnext.disposable" />
 import type { Codec, Duration, Topic } from "../codecs.d.ts";
-import type { ConnectionOptions } from "../connection.d.ts";
+import type { ConnectionOptions, Status } from "../connection.d.ts";
 
 export * from "../codecs.d.ts";
-export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+export type {
+  ConnectionOptions,
+  Logger,
+  Problem,
+  SaslOptions,
+  Status,
+  TlsOptions,
+} from "../connection.d.ts";
 
 // # Topology
 
@@ -465,11 +472,6 @@ export interface ProcessingOptions {
   readonly onDropped?: (record: DroppedRecord) => void;
 }
 
-export interface Logger {
-  info(message: string): void;
-  warn(message: string): void;
-}
-
 export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   /** Default: `"exactly-once"`. */
   readonly guarantee?: "exactly-once" | "at-least-once";
@@ -494,8 +496,6 @@ export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   readonly replicationFactor?: number;
   /** The stores, repartition topics and source topics that may differ from the previous start. */
   readonly acceptChanges?: readonly string[];
-  /** Default: warnings go to `console.warn`. */
-  readonly logger?: Logger;
   /** Aborts a pending `start`, which then rejects with the signal's reason. Afterward, it acts like `stop`. */
   readonly signal?: AbortSignal;
   /**
@@ -548,6 +548,8 @@ export interface Application extends Queries, AsyncDisposable {
   /** Resolves after `stop`, and rejects if an error stops the application. An unhandled rejection ends the process. */
   readonly finished: Promise<void>;
   metrics(): ApplicationMetrics;
+  /** Lists the work that has retried or waited for a minute, with its partition and cause. It sends no request. */
+  status(): Status;
   /** Commits, leaves the group and disconnects. */
   stop(): Promise<void>;
 }

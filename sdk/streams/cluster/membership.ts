@@ -18,6 +18,7 @@ import {
 } from "../../../protocol/errors.ts";
 import type { ConnectionOptions } from "../../connection.d.ts";
 import { clientFactory } from "../../runtime/clients.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import { explainDenied } from "./errors.ts";
@@ -84,6 +85,8 @@ export class Membership {
   /** When the coordinator first rejected the protocol name after this generation. */
   private mismatch: { readonly sinceMs: number; readonly generation: number } | null = null;
   private failure: { readonly error: unknown } | null = null;
+  /** Set during a join, and while heartbeats fail. */
+  wait: Wait | null = null;
   private heartbeatTimer: Timer | null = null;
   private abortJoin: ((error: Error) => void) | null = null;
   private left: Promise<void> | null = null;
@@ -152,7 +155,7 @@ export class Membership {
     // A retry repeats the subscription, so that the coordinator does not start another rebalance for it.
     const positions = this.options.localTasks();
     const { clock } = this.cluster;
-    let warnAtMs = clock.monotonic() + this.options.sessionTimeoutMs;
+    this.waitFor("the rebalance has not ended. Check the status of the other instances.");
     for (;;) {
       if (this.left !== null) throw this.stopped();
       if (this.failure !== null) throw this.failure.error;
@@ -163,17 +166,25 @@ export class Membership {
         if (this.current === null) continue;
         this.isConfirmed = true;
         this.lost = false;
+        this.wait = null;
         return this.current;
       } catch (error) {
         if (!isRetriableError(error)) throw error;
-        if (clock.monotonic() >= warnAtMs && this.left === null) {
-          warnAtMs = clock.monotonic() + this.options.sessionTimeoutMs;
-          this.options.logger.warn(`Still trying to join group ${this.groupId}: ${error.message}`);
-        }
+        this.waitFor(`failed to join, which also waits for the other instances: ${error.message}`);
         this.cluster.invalidateCoordinator(this.groupId);
         await sleep(clock, RETRY_BACKOFF_MS);
       }
     }
+  }
+
+  private waitFor(cause: unknown): void {
+    const sinceMs = this.wait?.sinceMs ?? this.cluster.clock.monotonic();
+    this.wait = {
+      code: "UNAVAILABLE",
+      subject: `The member of group ${this.groupId}`,
+      cause,
+      sinceMs,
+    };
   }
 
   /**
@@ -263,7 +274,9 @@ export class Membership {
   private async heartbeat(assignment: Assignment): Promise<void> {
     try {
       await this.member.heartbeat(() => this.current === assignment);
+      if (this.abortJoin === null) this.wait = null;
     } catch (error) {
+      if (this.current === assignment) this.waitFor(error);
       this.cluster.invalidateCoordinator(this.groupId);
       if (!isRetriableError(error)) {
         this.failure ??= { error };

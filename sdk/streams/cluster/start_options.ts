@@ -15,7 +15,6 @@ export const START_OPTIONS = [
   "sessionTimeout",
   "replicationFactor",
   "acceptChanges",
-  "logger",
   "signal",
   "timeout",
 ] as const;

@@ -1,5 +1,6 @@
 /** The boundary between a task, which only computes, and its host: the runtime or the test driver. */
 import type { Clock } from "../../../lib/async/clock.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import type { DroppedRecord } from "../api.d.ts";
 import type { Codecs, CodecUse, NodePlan, RawHeaders, SourcePlan, StorePlan } from "./plan.ts";
 import type { KeyValueReader, TaskState } from "./stores.ts";
@@ -104,6 +105,8 @@ export interface Task {
   readonly nextTimerMs: number;
   /** Whether `process` cannot continue until `TaskHost.wake`, or has results of `mapAsync` outstanding. */
   readonly isWaiting: boolean;
+  /** The calls of `mapAsync` and the codec that the task waits for. */
+  waits(): Wait[];
   /** Completes the records that were started and flushes the operators, so that the host can commit. */
   flush(): Promise<void>;
   readonly streamTime: number;

@@ -7,6 +7,8 @@ export class Call {
   outcome: { readonly value: unknown } | { readonly error: unknown } | null = null;
   readonly controller = new AbortController();
   timeout: Timer | undefined;
+  /** In monotonic time. */
+  startMs = Infinity;
 
   constructor(readonly input: Message) {}
 }
@@ -52,6 +54,7 @@ export class AsyncCalls {
   private start(call: Call): void {
     const { node } = this;
     this.started.push(call);
+    call.startMs = this.clock.monotonic();
     new Promise((resolve) => resolve(node.map(call.input, call.controller.signal))).then(
       (value) => this.settle(call, { value }),
       (error) => this.settle(call, { error }),

@@ -1,6 +1,7 @@
 /** The input queues of a task. They decode records, and choose the next one as Kafka's `PartitionGroup` does. */
 import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import { messageOf } from "../../runtime/thrown.ts";
 import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
 import type { SourcePlan } from "../model/plan.ts";
@@ -48,7 +49,7 @@ export class SourceQueue implements InputHead {
 
 export class Inputs {
   /** Set while a codec loads. */
-  isLoading = false;
+  loading: Wait | null = null;
   private loadFailure: { readonly cause: unknown } | null = null;
   /** A queue with records is in one of these three. The heap breaks ties as Java's `PriorityQueue` does. */
   private readonly decoded: MinHeap<SourceQueue>;
@@ -159,7 +160,7 @@ export class Inputs {
   /** Returns whether both codecs are ready to decode the record. */
   private load(queue: SourceQueue, record: InputRecord): boolean {
     if (this.loadFailure !== null) throw this.loadFailure.cause;
-    while (!this.isLoading && queue.loads < 2) {
+    while (this.loading === null && queue.loads < 2) {
       const isKey = queue.loads++ === 0;
       const bytes = isKey ? record.key : record.value;
       const codec = isKey ? queue.codecs.key : queue.codecs.value;
@@ -168,15 +169,19 @@ export class Inputs {
       // A repartition topic has prefixes, and earlier versions forwarded stale headers to it.
       if (header && queue.plan.kind !== "repartition") schemaIdHeaders.set(bytes, header);
       const loading = codec.load(bytes);
-      if (loading !== undefined) this.awaitLoad(loading);
+      if (loading !== undefined) this.awaitLoad(loading, queue.plan.topic);
     }
-    return !this.isLoading;
+    return this.loading === null;
   }
 
-  private awaitLoad(loading: Promise<void>): void {
-    this.isLoading = true;
+  private awaitLoad(loading: Promise<void>, topic: string): void {
+    const { partition, offset } = this.cursor;
+    const subject = `Decoding ${topic}-${partition}`;
+    const cause = `the codec is still loading the schema for offset ${offset}`;
+    const sinceMs = this.host.clock.monotonic();
+    this.loading = { code: "UNAVAILABLE", subject, topic, partition, cause, sinceMs };
     Promise.resolve(loading).catch((cause) => void (this.loadFailure = { cause })).then(() => {
-      this.isLoading = false;
+      this.loading = null;
       this.wake();
     });
   }

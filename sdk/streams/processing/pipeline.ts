@@ -11,6 +11,7 @@
  * stages. The first stage that has a timer due pauses until all due timers have fired, so that it is not ahead of them.
  */
 import type { Clock } from "../../../lib/async/clock.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import type { AsyncNode, Forward } from "../model/plan.ts";
 import { AsyncCalls, type Call } from "./async_calls.ts";
 import type { Cursor } from "./cursor.ts";
@@ -154,6 +155,26 @@ export class Pipeline extends Scheduler {
       return true;
     }
     return false;
+  }
+
+  *waits(): Iterable<Wait> {
+    const { partition } = this.cursor;
+    for (const { stack, queue } of this.stages) {
+      const work = stack.at(-1) ?? queue.peek();
+      if (work?.call?.outcome !== null) continue;
+      const { operator, topic, offset, call: { startMs: sinceMs } } = work;
+      const subject = `${operator} in partition ${partition}`;
+      const record = topic === null ? "a timer's record" : `offset ${offset} of topic "${topic}"`;
+      const cause = `its call for ${record} has not returned, which delays all commits`;
+      yield {
+        code: "HANDLER_STUCK",
+        subject,
+        topic: topic ?? undefined,
+        partition,
+        cause,
+        sinceMs,
+      };
+    }
   }
 
   override endStep(): void {

@@ -1,4 +1,5 @@
 /** A task runs the operators of one sub-topology for one partition. It does no I/O. */
+import type { Wait } from "../../runtime/progress.ts";
 import type { DroppedRecord } from "../api.d.ts";
 import type { ProcessingError } from "../model/errors.ts";
 import type { SourcePlan } from "../model/plan.ts";
@@ -68,7 +69,12 @@ class StreamTask implements Task {
   }
 
   get isWaiting(): boolean {
-    return this.inputs.isLoading || !this.scheduler.isIdle;
+    return this.inputs.loading !== null || !this.scheduler.isIdle;
+  }
+
+  waits(): Wait[] {
+    const calls = this.scheduler instanceof Pipeline ? this.scheduler.waits() : [];
+    return [...calls].concat(this.inputs.loading ?? []);
   }
 
   get nextTimerMs(): number {

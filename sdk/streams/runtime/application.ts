@@ -15,7 +15,7 @@ import { Instance } from "./instance.ts";
 import { parseSettings } from "./settings.ts";
 import { abortable } from "./waiting.ts";
 
-/** How long a request is retried before its operation fails. The runtime then warns, and starts the operation over. */
+/** How long a request is retried before its operation fails. The runtime then starts the operation over. */
 const RETRY_TIMEOUT_MS = 10_000;
 
 /** Everything that must be released after a failed start or a stop. */
@@ -105,6 +105,7 @@ async function start(plan: TopologyPlan, options: StartOptions): Promise<Applica
     // The race has handled `running`, whereas a failure that the caller ignores must end the process.
     finished: running.then(() => {}),
     metrics: () => instance.metrics(),
+    status: () => instance.status(),
     query: instance.queries.query,
     stop,
     [Symbol.asyncDispose]: stop,

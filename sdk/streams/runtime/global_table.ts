@@ -43,6 +43,7 @@ export class GlobalTable {
   ) {
     this.topic = layout.table.source.topic;
     this.inputs = new Inputs(cluster, context, this.work.notify);
+    context.reporter.monitor.watch(() => this.partitions.flatMap(({ task }) => task.waits()));
   }
 
   get isRetrying(): boolean {
@@ -78,12 +79,17 @@ export class GlobalTable {
   private async open(signal: AbortSignal): Promise<void> {
     const { cluster, topic, state, context: { reporter } } = this;
     const all = Array.from({ length: this.layout.partitions }, (_, partition) => partition);
-    const [starts, stableEnds, ends] = await reporter.retrying("load", signal, () =>
-      Promise.all([
-        listOffsets(cluster, topic, all, EARLIEST),
-        listOffsets(cluster, topic, all, LATEST, "committed"),
-        listOffsets(cluster, topic, all, LATEST),
-      ]), ` the global table of topic "${topic}"`);
+    const [starts, stableEnds, ends] = await reporter.retrying(
+      `Loading ${topic}`,
+      signal,
+      () =>
+        Promise.all([
+          listOffsets(cluster, topic, all, EARLIEST),
+          listOffsets(cluster, topic, all, LATEST, "committed"),
+          listOffsets(cluster, topic, all, LATEST),
+        ]),
+      { topic },
+    );
     const positionOf = (partition: number) =>
       state.positions.get(partitionName(topic, partition)) ?? starts.get(partition)!;
     const lost = all.find((each) =>

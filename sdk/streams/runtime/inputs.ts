@@ -4,6 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchPosition } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
 import { portableClock } from "../../runtime/clock.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import type { InputQueue } from "../model/input_queue.ts";
 import type { InputRecord } from "../model/task.ts";
 import type { Context } from "./context.ts";
@@ -27,9 +28,6 @@ const IDLE_WAIT_MS = 500;
  * others. So the wait is short while one is paused, and for `IDLE_WAIT_MS` after one was added, because more follow.
  */
 const SHORT_WAIT_MS = 25;
-
-/** Fewer consecutive failures are normal when a leader changes. */
-const FAILURES_BEFORE_WARNING = 4;
 
 export class Input {
   readonly topic: string;
@@ -82,11 +80,17 @@ export class Inputs {
       get maxWaitMs() {
         return waitsBriefly() ? SHORT_WAIT_MS : IDLE_WAIT_MS;
       },
-      shouldRetry(error, failures) {
-        if (failures >= FAILURES_BEFORE_WARNING) context.reporter.warnOfRetry("fetch", error);
-        return true;
-      },
     });
+    context.reporter.monitor.watch(() => this.waits());
+  }
+
+  private *waits(): Iterable<Wait> {
+    for (const [name, input] of this.inputs) {
+      const wait = this.fetcher.wait(input);
+      if (wait === undefined || this.paused.has(input)) continue;
+      const [{ topic, partition }, { cause, sinceMs }] = [input, wait];
+      yield { code: "UNAVAILABLE", subject: `Fetching ${name}`, topic, partition, cause, sinceMs };
+    }
   }
 
   private get partitionBytes(): number {

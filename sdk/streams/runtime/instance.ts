@@ -4,7 +4,8 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { portableClock } from "../../runtime/clock.ts";
-import type { Application, ApplicationMetrics, Queries, StartOptions } from "../api.d.ts";
+import type { Wait } from "../../runtime/progress.ts";
+import type { Application, ApplicationMetrics, Queries, StartOptions, Status } from "../api.d.ts";
 import { explainDenied } from "../cluster/errors.ts";
 import { Membership } from "../cluster/membership.ts";
 import type { PreparedApplication } from "../cluster/prepare.ts";
@@ -60,7 +61,7 @@ export class Instance {
   readonly started = Promise.withResolvers<void>();
   readonly queries: Queries;
   private outcome: "stopped" | "failed" | null = null;
-  private failure: { readonly error: unknown } | null = null;
+  private failure: { readonly error: unknown; readonly atMs: number } | null = null;
   private readonly stopping = new AbortController();
   private readonly aborted = new AbortController();
   private readonly work = new WorkSignal();
@@ -156,6 +157,20 @@ export class Instance {
     return parts.some(({ isRetrying }) => isRetrying) ? "recovering" : this.loop.state;
   }
 
+  status(): Status {
+    if (this.failure === null) return this.context.reporter.monitor.status();
+    const message = messageOf(this.failure.error);
+    const durationMs = Math.floor(portableClock.monotonic() - this.failure.atMs);
+    return { healthy: false, problems: [{ code: "FAILED", message, durationMs }] };
+  }
+
+  private *waits(): Iterable<Wait> {
+    for (const { task } of this.tasks.running) yield* task.waits();
+    for (const task of this.tasks.running) yield* this.progress.waitsOf(task);
+    yield* this.committer.waits();
+    if (this.membership.wait !== null) yield this.membership.wait;
+  }
+
   metrics(): ApplicationMetrics {
     const { committer: { commits, aborts }, tasks } = this;
     const total = new Counters();
@@ -186,7 +201,7 @@ export class Instance {
   /** Makes `run` reject without a commit. */
   fail(error: unknown): void {
     if (this.aborted.signal.aborted) return;
-    this.failure = { error };
+    this.failure = { error, atMs: portableClock.monotonic() };
     this.stopping.abort(error);
     this.aborted.abort(error);
     this.work.notify();
@@ -200,6 +215,7 @@ export class Instance {
     const { aborted: { signal }, context: { layout, settings, reporter, fail } } = this;
     // Each global table adds listeners, and Node.js warns of a leak beyond ten.
     setMaxListeners(Infinity, signal);
+    reporter.monitor.watch(() => this.waits());
     const intervalMs = Math.min(TOPIC_CHECK_MS_MAX, settings.sessionTimeoutMs / 3);
     const background = [
       this.inputs.run(),
@@ -213,10 +229,11 @@ export class Instance {
     // This check can fail the start, so it must precede the first write with the new key codec.
     await this.checkStores(({ key }) => isJson(key)).then(() => this.loop.run()).catch(fail);
     this.aborted.abort(new Error("the application has stopped"));
+    reporter.monitor.close();
     this.inputs.close();
     await Promise.all([...globals, this.leave()]);
     for (const close of [() => this.tasks.close(), release]) {
-      await close().catch((error) => this.failure ??= { error });
+      await close().catch((error) => this.failure ??= { error, atMs: portableClock.monotonic() });
     }
     this.outcome = this.failure === null ? "stopped" : "failed";
     if (this.failure === null) return;
@@ -229,14 +246,16 @@ export class Instance {
     try {
       for (const store of plan.subtopologies.flatMap(({ stores }) => stores).filter(isSelected)) {
         const check = () => checkStoredKeys(store, { ...context, cluster, plan, acceptChanges });
-        await context.reporter.retrying("check the stored keys", signal, check).catch((error) => {
-          if (!(error instanceof KafkaError)) throw error;
-          // The restore decides whether an unreadable changelog stops the application.
-          context.reporter.warn(
-            `sample ${store.topic}`,
-            () => `failed to check the keys of store "${store.name}": ${error.message}`,
-          );
-        });
+        await context.reporter.retrying("Checking the stored keys", signal, check).catch(
+          (error) => {
+            if (!(error instanceof KafkaError)) throw error;
+            // The restore decides whether an unreadable changelog stops the application.
+            context.reporter.warn(
+              `sample ${store.topic}`,
+              () => `failed to check the keys of store "${store.name}": ${error.message}`,
+            );
+          },
+        );
       }
     } catch (error) {
       if (error !== signal.reason) throw error;

@@ -101,7 +101,7 @@ export class MainLoop {
     // A new producer also ends the previous transaction, which the restore would otherwise wait for.
     if (!writer.isConnected) {
       return await context.reporter.retrying(
-        "create the producer",
+        "Creating the producer",
         stopping,
         () => writer.connect(),
       );
@@ -184,7 +184,7 @@ export class MainLoop {
   private async resolveOutOfRange(task: RunningTask): Promise<void> {
     const { context: { reporter }, tasks, stopping } = this.parts;
     await reporter.retrying(
-      "fetch the committed offsets",
+      "Fetching the committed offsets",
       stopping,
       () => tasks.requireNoGap(task),
     );
@@ -199,7 +199,7 @@ export class MainLoop {
     this.isRecovering = true;
     tasks.discardWork({ isLost: false });
     if (isEviction(error)) membership.markLost();
-    else reporter.warnOfRetry("commit", error);
+    else reporter.warn("commit", () => `failed to commit; retrying: ${messageOf(error)}`);
     if (hasErrorName(error, "REBALANCE_IN_PROGRESS")) membership.requestRejoin();
     await delay(stopping, Math.min(this.consecutiveFailures++ * BACKOFF_STEP_MS, BACKOFF_MS_MAX));
   }

@@ -4,6 +4,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { decodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
+import type { Wait } from "../../runtime/progress.ts";
 import type { OrderPlan } from "../time/order_plan.ts";
 import { ProgressHistory } from "../time/progress_history.ts";
 import { WRITERS_MAX } from "../time/stamp.ts";
@@ -16,6 +17,7 @@ import {
   writerCount,
 } from "../time/watermarks.ts";
 import type { Context } from "./context.ts";
+import type { RunningTask } from "./running_task.ts";
 import { delay } from "./waiting.ts";
 
 /** While records wait, progress is read once per commit interval, within these bounds. */
@@ -24,9 +26,6 @@ const POLL_MS_MAX = 100;
 
 /** Otherwise, only windows need it, and only at every so many intervals. */
 const INTERVALS_PER_WINDOW_POLL = 5;
-
-/** This is longer than a failover with the default `sessionTimeout`. */
-const HELD_WARNING_MS = 60_000;
 
 export class ProgressWatch {
   private readonly history: ProgressHistory;
@@ -60,10 +59,10 @@ export class ProgressWatch {
       const isNeeded = this.orders().some((order) =>
         order.isHeld || (isWindowPoll && order.hasWindows)
       );
-      for (const order of this.orders()) this.warnOfHold(order);
+      for (const order of this.orders()) this.trackHold(order);
       if (!isNeeded || !plan.isActive) continue;
       const startMs = portableClock.monotonic();
-      const progress = await reporter.retrying("read the watermarks", signal, () => this.read());
+      const progress = await reporter.retrying("Reading the watermarks", signal, () => this.read());
       const watermarks = new Watermarks(
         plan,
         layout,
@@ -108,23 +107,22 @@ export class ProgressWatch {
     return new Map(await Promise.all(topics.map(readTopic)));
   }
 
-  private warnOfHold(order: TaskOrder): void {
-    const cause = order.heldBackBy;
-    const nowMs = portableClock.monotonic();
-    if (cause === null) return void this.holds.delete(order);
-    const { time, topic, partition } = cause;
-    if (this.holds.get(order)?.time !== time) this.holds.set(order, { time, sinceMs: nowMs });
-    if (
-      nowMs - this.holds.get(order)!.sinceMs < HELD_WARNING_MS + this.context.settings.idleTimeoutMs
-    ) return;
-    this.context.reporter.warn(
-      `held by ${topic}`,
-      () =>
-        `records are waiting for ${
-          partitionName(topic, partition)
-        }, whose event time has stayed at ` +
-        `${time}. Check that an instance processes it, and that its timestamps advance.`,
-    );
+  private trackHold(order: TaskOrder): void {
+    const time = order.heldBackBy?.time;
+    if (time === undefined) return void this.holds.delete(order);
+    const sinceMs = portableClock.monotonic() + this.context.settings.idleTimeoutMs;
+    if (this.holds.get(order)?.time !== time) this.holds.set(order, { time, sinceMs });
+  }
+
+  /** A task that waits for the event time of another partition. */
+  waitsOf({ order, layout: { id, partition, sources: [{ topic }] } }: RunningTask): Wait[] {
+    const held = order?.heldBackBy;
+    const sinceMs = order && this.holds.get(order)?.sinceMs;
+    if (!held || sinceMs === undefined) return [];
+    const name = partitionName(held.topic, held.partition);
+    const cause = `records are waiting for ${name}, whose event time has stayed at ${held.time}. ` +
+      "Check that an instance processes it, and that its timestamps advance.";
+    return [{ code: "UNAVAILABLE", subject: `Task ${id}`, topic, partition, cause, sinceMs }];
   }
 
   private warnOfLimits(): void {

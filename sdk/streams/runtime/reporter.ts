@@ -1,7 +1,7 @@
 /** Logs an instance's problems without flooding the log, and tracks the operations that are being retried. */
 import { portableClock } from "../../runtime/clock.ts";
 import type { DroppedRecord, DropReason } from "../api.d.ts";
-import { messageOf } from "../../runtime/thrown.ts";
+import { ProgressMonitor, type Wait } from "../../runtime/progress.ts";
 import { isRecoverable } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 import { abortable, delay } from "./waiting.ts";
@@ -21,7 +21,18 @@ const EXPLANATIONS: Partial<Record<DropReason, string>> = {
     "which toTable() needs to delete rows after keyBy() or process()",
 };
 
+export const NO_RESPONSE = "the broker has not responded";
+
+interface Operation extends Pick<Wait, "topic" | "partition"> {
+  /** When a long operation last advanced, in monotonic time. */
+  readonly progressMs?: () => number;
+}
+
 export class Reporter {
+  readonly monitor = new ProgressMonitor(portableClock, {
+    info: (message) => this.info(message),
+    warn: (message, code) => this.settings.logger.warn(`${this.applicationId}: ${message}`, code),
+  });
   /** Subjects are operations, operators and topics, so the topology bounds their number. */
   private readonly subjects = new Map<string, { loggedMs: number; suppressed: number }>();
   private retries = 0;
@@ -46,34 +57,36 @@ export class Reporter {
     this.settings.logger.warn(`${this.applicationId}: ${message()}${more}`);
   }
 
-  /** `operation` completes "failed to", and `target` is what it was applied to. */
-  warnOfRetry(operation: string, error: unknown, target = ""): void {
-    this.warn(operation, () => `failed to ${operation}${target}; retrying: ${messageOf(error)}`);
-  }
-
-  /** Repeats `run` until it succeeds, fails permanently or is aborted. */
+  /** Repeats `run` until it succeeds, fails permanently or is aborted. `run` can explain why it waits. */
   async retrying<T>(
-    operation: string,
+    subject: string,
     signal: AbortSignal,
-    run: () => Promise<T>,
-    target?: string,
+    run: (explain: (cause: string) => void) => Promise<T>,
+    { progressMs, ...location }: Operation = {},
   ): Promise<T> {
+    const startMs = portableClock.monotonic();
+    let cause: unknown = NO_RESPONSE;
+    const unwatch = this.monitor.watch(() => {
+      const sinceMs = Math.max(startMs, progressMs?.() ?? startMs);
+      return [{ code: "UNAVAILABLE", subject, cause, sinceMs, ...location }];
+    });
     let hasFailed = false;
     try {
       for (;;) {
         try {
           signal.throwIfAborted();
-          return await abortable(signal, run());
+          return await abortable(signal, run((text) => cause = text));
         } catch (error) {
           signal.throwIfAborted();
           if (!isRecoverable(error)) throw error;
           if (!hasFailed) this.retries++;
           hasFailed = true;
-          this.warnOfRetry(operation, error, target);
+          cause = error;
         }
         await delay(signal, RETRY_BACKOFF_MS);
       }
     } finally {
+      unwatch();
       if (hasFailed) this.retries--;
     }
   }

@@ -38,6 +38,8 @@ interface Changelog {
 export class Restorer {
   /** The number of changelog records that were read. */
   restored = 0;
+  /** When any restore last advanced. They take turns, so none is stuck while another advances. */
+  progressMs = -Infinity;
   private readonly fetches: Semaphore;
   /** By changelog partition. */
   private readonly incompleteAttempts = new Map<string, number>();
@@ -56,6 +58,7 @@ export class Restorer {
     state: TaskState,
     committed: CommittedPoint,
     signal: AbortSignal,
+    explain: (cause: string) => void,
   ): Promise<void> {
     const changelogs = await Promise.all(
       task.subtopology.stores.map((store) => this.describe(store, task.partition)),
@@ -83,7 +86,10 @@ export class Restorer {
       let position = state.positions.get(changelog.name) ?? changelog.startOffset;
       while (position < changelog.highWatermark) {
         const next = await this.fetches.run(() => this.step(changelog, position, state, signal));
-        if (next === position) await delay(signal, OPEN_TRANSACTION_BACKOFF_MS);
+        if (next === position) {
+          explain(`${changelog.name} has an open transaction at offset ${position}`);
+          await delay(signal, OPEN_TRANSACTION_BACKOFF_MS);
+        } else this.progressMs = this.cluster.clock.monotonic();
         position = next;
       }
       signal.throwIfAborted();
@@ -113,6 +119,7 @@ export class Restorer {
       `${name} ends at offset ${highWatermark}, but changes up to offset ${end} were committed. ` +
       "If the cluster has lost them, call reset(), or reset the group's offsets to continue without them.";
     if (attempts >= INCOMPLETE_ATTEMPTS_MAX) throw new TopologyError(message);
+    this.context.reporter.warn(`incomplete ${topic}`, () => message);
     throw new KafkaError("OFFSET_NOT_AVAILABLE", message);
   }
 

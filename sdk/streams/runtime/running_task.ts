@@ -54,7 +54,7 @@ export class RunningTask {
   /** The task stops taking records when its state buffer and the shared output buffer have this size. */
   private bytesMax = Infinity;
   private readonly sources: readonly Source[];
-  private readonly task: Task;
+  readonly task: Task;
 
   constructor(
     readonly layout: TaskLayout,

@@ -1,8 +1,9 @@
 /** Validates `StartOptions` and fills in their defaults. */
 import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
 import { parseCompression } from "../../runtime/compression.ts";
+import { type Log, logOf } from "../../runtime/logger.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
-import type { Logger, StartOptions } from "../api.d.ts";
+import type { StartOptions } from "../api.d.ts";
 import { START_OPTIONS } from "../cluster/start_options.ts";
 import { toMilliseconds } from "../../runtime/duration.ts";
 import type { TopologyPlan } from "../model/plan.ts";
@@ -12,8 +13,6 @@ import { parseProcessingOptions, type ProcessingSettings } from "../processing/o
 const REPLICATION_FACTOR_MAX = 0x7fff;
 const SESSION_TIMEOUT_MS_MAX = 0x7fffffff;
 
-const DEFAULT_LOGGER: Logger = { info() {}, warn: (message) => console.warn(message) };
-
 export interface Settings extends ProcessingSettings {
   readonly isExactlyOnce: boolean;
   readonly compression: CompressionId;
@@ -21,7 +20,7 @@ export interface Settings extends ProcessingSettings {
   readonly commitIntervalMs: number;
   readonly idleTimeoutMs: number;
   readonly sessionTimeoutMs: number;
-  readonly logger: Logger;
+  readonly logger: Log;
 }
 
 function requireValid(options: StartOptions): void {
@@ -49,23 +48,6 @@ function requireValid(options: StartOptions): void {
     "an array of names",
     (value: unknown) => Array.isArray(value) && value.every(isName),
   );
-  check(
-    "logger",
-    "an object with the methods info and warn",
-    (value: Logger | null) => typeof value?.info === "function" && typeof value.warn === "function",
-  );
-}
-
-/** Loggers are called from background work, which a failing one must not interrupt. */
-function guarded(logger: Logger): Logger {
-  const log = (level: keyof Logger) => (message: string) => {
-    try {
-      logger[level](message);
-    } catch (error) {
-      console.error(`The logger failed to log "${message}":`, error);
-    }
-  };
-  return { info: log("info"), warn: log("warn") };
 }
 
 /** Throws `TypeError`. `clientFactory` checks the connection options. */
@@ -87,6 +69,6 @@ export function parseSettings(options: StartOptions, plan: TopologyPlan): Settin
     commitIntervalMs: toMilliseconds("commitInterval", commitInterval),
     idleTimeoutMs: toMilliseconds("idleTimeout", idleTimeout),
     sessionTimeoutMs,
-    logger: guarded(options.logger ?? DEFAULT_LOGGER),
+    logger: logOf(options.logger),
   };
 }

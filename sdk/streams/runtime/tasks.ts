@@ -136,12 +136,13 @@ export class Tasks {
 
   private async open(slot: Slot, { signal }: AbortController): Promise<void> {
     const { reporter, wake, fail } = this.context;
+    const { id, partition, sources: [{ topic }] } = slot.layout;
     try {
-      const start = await reporter.retrying("restore", signal, async () => {
+      const start = await reporter.retrying(`Restoring task ${id}`, signal, async (explain) => {
         const start = await this.findStart(slot);
-        await this.restorer.restore(slot.layout, slot.state, start, signal);
+        await this.restorer.restore(slot.layout, slot.state, start, signal, explain);
         return start;
-      }, ` task ${slot.layout.id}`);
+      }, { topic, partition, progressMs: () => this.restorer.progressMs });
       if (signal.aborted) return;
       slot.start = start;
       wake();

@@ -53,7 +53,7 @@ export async function watchTopics(options: TopicWatchOptions, signal: AbortSigna
   for (let sightings = 0;;) {
     await delay(signal, sightings === 0 ? intervalMs : Math.min(intervalMs, RECHECK_MS_MAX));
     const { topics } = await reporter.retrying(
-      "check the topics",
+      "Checking the topics",
       signal,
       () => cluster.withRetries(() => cluster.metadata([...layout.topics.keys()])),
     );
