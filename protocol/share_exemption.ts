@@ -39,8 +39,8 @@ export function wasReleased(range: Tagged): boolean {
   return failureOf(range)?.[0] === 1;
 }
 
-/** Returns Unix time in milliseconds, or 0 if it is unknown. */
-export function failureTimestamp(range: Tagged): number {
+/** Returns the end of the retry backoff as Unix time in milliseconds, or 0 if it is unknown. */
+export function retryTimestamp(range: Tagged): number {
   const data = failureOf(range);
   if (data === undefined || data.length < FAILURE_BYTES) return 0;
   let timestamp = 0;

@@ -144,6 +144,18 @@ Deno.test("share consumer: follows the partition to a new leader, and loses its 
   assertEquals([t.lost, t.fake.acknowledged], [[0], ["accept 1-1"]]);
 });
 
+Deno.test("share consumer: a partition without a leader is an outage until it is served again", async () => {
+  await using t = setUp(1);
+  t.fake.leader = -1;
+  const received = t.receive(1);
+  await t.advanceUntil(() => t.consumer.outages.some((each) => each.lastMs > each.sinceMs));
+  assertEquals(t.consumer.outages.map(({ subject }) => subject), ["Fetching jobs-0"]);
+  t.fake.leader = 1;
+  await t.advanceUntil(() => t.fake.next === 1, 5);
+  await received;
+  assertEquals(t.consumer.outages, []);
+});
+
 Deno.test("share consumer: finds a new coordinator, and rejoins if that does not know it", async () => {
   await using t = setUp(1);
   await t.receive(1);

@@ -7,8 +7,8 @@
  */
 import {
   encodeFailure,
-  failureTimestamp,
   RENEW_EXEMPT,
+  retryTimestamp,
   type Tagged,
   wasReleased,
 } from "../../../protocol/share_exemption.ts";
@@ -244,13 +244,13 @@ export class RecordStates {
   /** A range from Kafka or an older version has no timestamp, so its backoff starts again, once. */
   private resumeBackoff(run: Run, stored: StateBatch, conditions: Conditions): void {
     const { nowMs, timestamp, settings } = conditions;
-    if (settings.retryBackoffMs === 0) return;
+    const delayMs = retryDelayMs(settings, run.deliveryCount);
+    if (delayMs === 0) return;
     run.wasReleased = wasReleased(stored);
-    run.failureTimestamp = failureTimestamp(stored) || timestamp;
-    if (failureTimestamp(stored) === 0) this.markChanged(run);
+    run.retryTimestamp = retryTimestamp(stored) || timestamp + delayMs;
+    if (retryTimestamp(stored) === 0) this.markChanged(run);
     // The former leader's clock may be ahead.
-    const elapsedMs = Math.max(0, timestamp - run.failureTimestamp);
-    const remainingMs = retryDelayMs(settings, run.deliveryCount) - elapsedMs;
+    const remainingMs = Math.min(run.retryTimestamp - timestamp, delayMs);
     if (remainingMs > 0) run.deadlineMs = nowMs + remainingMs;
   }
 
@@ -318,8 +318,8 @@ export class RecordStates {
       const deliveryState = state === ACQUIRED ? AVAILABLE : state;
       const deliveryCount = run.deliveryCount - (state === ACQUIRED ? 1 : 0);
       const { firstOffset, lastOffset } = run;
-      const unknownTaggedFields = deliveryState === AVAILABLE && run.failureTimestamp > 0
-        ? encodeFailure(run.wasReleased, run.failureTimestamp)
+      const unknownTaggedFields = deliveryState === AVAILABLE && run.retryTimestamp > 0
+        ? encodeFailure(run.wasReleased, run.retryTimestamp)
         : undefined;
       changed.push({ firstOffset, lastOffset, deliveryState, deliveryCount, unknownTaggedFields });
     }
@@ -405,8 +405,9 @@ function acknowledgedState(
 }
 
 function noteFailure(run: Run, isRelease: boolean, { timestamp, settings }: Conditions): void {
+  const delayMs = retryDelayMs(settings, run.deliveryCount);
   run.wasReleased = isRelease;
-  run.failureTimestamp = settings.retryBackoffMs > 0 ? timestamp : 0;
+  run.retryTimestamp = delayMs > 0 ? timestamp + delayMs : 0;
 }
 
 /** An acquisition is never stored, so undoing it needs no write. */

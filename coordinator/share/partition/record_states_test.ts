@@ -108,7 +108,7 @@ Deno.test("RecordStates: a load continues a backoff, and restarts one without a 
     new RecordStates(0, stored, { ...conditions, timestamp: EPOCH + elapsedMs });
   const old = { firstOffset: 0, lastOffset: 0, deliveryState: 0, deliveryCount: 2 };
   const upgraded = mergeBatches([old], load([old], 0).beginWrite().stateBatches, 0);
-  assertEquals(upgraded, [{ ...old, unknownTaggedFields: encodeFailure(false, EPOCH) }]);
+  assertEquals(upgraded, [{ ...old, unknownTaggedFields: encodeFailure(false, EPOCH + 200) }]);
   const deadlines = [-5000, 0, 150, 200].map((elapsedMs) => load(upgraded, elapsedMs).deadlineMs);
   assertEquals(deadlines, [200, 200, 50, Infinity]);
 });

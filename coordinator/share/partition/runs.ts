@@ -48,8 +48,8 @@ export class Run {
   isExempt = false;
   /** Whether a member released the last failed delivery, instead of losing its lock. */
   wasReleased = false;
-  /** When that delivery failed, in Unix time; 0 without retry backoff. */
-  failureTimestamp = 0;
+  /** When the backoff after that delivery ends, in Unix time; 0 without retry backoff. */
+  retryTimestamp = 0;
 
   constructor(
     public firstOffset: number,
@@ -77,7 +77,7 @@ export class Run {
     head.writeId = this.writeId;
     head.isExempt = this.isExempt;
     head.wasReleased = this.wasReleased;
-    head.failureTimestamp = this.failureTimestamp;
+    head.retryTimestamp = this.retryTimestamp;
     head.cause = this.cause;
     this.firstOffset = offset;
     if (this.batch !== null) this.batch.isSplit = true;
@@ -91,7 +91,7 @@ export class Run {
       this.cause === next.cause && this.isExempt === next.isExempt &&
       (isFinal(this.state) ||
         (this.batch === next.batch && this.wasReleased === next.wasReleased &&
-          this.failureTimestamp === next.failureTimestamp));
+          this.retryTimestamp === next.retryTimestamp));
   }
 }
 

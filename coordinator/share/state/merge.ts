@@ -1,19 +1,28 @@
 /**
  * Merges ranges of delivery states. The result does not depend on the order of the writes: where
- * ranges overlap, the higher delivery count wins, then the higher state, and then the later failure.
+ * ranges overlap, the higher delivery count wins, then the higher state, and then the later retry.
  * So a write can be repeated or delayed safely.
  */
-import { failureTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
+import { retryTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
 import type { StateBatch } from "../persister.ts";
 
 type Batches = readonly StateBatch[];
 
 /**
  * Returns sorted, disjoint ranges at or above `startOffset`, with equal neighbors joined. `stored`
- * must be sorted and disjoint; `added` may be in any order and may overlap.
+ * must be such a result; `added` may be in any order and may overlap.
  */
 export function mergeBatches(stored: Batches, added: Batches, startOffset: number): StateBatch[] {
-  return mergeSorted(stored, disjoint(added), startOffset);
+  const changes = disjoint(added);
+  if (changes.length === 0 || stored[0]?.firstOffset < startOffset) {
+    return mergeSorted(stored, changes, startOffset);
+  }
+  // Thousands of ranges can wait for their retries, and a write usually touches few of them.
+  const [first, last] = [changes[0].firstOffset, changes.at(-1)!.lastOffset];
+  const from = stored.findLastIndex(({ lastOffset }) => lastOffset < first - 1) + 1;
+  const to = stored.findLastIndex(({ firstOffset }) => firstOffset <= last + 1) + 1;
+  const touched = mergeSorted(stored.slice(from, to), changes, startOffset);
+  return stored.slice(0, from).concat(touched, stored.slice(to));
 }
 
 function disjoint(batches: Batches): Batches {
@@ -63,7 +72,7 @@ function mergeSorted(left: Batches, right: Batches, startOffset: number): StateB
 
 function compare(a: StateBatch, b: StateBatch): number {
   return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState ||
-    failureTimestamp(a) - failureTimestamp(b) || Number(wasReleased(a)) - Number(wasReleased(b));
+    retryTimestamp(a) - retryTimestamp(b) || Number(wasReleased(a)) - Number(wasReleased(b));
 }
 
 /** Appends part of `source`, and joins it with an equal neighbor. */

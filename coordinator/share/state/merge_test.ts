@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { scaled } from "../../../lib/testing/runs.ts";
-import { encodeFailure, failureTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
+import { encodeFailure, retryTimestamp, wasReleased } from "../../../protocol/share_exemption.ts";
 import type { StateBatch } from "../persister.ts";
 import { mergeBatches } from "./merge.ts";
 
@@ -21,7 +21,7 @@ const batch = fc.record({
 });
 
 const rankOf = (each: StateBatch) =>
-  each.deliveryCount * 1000 + each.deliveryState * 100 + failureTimestamp(each) * 10 +
+  each.deliveryCount * 1000 + each.deliveryState * 100 + retryTimestamp(each) * 10 +
   Number(wasReleased(each));
 
 /** Returns the highest rank of each offset, or -1 if it has none. */

@@ -117,7 +117,7 @@ Deno.test("queue: a job that succeeds after its lock has expired is accepted wit
 Deno.test("queue: jobs that threw in another worker are not isolated", async () => {
   await using node = await TestBroker.start(CONFIGS);
   await using queue = queueOn(node);
-  await queue.setup({ deliveryLimit: 5, backoffMs: 0 });
+  await queue.setup({ deliveryLimit: 5, backoffMs: 1 });
   await Promise.all([..."ab"].map((data) => queue.add(data)));
   // Two suspects never overlap, and each worker here needs both jobs to run together.
   for (let attempt = 1; attempt <= 5; attempt++) {

@@ -6,7 +6,7 @@ import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { failureTimestamp } from "../../../../protocol/share_exemption.ts";
+import { retryTimestamp } from "../../../../protocol/share_exemption.ts";
 import type { DeadLetterRange } from "../../dead_letter_sink.ts";
 import { DeliveryState, type StateUpdate } from "../../persister.ts";
 import { MemoryPersister } from "../../testing/memory_persister.ts";
@@ -138,9 +138,9 @@ export class ShareModel {
       assert(state !== "available" || !record.mustNotRedeliver, `${offset} returns`);
       reference.reset(record, isDeleted ? "final" : state, batch?.deliveryCount ?? 0);
       if (record.state === "available" && record.count > 0 && settings.retryBackoffMs > 0) {
-        const failedMs = failureTimestamp(batch!);
-        assert(record.failureTimes.has(failedMs), `${offset} did not fail at ${failedMs}`);
-        reference.enter(record, "available", failedMs);
+        const dueMs = retryTimestamp(batch!);
+        assert(record.retryTimes.has(dueMs), `${offset} is not due at ${dueMs}`);
+        record.deadlineMs = Math.min(dueMs, clock.now() + reference.delayMs(record));
         this.count("stored backoff");
       }
     }

@@ -20,8 +20,8 @@ export class ReferenceRecord {
   mayBeArchiving = false;
   /** A member was told that its final acknowledgement succeeded. */
   mustNotRedeliver = false;
-  /** When deliveries have failed. */
-  readonly failureTimes = new Set<number>();
+  /** When the backoffs of its failed deliveries end. */
+  readonly retryTimes = new Set<number>();
 }
 
 export class Reference {
@@ -45,7 +45,7 @@ export class Reference {
   acknowledge(record: ReferenceRecord, type: number, nowMs: number): void {
     if (type === AcknowledgeType.RENEW) record.deadlineMs = nowMs + this.settings.lockDurationMs;
     else record.pending = this.outcome(record, type);
-    if (type === AcknowledgeType.RELEASE) record.failureTimes.add(nowMs);
+    if (type === AcknowledgeType.RELEASE) record.retryTimes.add(nowMs + this.delayMs(record));
   }
 
   private outcome(record: ReferenceRecord, type: number): ReferenceState {
@@ -71,9 +71,13 @@ export class Reference {
     if (pending !== "available") record.mustNotRedeliver = true;
   }
 
-  enter(record: ReferenceRecord, state: ReferenceState, nowMs: number): void {
+  delayMs({ count }: ReferenceRecord): number {
     const { retryBackoffMs, retryBackoffMsMax } = this.settings;
-    const delayMs = Math.min(retryBackoffMs << (record.count - 1), retryBackoffMsMax);
+    return Math.min(retryBackoffMs << (count - 1), retryBackoffMsMax);
+  }
+
+  private enter(record: ReferenceRecord, state: ReferenceState, nowMs: number): void {
+    const delayMs = this.delayMs(record);
     record.state = state;
     record.owner = null;
     record.deadlineMs = state === "available" && delayMs > 0 ? nowMs + delayMs : Infinity;
@@ -86,7 +90,7 @@ export class Reference {
   expire(nowMs: number): void {
     for (const record of this.records) {
       if (record.state === "acquired" && record.pending === null && record.deadlineMs <= nowMs) {
-        record.failureTimes.add(record.deadlineMs);
+        record.retryTimes.add(record.deadlineMs + this.delayMs(record));
         this.enter(record, this.outcome(record, AcknowledgeType.RELEASE), record.deadlineMs);
       }
       if (record.state === "available" && record.deadlineMs <= nowMs) record.deadlineMs = Infinity;
