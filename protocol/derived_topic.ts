@@ -11,6 +11,9 @@ export const UPLOAD_LAG = "takhin.remote.lag.ms";
 const TIERING_DISABLED = "remote.log.delete.on.disable";
 const ACCEPTS_DEAD_LETTERS = "errors.deadletterqueue.group.enable";
 
+/** Ends the name of a queue's topic of delayed jobs, and of the group that forwards them (ADR 64). */
+export const DELAYED_SUFFIX = ".takhin-delayed";
+
 /** The configs that `derivedConfigs` reads. */
 export const INHERITED_KEYS: readonly string[] = [
   ENCRYPTION,

@@ -280,10 +280,10 @@ groups:
           summary: "The lag of consumer group {{ $labels.consumergroup }} on topic {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
           action: "Some partitions of the topic are unavailable. Find them with takhin cluster status. A share group's lag is also unknown while a share coordinator is down, and until its first fetch."
 
-      # A mirror topic has no produce rate, so any lag would count as infinite.
+      # A mirror topic has no produce rate, so any lag would count as infinite. Delayed jobs wait on purpose.
       - alert: TakhinGroupBehind
         expr: >-
-          sum by (consumergroup, topic) (kafka_consumergroup_lag_sum)
+          sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{consumergroup!~".+[.]takhin-delayed"})
           / on (topic) group_left ()
           sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{topic!=""}[15m]))
           > 600

@@ -224,6 +224,8 @@ TakhinGroupBehind:
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="mirrored"}': "5x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="mirrored"}': "0x40"
     'takhin_mirror_topic_read_only{instance="a",topic="mirrored"}': "1x40"
+    'kafka_consumergroup_lag_sum{instance="a",consumergroup="q.takhin-delayed",topic="q.takhin-delayed"}': "5000x40"
+    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="q.takhin-delayed"}': "0+2x40"
     # The lag is many records, but only five minutes of this busy topic.
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "30000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"

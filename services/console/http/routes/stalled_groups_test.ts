@@ -76,6 +76,19 @@ Deno.test("groups: a group is stalled only if its members leave old records unco
   assertEquals((await details("abandoned")).trend, "growing");
 });
 
+Deno.test("groups: the group that holds a queue's delayed jobs is not stalled", async () => {
+  await using node = await start();
+  const name = "emails.takhin-delayed";
+  await addTopic(node.client, name);
+  await produceRecords(node.client, name, [job(0, Date.now())], 0);
+  await node.commit(name, name, 0);
+  await joinStreams(node.client, name, [name]);
+  await node.details(name);
+  node.time.skewMs = 3 * MINUTE;
+  const { lag, isStalled } = await node.details(name);
+  assertEquals([lag, isStalled, (await node.stalls()).issues], [1, false, []]);
+});
+
 Deno.test("groups: an open transaction is reported with or without a committed offset", async () => {
   await using node = await start();
   const { api, client, time, details, causes, commit } = node;

@@ -5,6 +5,7 @@
 import type { ServiceHost } from "../../../host.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
+import { DELAYED_SUFFIX } from "../../../../protocol/derived_topic.ts";
 import { STALLED_SECONDS, type Trend } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { TopicOffsets } from "../topics/topic_offsets.ts";
@@ -63,6 +64,8 @@ function waitingIn(
   { groupId, committed }: ConsumingGroup,
   offsets: ReadonlyMap<string, TopicOffsets>,
 ): Waiting[] {
+  // Delayed jobs wait on purpose, and skipping them, the remedy for a stall, would lose them.
+  if (groupId.endsWith(DELAYED_SUFFIX)) return [];
   const { offsetWatch, now } = getClusterState(serviceHost);
   return committed.flatMap((each) => {
     const [topic, logs] = [serviceHost.topics.get(each.topic), offsets.get(each.topic)];
