@@ -58,6 +58,9 @@ export function withStoredId<J extends Pick<JobInfo, "id" | "headers">>(job: J):
   return { ...job, id: id ?? job.id, headers };
 }
 
+export const wasDelayed = ({ record }: AcquiredRecord): boolean =>
+  record.headers.some(([name]) => textOf(name) === ID_HEADER);
+
 export const textOf = (bytes: Uint8Array | null): string | null =>
   bytes === null ? null : decoder.decode(bytes);
 

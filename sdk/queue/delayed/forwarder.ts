@@ -1,5 +1,4 @@
 /** Moves the delayed jobs of its assigned levels to their next level or to the queue, and then commits them. */
-import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
 import { deleteRecords } from "../../../client/admin/topics.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { Consumer } from "../../../client/consumer/consumer.ts";
@@ -42,6 +41,11 @@ interface Level {
   committed: number;
 }
 
+function positionOf({ page: { offset }, batches }: Level): { offset: number; leaderEpoch: number } {
+  const last = batches.findLast(({ batch }) => batch.baseOffset < offset);
+  return { offset, leaderEpoch: last?.batch.leaderEpoch ?? -1 };
+}
+
 export class Forwarder {
   readonly cluster: ClusterClient;
   readonly consumer: Consumer;
@@ -53,6 +57,8 @@ export class Forwarder {
   private readonly time: BrokerTime;
   /** The partitions that have uncommitted jobs in memory. */
   private readonly levels = new Map<number, Level>();
+  /** It outlasts the session, or a job whose handler blocks the event loop before the commit could repeat forever. */
+  private readonly forwarded = new Map<number, ReturnType<typeof positionOf>>();
   private readonly purged = new Map<number, number>();
   /** A revocation waits for the current round, so that a rebalance repeats no job. */
   private readonly rounds = new SerialQueue();
@@ -105,6 +111,7 @@ export class Forwarder {
   }
 
   private reportLoss({ topic, partition, offset, reason }: LostPosition): void {
+    this.forwarded.delete(partition);
     const message =
       `Delayed jobs may be lost: ${topic}-${partition} was ${reason} at offset ${offset}`;
     this.options.report(new Error(message));
@@ -120,8 +127,11 @@ export class Forwarder {
       if (!this.consumer.checkSession()) return;
       const results = await Promise.allSettled(
         Array.from(
-          this.levels.values(),
-          ({ page }) => page.forward(nowMs, (hop) => this.send(hop)),
+          this.levels,
+          ([partition, level]) =>
+            level.page.forward(nowMs, (hop) => this.send(hop)).finally(() =>
+              this.forwarded.set(partition, positionOf(level))
+            ),
         ),
       );
       await this.commit();
@@ -129,15 +139,22 @@ export class Forwarder {
     });
   }
 
+  /** Resolves once the current round has committed or failed. */
+  async awaitRound(): Promise<void> {
+    await this.rounds.run(() => Promise.resolve());
+  }
+
   private async accept(fetched: FetchedPartition): Promise<void> {
     const { partition, offset, topicId } = fetched;
     if (topicId !== this.topicId) throw new Error(`Topic ${this.topic} was created again`);
     const budget = { bytes: PAGE_BYTES };
     const { batches, nextOffset } = await decodeBatches(fetched.batches, offset, budget);
-    const jobs = batches.flatMap(({ batch, data }) => [...recordsOf(batch, data)])
-      .filter((job) =>
-        job.offset >= offset && (partition !== CLOCK_PARTITION || job.value !== null)
-      );
+    const forwarded = this.forwarded.get(partition);
+    const jobs = batches.flatMap(({ batch, data }) => {
+      // After a truncation, a later leader epoch has other jobs at the same offsets.
+      const from = forwarded && batch.leaderEpoch <= forwarded.leaderEpoch ? forwarded.offset : 0;
+      return [...recordsOf(batch, data)].filter((job) => job.offset >= Math.max(offset, from));
+    }).filter(({ value }) => partition !== CLOCK_PARTITION || value !== null);
     if (!this.consumer.advance(fetched, nextOffset) || nextOffset === offset) return;
     const page = new Page(partition, jobs, nextOffset);
     this.levels.set(partition, { page, batches, committed: offset });
@@ -162,12 +179,15 @@ export class Forwarder {
   private async commit(): Promise<void> {
     const { topic, topicId } = this;
     const moved = [...this.levels].filter(([, { page, committed }]) => page.offset > committed);
-    await this.consumer.commit(moved.map(([partition, level]): OffsetAndMetadata => {
-      const { offset } = level.page;
-      const last = level.batches.findLast(({ batch }) => batch.baseOffset < offset);
-      const leaderEpoch = last?.batch.leaderEpoch;
-      return { topic, topicId, partition, offset, leaderEpoch, metadata: topicId };
-    }));
+    await this.consumer.commit(
+      moved.map(([partition, level]) => ({
+        topic,
+        topicId,
+        partition,
+        ...positionOf(level),
+        metadata: topicId,
+      })),
+    );
     for (const [partition, level] of moved) {
       level.committed = level.page.offset;
       if (level.committed < level.page.endOffset) continue;

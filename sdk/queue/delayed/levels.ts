@@ -91,6 +91,8 @@ function nextHop(job: Record, nowMs: number): Hop {
 
 /** Fetched jobs of one level. */
 export class Page {
+  private seenMs = Infinity;
+
   constructor(private readonly level: number, private jobs: Record[], readonly endOffset: number) {}
 
   /** All jobs before this offset have been forwarded. */
@@ -100,13 +102,16 @@ export class Page {
 
   private releaseTimeOf(job: Record): number {
     const dueMs = dueTimeOf(job);
+    // A timestamp is in the future if the broker's clock was set back.
+    const enteredMs = Math.min(job.timestamp, this.seenMs);
     // A producer with a fast clock can choose level 0 too early. That job must not block the level.
-    if (this.level === 0) return levelFor(dueMs - job.timestamp) === 0 ? dueMs : job.timestamp;
-    return Math.min(dueMs, job.timestamp + holdMs(this.level));
+    if (this.level === 0) return levelFor(dueMs - enteredMs) === 0 ? dueMs : enteredMs;
+    return Math.min(dueMs, enteredMs + holdMs(this.level));
   }
 
   /** Sends the jobs whose wait is over. It keeps only those that fail, so a retry repeats no other job. */
   async forward(nowMs: number, send: (hop: Hop) => Promise<unknown>): Promise<void> {
+    this.seenMs = Math.min(this.seenMs, nowMs);
     const waiting = this.jobs.findIndex((job) => this.releaseTimeOf(job) > nowMs);
     if (waiting === 0) return;
     const released = waiting < 0 ? this.jobs : this.jobs.slice(0, waiting);

@@ -108,6 +108,13 @@ Deno.test("delayed jobs: a level leaves a fifth of the remaining time for a burs
   for (let ms = 1_000; ms < YEAR_MS; ms *= 1.05) assert(holdMs(levelFor(ms)) <= 0.8 * ms);
 });
 
+Deno.test("delayed jobs: a timestamp in the future does not block its level", async () => {
+  const { record } = delayed({ timestamp: YEAR_MS }, { delayMs: 100 });
+  const page = new Page(0, [{ ...record, offset: 0 } as Record], 1);
+  await page.forward(0, ({ level }) => Promise.resolve(assertEquals(level, LEVELS - 1)));
+  assertEquals(page.offset, 1);
+});
+
 Deno.test("delayed jobs: a delay or due time with the wrong type or unit is rejected", () => {
   const nowMs = 1_800_000_000_000;
   for (const delayMs of [-1, NaN, Infinity, "5", null, nowMs]) {

@@ -11,6 +11,7 @@ import { ABSENT, delayedTopicOf, requireRetention, requireUsable } from "./topic
 
 /** How late a queue's first delayed job can be. */
 const DISCOVERY_MS = 1_000;
+const DENIED_DISCOVERY_MS = 60_000;
 const MAINTENANCE_MS = 10_000;
 const RETRY_BACKOFF_MS = 250;
 const LEAVE_MS_MAX = 5_000;
@@ -84,7 +85,8 @@ export class ForwarderSupervisor {
       await this.attempt("Checking", () => this.check());
       const { forwarder, cluster, isDenied } = this;
       if (forwarder !== null) await this.attempt("Purging", () => forwarder.purge(cluster));
-      await sleep(cluster.clock, forwarder !== null || isDenied ? MAINTENANCE_MS : DISCOVERY_MS);
+      const discoveryMs = isDenied ? DENIED_DISCOVERY_MS : DISCOVERY_MS;
+      await sleep(cluster.clock, forwarder === null ? discoveryMs : MAINTENANCE_MS);
     }
   }
 
@@ -140,6 +142,11 @@ export class ForwarderSupervisor {
     this.forwarder = null;
     await awaitWithTimeout(this.cluster.clock, timeoutMs, this.forwarding);
     forwarder.disconnect();
+  }
+
+  /** If a handler crashes before this resolves, the jobs of the round are forwarded again, with new attempts. */
+  async awaitCommit(): Promise<void> {
+    await this.forwarder?.awaitRound();
   }
 
   /** Never rejects. */

@@ -11,11 +11,15 @@ import { committedOffsets, partitionName } from "../../../client/admin/group_off
 import { nullOn } from "../../../client/admin/requests.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
+import { currentTopic } from "../../../client/producer/topic_sender.ts";
 import {
+  DELAYED_SUFFIX,
   derivedConfigs,
   ENCRYPTION,
   MASK_SOURCES,
   SIZE_LIMIT,
+  TIERING,
+  UPLOAD_LAG,
 } from "../../../protocol/derived_topic.ts";
 import { holdMs, LEVELS } from "./levels.ts";
 
@@ -34,8 +38,11 @@ const COPIED = [SIZE_LIMIT, "min.insync.replicas", "unclean.leader.election.enab
 /** A purge frees only whole segments. */
 const SEGMENTS = { "segment.bytes": String(64 * 1024 * 1024) };
 
+/** A restore must find a job in its new level before it finds the commit in the old one. */
+const UPLOADS = { [UPLOAD_LAG]: "30000" };
+
 /** It also names the forwarders' group, which all share groups of the queue's topic have in common. */
-export const delayedTopicOf = (queue: string): string => `${queue}.takhin-delayed`;
+export const delayedTopicOf = (queue: string): string => queue + DELAYED_SUFFIX;
 
 const configsOf = (cluster: ClusterClient, topic: string, keys: readonly string[]) =>
   cluster.withRetries(() => readConfigs(cluster, topicResource(topic), { keys }));
@@ -62,7 +69,8 @@ async function requireConfigs(
 export async function requireUsable(cluster: ClusterClient, queue: string): Promise<void> {
   const topic = delayedTopicOf(queue);
   await describe(cluster, topic);
-  const { length } = (await cluster.withRetries(() => cluster.topic(topic))).partitions;
+  const { length } =
+    (await cluster.withRetries(() => currentTopic(cluster, topic, false))).partitions;
   if (length <= CLOCK_PARTITION) {
     throw new Error(
       `Topic ${topic} has ${length} partitions, so it was not created for delayed jobs. Delete it, or rename the queue`,
@@ -81,14 +89,17 @@ export function requireRetention(cluster: ClusterClient, queue: string): Promise
 
 /** Creates the topic if it is missing, and throws unless jobs are safe in it. */
 export async function setUpDelayedTopic(cluster: ClusterClient, queue: string): Promise<void> {
-  const inherited = derivedConfigs("state", [await describe(cluster, queue)]);
+  const source = await describe(cluster, queue);
+  const inherited = derivedConfigs("state", [source]);
+  // Apache Kafka has neither masking nor an upload lag.
+  const uploads = inherited[TIERING] === "true" && !source.lacksMasking ? UPLOADS : {};
   const copied = configValues(await configsOf(cluster, queue, COPIED), "topic");
   const { partitions } = await cluster.withRetries(() => cluster.topic(queue));
   // A reassignment adds replicas temporarily.
   const replicationFactor = Math.min(...partitions.map((each) => each.replicaNodes.length));
   const layout = { partitions: CLOCK_PARTITION + 1, replicationFactor };
   await withSupportedConfigs(
-    { ...inherited, ...copied, ...TIMESTAMPS, ...RETENTION, ...SEGMENTS },
+    { ...inherited, ...uploads, ...copied, ...TIMESTAMPS, ...RETENTION, ...SEGMENTS },
     (configs) => createTopicIfMissing(cluster, delayedTopicOf(queue), { ...layout, configs }),
   );
   await requireUsable(cluster, queue);

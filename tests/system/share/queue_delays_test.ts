@@ -9,6 +9,7 @@ import {
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import { deleteGroup } from "../../../client/admin/groups.ts";
 import { shareOffsets } from "../../../client/admin/share_groups.ts";
+import { deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
@@ -111,8 +112,11 @@ Deno.test("delayed jobs: another application's topic is neither written nor forw
   await using queue = queueOn(node);
   await queue.setup();
   await assertRejects(() => queue.add("job", { delayMs: 1 }), Error, "not created for delayed");
-  const { errors } = observe(queue);
+  const { jobs, errors } = observe(queue);
   await until(() => errors.some((each) => each.includes("not created for delayed")));
+  await deleteTopics(cluster, [DELAYED]);
+  await queue.add("job", { delayMs: 1 });
+  await until(() => jobs.length === 1);
 });
 
 Deno.test("delayed jobs: a job that the queue rejects is kept, and blocks no other", async () => {
