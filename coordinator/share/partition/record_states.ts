@@ -255,7 +255,12 @@ export class RecordStates {
   }
 
   private endLock(run: Run, conditions: Conditions): void {
-    if (run.isExempt) return undoDelivery(run);
+    if (run.isExempt) {
+      // The record may have crashed its member. If it stayed released, it would be exempted forever.
+      if (run.wasReleased && run.retryTimestamp > 0) this.markChanged(run);
+      run.wasReleased = false;
+      return undoDelivery(run);
+    }
     noteFailure(run, false, conditions);
     enter(run, releasedState(run, conditions), conditions);
     if (run.state === ARCHIVED) this.losses.exhausted += run.size;
@@ -417,8 +422,6 @@ function undoDelivery(run: Run): void {
   run.owner = null;
   run.deadlineMs = NO_DEADLINE;
   run.isExempt = false;
-  // The record may have crashed its member, and would otherwise be exempted forever.
-  run.wasReleased = false;
 }
 
 /** Moves an Acquired run to another state. */

@@ -132,6 +132,18 @@ Deno.test("RecordStates: a release is reported only on request, and not after a 
   }
 });
 
+Deno.test("RecordStates: a crash during an exempt delivery replaces the stored release", () => {
+  const fixture = new Fixture([0], { retryBackoffMs: 100 });
+  const { states, conditions } = fixture;
+  const released = fixture.acknowledge(fixture.acquire()[0], RELEASE).stateBatches;
+  states.expire({ ...conditions, nowMs: 100 });
+  fixture.acknowledge(fixture.acquire()[0], RENEW_EXEMPT);
+  states.release(OWNER, conditions);
+  assertEquals(mergeBatches(released, states.beginWrite().stateBatches, 0), [
+    { ...released[0], unknownTaggedFields: encodeFailure(false, EPOCH + 100) },
+  ]);
+});
+
 Deno.test("RecordStates: invalid acknowledgements fail with Kafka's errors", () => {
   const fixture = new Fixture([4], { isRenewEnabled: false });
   const errorOf = (range: number[], type: number) =>

@@ -70,9 +70,10 @@ function mergeSorted(left: Batches, right: Batches, startOffset: number): StateB
   return merged;
 }
 
+/** A crash during an exempt delivery only withdraws the release, so a released range loses a tie. */
 function compare(a: StateBatch, b: StateBatch): number {
   return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState ||
-    retryTimestamp(a) - retryTimestamp(b) || Number(wasReleased(a)) - Number(wasReleased(b));
+    retryTimestamp(a) - retryTimestamp(b) || Number(wasReleased(b)) - Number(wasReleased(a));
 }
 
 /** Appends part of `source`, and joins it with an equal neighbor. */

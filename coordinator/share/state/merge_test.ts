@@ -22,7 +22,7 @@ const batch = fc.record({
 
 const rankOf = (each: StateBatch) =>
   each.deliveryCount * 1000 + each.deliveryState * 100 + retryTimestamp(each) * 10 +
-  Number(wasReleased(each));
+  Number(!wasReleased(each));
 
 /** Returns the highest rank of each offset, or -1 if it has none. */
 function ranks(batches: readonly StateBatch[], startOffset: number): number[] {
