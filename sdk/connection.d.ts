@@ -44,7 +44,10 @@ export interface Logger {
 
 /** Work that has retried or waited for at least a minute. Idle and paused partitions are not problems. */
 export interface Problem {
-  /** Your code has not returned, your code keeps failing, the brokers do not serve a request, or an error ended the work. */
+  /**
+   * A restart can cure `HANDLER_STUCK` (your code has not returned) and `FAILED` (an error ended the work). It does not
+   * cure `HANDLER_FAILING` (your code keeps failing) or `UNAVAILABLE` (an outage, an open transaction or a rebalance loop).
+   */
   readonly code: "HANDLER_STUCK" | "HANDLER_FAILING" | "UNAVAILABLE" | "FAILED";
   /** Names the work and the cause. */
   readonly message: string;
@@ -55,7 +58,7 @@ export interface Problem {
 
 /** A snapshot for a health probe, which converts to JSON. A problem disappears once its work continues. */
 export interface Status {
-  /** Whether there are no problems. */
+  /** Whether there are no problems. A liveness probe must check their `code` instead. */
   readonly healthy: boolean;
   readonly problems: readonly Problem[];
 }

@@ -119,6 +119,7 @@ export class Assignment {
     const { scheduler, committer, settings, context: { clock, timeoutMs } } = consumption;
     return this.changes.run(async () => {
       const partitions = [...scheduler.partitions.values()].filter(({ id }) => isSelected(id));
+      consumption.subscription.needsListing = true;
       for (const partition of partitions) {
         partition.isRevoked = true;
         scheduler.update(partition);
@@ -138,7 +139,9 @@ export class Assignment {
         const called = consumption.callBack(settings.onRevoked, ids, isLost);
         await consumption.watch(consumption.waits.callback("onRevoked", called));
       }
-      for (const { name, topicId } of partitions) {
+      for (const partition of partitions) {
+        const { name, topicId } = partition;
+        consumption.waits.noteRevoked(partition);
         scheduler.partitions.delete(name);
         if (topicId !== undefined) this.earlierTopicIds.set(name, topicId);
       }
@@ -217,7 +220,7 @@ export class Assignment {
 
   async handleLostPosition(lost: LostPosition, resumeEpoch: number = UNKNOWN): Promise<void> {
     const { consumption } = this;
-    const { scheduler, member, settings: { onPositionLost } } = consumption;
+    const { scheduler, member, context, waits, settings: { onPositionLost, topics } } = consumption;
     const partition = scheduler.find(lost);
     if (partition === undefined) return;
     const { buffer, id } = partition;
@@ -247,10 +250,12 @@ export class Assignment {
     scheduler.update(partition);
     const offset = reason !== "deleted" && hasFetched ? buffer.position : lost.offset;
     const report = { ...id, offset, reason, resumeOffset };
-    if (onPositionLost === undefined) throw positionLostError(report);
-    await consumption.waits.callback(
-      "onPositionLost",
-      consumption.callBack(onPositionLost, report),
-    );
+    if (onPositionLost !== undefined) {
+      await waits.callback("onPositionLost", consumption.callBack(onPositionLost, report));
+    } else if (reason === "recreated" && !topics.some(({ name }) => name === id.topic)) {
+      // A pattern selects topics that come and go, so this is one more new topic.
+      const message = `Topic ${id.topic} was re-created, so ${partition.name} starts over`;
+      context.log.warn(message, "TAKHIN_TOPIC_RECREATED");
+    } else throw positionLostError(report);
   }
 }

@@ -10,7 +10,12 @@ import type { Consumption } from "./consumption.ts";
 import { staleRecordsError } from "./failures.ts";
 import type { Partition, Progress } from "./partition.ts";
 import { UNKNOWN } from "./record_buffer.ts";
-import { OriginTag, type RecordOwner, type TransactionLink } from "./transaction_link.ts";
+import {
+  OriginTag,
+  type RecordOwner,
+  type Transact,
+  type TransactionLink,
+} from "./transaction_link.ts";
 
 const REBALANCE_ERRORS: readonly string[] = [
   "REBALANCE_IN_PROGRESS",
@@ -48,6 +53,8 @@ function isCurrent({ partition, progress }: Pick<Commit, "partition" | "progress
 export class Committer implements RecordOwner {
   private readonly queue = new SerialQueue();
   private readonly transientErrors = new WeakSet<object>();
+  /** Uses the producer that last committed offsets of this consumer. */
+  private transact: Transact | null = null;
 
   constructor(private readonly consumption: Consumption) {}
 
@@ -125,22 +132,34 @@ export class Committer implements RecordOwner {
     }
   }
 
-  /** Waits for the pending commits, and then commits the processed records under `autoCommit`, or else only gaps. */
+  /** Waits for the pending commits, and then commits the processed records under `autoCommit`. */
   flush(partitions: Iterable<Partition>): Promise<void> {
-    const { settings, scheduler, context } = this.consumption;
-    if (settings.autoCommit) return this.commitIfOwned(partitions);
-    const quiet = [...partitions].filter((each) => this.endsWithGap(each));
-    // Without the hold, this commit could overwrite that of a later transaction.
-    // The application has not requested it, so a rejection must not end consumption.
-    return scheduler.hold(quiet, () => this.commitProcessed(quiet))
-      .catch((error) => context.reportRetry(error));
+    return this.commitIfOwned(this.consumption.settings.autoCommit ? partitions : []);
+  }
+
+  /** It takes a transaction, because a delayed plain commit could overwrite the offset of a later one. */
+  async commitGaps(): Promise<void> {
+    const { transact, consumption: { scheduler, context } } = this;
+    if (transact === null) return;
+    const quiet = [...scheduler.partitions.values()].filter((each) => this.endsWithGap(each));
+    if (quiet.length === 0) return;
+    const lastOffsets = new Map(quiet.map(({ progress }) => [progress, progress.processed - 1]));
+    try {
+      await scheduler.hold(quiet, () => transact(this.linkOffsets(lastOffsets, "gaps")));
+    } catch (error) {
+      // The application may have closed its producer, which must not end consumption.
+      if (!this.isTransient(error) && (error as ClientError).outcome !== "unknown") {
+        this.transact = null;
+      }
+      context.reportRetry(error);
+    }
   }
 
   /** Whether only markers and aborted batches follow the committed offset. Their deletion would look like a loss. */
   private endsWithGap(
-    { id, progress, buffer, isIdle, holds, sought, skipped }: Partition,
+    { id, progress, buffer, isIdle, isFlowing, sought, skipped }: Partition,
   ): boolean {
-    if (!isIdle || !buffer.isDrained || holds > 0 || sought !== UNKNOWN || skipped.length > 0) {
+    if (!isIdle || !buffer.isDrained || !isFlowing || sought !== UNKNOWN || skipped.length > 0) {
       return false;
     }
     const { start, lastProcessed, processed } = progress;
@@ -186,7 +205,7 @@ export class Committer implements RecordOwner {
   }
 
   link(records: readonly Position[]): TransactionLink {
-    const { member, settings, scheduler, context: { clock } } = this.consumption;
+    const { settings } = this.consumption;
     if (settings.group === null || settings.autoCommit) {
       throw new TypeError("consumed requires a consumer with a group and autoCommit: false");
     }
@@ -195,6 +214,11 @@ export class Committer implements RecordOwner {
       const progress = this.progressOf(record);
       lastOffsets.set(progress, Math.max(record.offset, lastOffsets.get(progress) ?? UNKNOWN));
     }
+    return this.linkOffsets(lastOffsets, "records");
+  }
+
+  private linkOffsets(lastOffsets: Map<Progress, number>, of: "records" | "gaps"): TransactionLink {
+    const { member, scheduler, context: { clock } } = this.consumption;
     const open = [...lastOffsets.keys()].flatMap((progress) => this.ownerOf(progress) ?? []);
     for (const partition of open) partition.openTransactions++;
     const end = () => {
@@ -214,7 +238,8 @@ export class Committer implements RecordOwner {
         );
         return { offsets: commits.map(offsetOf), group: member.groupMetadata };
       },
-      committed: () => {
+      committed: (transact) => {
+        this.transact = transact;
         for (const { progress, offset } of commits) progress.transacted = offset;
         for (const partition of open) partition.clearFailure();
         this.markCommitted(commits);
@@ -224,7 +249,7 @@ export class Committer implements RecordOwner {
         this.noteFailure(error);
         const isInDoubt = error instanceof ClientError && error.outcome === "unknown";
         for (const partition of open) {
-          if (!lastOffsets.has(partition.progress)) continue;
+          if (of === "gaps" || !lastOffsets.has(partition.progress)) continue;
           partition.noteFailure(lastOffsets.get(partition.progress)!, error, clock.monotonic());
           const attempted = commits.find((each) => each.partition === partition)?.offset;
           this.consumption.watch(this.rewind(partition, isInDoubt ? attempted : undefined));

@@ -21,7 +21,6 @@ const PARTITION_FETCH_BYTES_MAX = 1024 * 1024;
 const POLL_MS = 500;
 const RETRY_BACKOFF_MS = 250;
 const AUTO_COMMIT_MS = 1_000;
-const GAP_COMMIT_MS = 5_000;
 
 /** The time to commit and leave the group after handlers have used up the timeout of `close`. */
 const CLOSE_GRACE_MS = 1_000;
@@ -132,10 +131,10 @@ export class Consumption {
   }
 
   private async commitPeriodically(): Promise<void> {
-    const { scheduler } = this;
-    const intervalMs = this.settings.autoCommit ? AUTO_COMMIT_MS : GAP_COMMIT_MS;
-    while (!await scheduler.until(() => scheduler.isStopped, intervalMs)) {
-      await this.committer.flush(scheduler.partitions.values());
+    const { scheduler, committer, settings } = this;
+    while (!await scheduler.until(() => scheduler.isStopped, AUTO_COMMIT_MS)) {
+      if (settings.autoCommit) await committer.flush(scheduler.partitions.values());
+      else await committer.commitGaps();
     }
   }
 

@@ -18,6 +18,8 @@ const ADVICE = "check its options, or create the topic or partition";
 export class Subscription {
   /** By description, such as `topic "orders"`. */
   missing = new Map<string, Wait>();
+  /** A revocation sets it, because that can be the only sign of a deleted topic. */
+  needsListing = true;
   private readonly names: readonly string[];
   /** The topics that only a pattern selects, with the monotonic time since which they are missing, if they are. */
   private readonly matched = new Map<string, number | null>();
@@ -37,8 +39,10 @@ export class Subscription {
   }
 
   async follow(): Promise<void> {
-    const { scheduler, member } = this.consumption;
+    const { scheduler, member, settings } = this.consumption;
     for (let isFirst = true;; isFirst = false) {
+      await scheduler.until(() => scheduler.isStopped || this.needsListing);
+      this.needsListing = settings.patterns.length > 0;
       const delayMs = isFirst ? WARNING_DELAY_MS : METADATA_REFRESH_MS;
       if (await scheduler.until(() => scheduler.isStopped, delayMs)) return;
       const before = this.topics.join();
@@ -47,6 +51,7 @@ export class Subscription {
       if (scheduler.isStopped) return;
       if (this.topics.join() !== before) member.subscribe(this.topics);
       this.findMissing(listed);
+      this.needsListing ||= this.missing.size > 0;
       if (isFirst) this.warnIfMissing();
     }
   }

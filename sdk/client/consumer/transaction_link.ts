@@ -15,10 +15,13 @@ export interface TransactionLink {
    * revoked or repositioned after its records were delivered.
    */
   prepare(): { readonly offsets: readonly OffsetAndMetadata[]; readonly group: GroupMetadata };
-  committed(): void;
+  committed(transact: Transact): void;
   /** Returns the partitions to their committed offsets. Pass the error that `transaction` rejects with. */
   failed(error: unknown): void;
 }
+
+/** Commits only the offsets of `link`, in another transaction of the same producer. */
+export type Transact = (link: TransactionLink) => Promise<void>;
 
 export interface RecordOwner {
   link(records: readonly Position[]): TransactionLink;

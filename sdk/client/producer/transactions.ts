@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Transaction } from "../api.d.ts";
-import type { TransactionLink } from "../consumer/transaction_link.ts";
+import type { Transact, TransactionLink } from "../consumer/transaction_link.ts";
 import { ClientError, detailsOf } from "../errors.ts";
 import { TIMEOUT_MS_MAX } from "./settings.ts";
 import { TransactionCall, type TransactionEnvironment } from "./transaction_call.ts";
@@ -20,6 +20,7 @@ export class Transactions {
   private running: TransactionCall | null = null;
   /** When a started transaction last ended. Waiting for one does not count against the next one's timeout. */
   private progressMs = -Infinity;
+  private readonly transact: Transact = (link) => this.run(() => {}, link, undefined);
 
   constructor(private readonly environment: TransactionEnvironment) {}
 
@@ -68,7 +69,7 @@ export class Transactions {
         },
       });
       if (result.status === "rejected") throw result.reason;
-      link?.committed();
+      link?.committed(this.transact);
       return result.value;
     } catch (error) {
       return fail(error);

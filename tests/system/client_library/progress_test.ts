@@ -53,19 +53,34 @@ async function createFixture(bootstrapServers: string, name: string) {
     consumer: (more: Partial<ConsumerOptions> = {}) =>
       stack.use(new Consumer({ ...options, ...more })),
     transactional: (transactionTimeout?: number) =>
-      stack.use(new Producer({ bootstrapServers, transactionalId: name, transactionTimeout })),
-    committed: async () => (await admin.groupOffsets(name))[0]?.offset,
+      stack.use(
+        new Producer({
+          bootstrapServers,
+          transactionalId: crypto.randomUUID(),
+          transactionTimeout,
+        }),
+      ),
+    committed: async (topic = name) =>
+      (await admin.groupOffsets(name)).find((each) => each.topic === topic)?.offset,
   });
 }
 
 type Fixture = Awaited<ReturnType<typeof createFixture>>;
 
 /** Appends a record, and aborts its transaction after `whileOpen`. */
-async function abortOne(f: Fixture, whileOpen?: () => Promise<void>): Promise<void> {
-  await using reader = f.consumer({ group: undefined, isolation: "read_uncommitted" });
+async function abortOne(
+  f: Fixture,
+  whileOpen?: () => Promise<void>,
+  topic = f.name,
+): Promise<void> {
+  await using reader = f.consumer({
+    topics: [topic],
+    group: undefined,
+    isolation: "read_uncommitted",
+  });
   const value = crypto.randomUUID();
   const aborted = f.transactional().transaction(async ({ send }) => {
-    await send(f.name, { value });
+    await send(topic, { value });
     for await (const record of reader) if (record.value === value) break;
     await whileOpen?.();
     await fail();
@@ -170,23 +185,45 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
     await assertRejects(() => running, RecordError, "raise transactionTimeout");
   },
 
-  async "an open transaction is reported, and is committed as a gap once it aborts"(f) {
+  async "an open transaction is reported, and its abort causes no plain commit"(f) {
     const consumer = f.consumer({ autoCommit: false });
     void consumer.run((record) => consumer.commit(record));
     await until(async () => await f.committed() === 2);
     await abortOne(f, () => until(() => reports(consumer, /UNAVAILABLE 0 .* open transaction/)));
-    await until(async () => await f.committed() === 4 && !reports(consumer, /./));
+    await until(() => !reports(consumer, /./));
+    await consumer.close();
+    assertEquals(await f.committed(), 2);
   },
 
-  async "a gap is committed after a restart, but not after an uncommitted record"(f) {
+  async "a pipeline commits a gap, but not after an uncommitted record"(f) {
+    const [resumed, behind] = [`${f.name}-resumed`, `${f.name}-behind`];
+    for (const topic of [resumed, behind]) {
+      await f.fill(topic);
+      await abortOne(f, undefined, topic);
+    }
+    await f.admin.alterGroupOffsets(f.name, [
+      { topic: resumed, partition: 0, offset: 2 },
+      { topic: behind, partition: 0, offset: 1 },
+    ]);
+    const producer = f.transactional();
+    const consumer = f.consumer({ topics: [f.name, resumed, behind], autoCommit: false });
+    void consumer.runBatches((consumed) =>
+      consumed[0].topic === f.name && producer.transaction(() => {}, { consumed })
+    );
+    await until(async () => await f.committed(resumed) === 4);
     await abortOne(f);
-    await f.admin.alterGroupOffsets(f.name, [{ topic: f.name, partition: 0, offset: 1 }]);
-    const first = f.consumer({ autoCommit: false });
-    await first.run(() => first.close());
-    assertEquals(await f.committed(), 1);
-    await f.admin.alterGroupOffsets(f.name, [{ topic: f.name, partition: 0, offset: 2 }]);
-    void f.consumer({ autoCommit: false }).run(() => {});
     await until(async () => await f.committed() === 4);
+    assertEquals(await f.committed(behind), 1);
+  },
+
+  async "a pattern continues with a re-created topic"(f) {
+    const consumer = f.use(new Consumer({ ...f.options, topics: [new RegExp(`^${f.name}$`)] }));
+    let count = 0;
+    const running = consumer.run(() => ++count === 4 && consumer.close());
+    await until(async () => await f.committed() === 2);
+    await f.admin.deleteTopic(f.name);
+    await Promise.all([f.fill(f.name), running]);
+    assert(f.warnings.some((line) => line.includes("re-created")));
   },
 
   async "sessionTimeout reaches the coordinator"(f) {
