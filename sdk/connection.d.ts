@@ -32,7 +32,7 @@ export interface ConnectionOptions {
   /** Enables TLS. The broker's certificate and host name are always verified. */
   readonly tls?: boolean | TlsOptions;
   readonly sasl?: SaslOptions;
-  /** Receives warnings, such as each new `Problem`, and recoveries (default: process warnings). */
+  /** Receives warnings, such as each new `Problem`, and recoveries (default: warnings go to standard error). */
   readonly logger?: Logger;
 }
 

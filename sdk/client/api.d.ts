@@ -191,7 +191,10 @@ export interface ConsumerOptions<T extends TopicLike | Pattern = string> extends
   readonly sessionTimeout?: Duration;
   /** A slower handler call or loop body ends consumption with `HANDLER_TIMED_OUT`, without `onError` (default: no limit). */
   readonly handlerTimeout?: Duration;
-  /** Commits the processed records every second, before a partition is revoked, and on `close` (default: true). */
+  /**
+   * Commits the processed records every second, before a partition is revoked, and on `close` (default: true). If transactions
+   * commit instead, their producer also commits past trailing aborted records, in a transaction without output.
+   */
   readonly autoCommit?: boolean;
   /**
    * Decides about a record that cannot be decoded or handled: `"retry"` after a backoff, `"skip"` it, or `"pause"` its
@@ -200,7 +203,7 @@ export interface ConsumerOptions<T extends TopicLike | Pattern = string> extends
   readonly onError?: (error: RecordError) => ErrorAction | PromiseLike<ErrorAction>;
   /**
    * Called if a partition no longer has the consumer's position. If it returns, the consumer continues at `resumeOffset`.
-   * By default, consumption ends with the code `POSITION_LOST`.
+   * By default, consumption ends with the code `POSITION_LOST`, unless a topic that only a pattern selects was re-created.
    */
   readonly onPositionLost?: (
     lost: Position & {

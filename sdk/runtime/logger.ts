@@ -3,13 +3,14 @@ import process from "node:process";
 import type { Logger } from "../connection.d.ts";
 
 export interface Log extends Logger {
-  /** Without a logger, `code` identifies the process warning. */
+  /** Without a logger, a message with a `code` is a process warning, and others go to `console.warn`. */
   warn(message: string, code?: string): void;
 }
 
 const PROCESS_WARNINGS: Log = {
   info() {},
-  warn: (message, code) => process.emitWarning(message, { code }),
+  warn: (message, code) =>
+    code === undefined ? console.warn(message) : process.emitWarning(message, { code }),
 };
 
 /** Throws `TypeError` for an invalid logger. The result never throws, because background work calls it. */
