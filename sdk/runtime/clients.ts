@@ -1,5 +1,6 @@
 /** Creates Kafka clients from `ConnectionOptions`, on any of the supported runtimes. */
 import { createPrivateKey } from "node:crypto";
+import { connectionChecker } from "../../client/checked_connection.ts";
 import { ClusterClient, type ClusterOptions, parseAddress } from "../../client/cluster.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -10,7 +11,6 @@ import {
 } from "../../security/sasl/client_authentication.ts";
 import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
-import { connectionChecker } from "./checked_connection.ts";
 import { portableClock } from "./clock.ts";
 import { nodeConnect } from "./node_connect.ts";
 import { requireKnownOptions, requireNotBlank } from "./options.ts";

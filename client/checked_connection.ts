@@ -1,8 +1,8 @@
 /** Detects connections that a NAT gateway or a load balancer dropped without a reset (ADR 58). */
-import type { Clock } from "../../lib/async/clock.ts";
-import { ReadTimeoutError } from "../../peers/connection.ts";
-import type { PeerConnection } from "../../peers/peer_connections.ts";
-import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import type { Clock } from "../lib/async/clock.ts";
+import { ReadTimeoutError } from "../peers/connection.ts";
+import type { PeerConnection } from "../peers/peer_connections.ts";
+import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 
 /** A connection that was idle for this long is replaced. After a shorter pause, it is probed. */
 const IDLE_MS_MAX = 60_000;

@@ -1,13 +1,13 @@
-import { ClusterClient, ConnectionError } from "../../client/cluster.ts";
-import { type Clock, inNextIteration } from "../../lib/async/clock.ts";
-import type { Connect } from "../../lib/net/sockets.ts";
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { FakeBroker } from "../../peers/testing/fake_broker.ts";
-import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
-import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
-import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
-import type { Api, Fields } from "../../protocol/schema/schema.ts";
+import { ClusterClient, ConnectionError } from "./cluster.ts";
+import { type Clock, inNextIteration } from "../lib/async/clock.ts";
+import type { Connect } from "../lib/net/sockets.ts";
+import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { ManualClock } from "../lib/testing/manual_clock.ts";
+import { FakeBroker } from "../peers/testing/fake_broker.ts";
+import { JoinGroup } from "../protocol/messages/11_join_group.ts";
+import { Heartbeat } from "../protocol/messages/12_heartbeat.ts";
+import { ShareFetch } from "../protocol/messages/78_share_fetch.ts";
+import type { Api, Fields } from "../protocol/schema/schema.ts";
 import { connectionChecker } from "./checked_connection.ts";
 
 const TIMEOUT_MS = 5_000;
