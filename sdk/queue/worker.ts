@@ -19,7 +19,7 @@ import { errorOf, ErrorReports } from "./error_reports.ts";
 import { Failures } from "./failures.ts";
 import { History, type Outcome } from "./history.ts";
 import { type IsolatedWorker, Isolation, type Ticket } from "./isolation.ts";
-import { jobInfoOf } from "./jobs.ts";
+import { jobInfoOf, wasDelayed } from "./jobs.ts";
 import { ATTEMPTS_DEFAULT } from "./policy.ts";
 import { RetentionWatch } from "./retention_watch.ts";
 import { explainMissingTopic } from "./setup.ts";
@@ -52,6 +52,7 @@ const EXHAUSTED =
 const isolation = new Isolation(clock);
 
 interface Forwarder {
+  awaitCommit(): Promise<void>;
   /** May be called repeatedly. Never rejects. */
   stop(timeoutMs: number): Promise<void>;
 }
@@ -293,6 +294,8 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     delivery.ticket = isolation.enter(isSuspect);
     await delivery.ticket.admitted;
     if (record.isExempt && !staysExempt && !this.isClosed) await this.renew(record, false);
+    // After a crash, an uncommitted job would be forwarded again, with new attempts.
+    if (wasDelayed(record)) await confirm([this.forwarder.awaitCommit()]);
     if (this.safeguards.size > 0) await confirm(this.safeguards);
   }
 

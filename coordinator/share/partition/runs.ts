@@ -120,7 +120,8 @@ export function updateRanges<R extends OffsetRange>(
   update: (run: Run, range: R) => void,
 ): Run[] {
   const result: Run[] = [];
-  let at = 0;
+  const from = runIndexAt(runs, ranges[0]?.firstOffset ?? Infinity);
+  let at = from;
   for (const range of ranges) {
     const { firstOffset, lastOffset } = range;
     while (at < runs.length && runs[at].lastOffset < firstOffset) result.push(runs[at++]);
@@ -133,6 +134,5 @@ export function updateRanges<R extends OffsetRange>(
       result.push(run);
     }
   }
-  while (at < runs.length) result.push(runs[at++]);
-  return result;
+  return runs.slice(0, from).concat(result, runs.slice(at));
 }
