@@ -12,7 +12,8 @@ const CAUSES = {
   "slow transactions": /^TIMED_OUT.*transactionTimeout/,
   "handler below a minute": null,
   "failing handler": /^HANDLER_FAILING a-\d|InjectedError/,
-  "handler timeout": /HANDLER_TIMED_OUT/,
+  // A loop whose body hangs cannot receive the error, so only its status has it.
+  "handler timeout": /^(HANDLER_TIMED_OUT|FAILED).*handlerTimeout/,
 } as const;
 
 export type StallKind = keyof typeof CAUSES;
@@ -51,7 +52,7 @@ export class Stall {
       info: (message) => sim.log(`${application} logs: ${message}`),
       warn: (message) => {
         sim.log(`${application} warns: ${message}`);
-        const isAlarm = message.includes("no progress");
+        const isAlarm = /no progress|handlerTimeout/.test(message);
         if (isAlarm) warnings.push(message);
         if (this.kind === "no fault" || (isAlarm && this.cause === null)) {
           sim.fail(`false alarm of ${application}: ${message}`);
