@@ -8,7 +8,6 @@ import { withDefaults } from "../../protocol/codec/defaults.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
-import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { failed, throttled } from "../../broker/dispatch/handle_request.ts";
 import type { RequestContext } from "../../broker/dispatch/api_handler.ts";
 import { apiEntry, protectedHandler } from "../../broker/dispatch/api_table.ts";
@@ -116,7 +115,8 @@ export class RemoteConnection implements PeerConnection {
   }
 }
 
-const isFetch = ({ key }: { readonly key: number }) => key === Fetch.key || key === ShareFetch.key;
+const isFetch = ({ name }: { readonly name: string }) =>
+  name === Fetch.name || name === "ShareFetch";
 
 /** Caps a fetch's `maxBytes` at what the client's quota allows in one response. */
 function withinQuota<T extends object>(api: Api, request: T, throttle: RequestThrottle): T {

@@ -10,6 +10,7 @@ import "../../handlers/86_delete_share_group_state.ts";
 import "../../handlers/87_read_share_group_state_summary.ts";
 import "../../handlers/88_streams_group_heartbeat.ts";
 import "../../handlers/90_describe_share_group_offsets.ts";
+import "../../handlers/91_alter_share_group_offsets.ts";
 import "../../handlers/shared/share_group_offsets.ts";
 import "../../handlers/shared/share_state_requests.ts";
 import "../../share/leader/acknowledge.ts";

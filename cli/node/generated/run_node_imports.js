@@ -424,8 +424,6 @@ import "../../../protocol/messages/72_push_telemetry.ts";
 import "../../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import "../../../protocol/messages/74_list_config_resources.ts";
 import "../../../protocol/messages/75_describe_topic_partitions.ts";
-import "../../../protocol/messages/78_share_fetch.ts";
-import "../../../protocol/messages/79_share_acknowledge.ts";
 import "../../../protocol/messages/80_add_raft_voter.ts";
 import "../../../protocol/messages/81_remove_raft_voter.ts";
 import "../../../protocol/messages/82_update_raft_voter.ts";
