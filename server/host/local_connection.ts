@@ -74,7 +74,7 @@ export class LocalConnection implements PeerConnection {
     }
   }
 
-  private clientFor(api: { readonly key: number }): Client {
+  private clientFor(api: { readonly name: string }): Client {
     const { client } = this.options;
     return usesShareSession(api) ? this.shareClient ??= client() : client();
   }
