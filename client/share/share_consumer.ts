@@ -268,13 +268,17 @@ export class ShareConsumer implements AsyncDisposable {
   }
 
   /** Starts or continues an outage, or ends it if `cause` is null. */
-  private noteResult(work: string | SharePartition, cause: Error | null): void {
+  private noteResult(
+    work: string | SharePartition,
+    cause: Error | null,
+    sentMs = this.clock.monotonic(),
+  ): void {
     const [subject, partition] = typeof work === "string"
       ? [`${work} of group ${this.options.groupId}`]
       : [`Fetching ${work.topic}-${work.partition}`, work];
     if (cause === null) return void this.failing.delete(subject);
     const [earlier, lastMs] = [this.failing.get(subject), this.clock.monotonic()];
-    const sinceMs = earlier && lastMs - earlier.lastMs < OUTAGE_GAP_MS ? earlier.sinceMs : lastMs;
+    const sinceMs = earlier && lastMs - earlier.lastMs < OUTAGE_GAP_MS ? earlier.sinceMs : sentMs;
     this.failing.set(subject, { subject, partition, cause, sinceMs, lastMs });
   }
 
@@ -289,13 +293,14 @@ export class ShareConsumer implements AsyncDisposable {
     let retries = 0;
     while (!this.isClosed) {
       const { assignment } = this.membership;
+      const sentMs = this.clock.monotonic();
       let delayMs: number;
       try {
         delayMs = await this.membership.heartbeat();
         retries = 0;
         this.noteResult("The heartbeat", null);
       } catch (error) {
-        this.noteResult("The heartbeat", error as Error);
+        this.noteResult("The heartbeat", error as Error, sentMs);
         delayMs = backoffMs(retries++, BACKOFF_MS_MIN, BACKOFF_MS_MAX, this.random);
         this.report(error as Error);
       }
@@ -321,8 +326,9 @@ export class ShareConsumer implements AsyncDisposable {
         continue;
       }
       this.areRoutesStale = false;
+      const sentMs = this.clock.monotonic();
       const isComplete = await this.route(this.membership.assignment).catch((error) => {
-        this.noteResult("The leader lookup", error);
+        this.noteResult("The leader lookup", error, sentMs);
         this.report(error);
         return false;
       });
@@ -389,7 +395,7 @@ export class ShareConsumer implements AsyncDisposable {
         this.options.onAcquired?.(records);
         this.received.notify();
       },
-      onResult: (partition, error) => this.noteResult(partition, error),
+      onResult: (partition, error, sentMs) => this.noteResult(partition, error, sentMs),
       onStaleRoute: () => this.markRoutesStale(),
       onLockLost: (record, error) => onLockLost?.(record, error),
       onError: (error) => this.report(error),

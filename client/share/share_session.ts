@@ -66,7 +66,7 @@ export interface ShareSessionOptions extends Omit<RecordLocksOptions, "onQueued"
   /** Called after each fetch, even one that failed. */
   readonly onFetched: (records: readonly Lock[]) => void;
   /** Called with each error of a partition's fetch, and with null once the leader serves it. */
-  readonly onResult: (partition: SharePartition, error: Error | null) => void;
+  readonly onResult: (partition: SharePartition, error: Error | null, sentMs?: number) => void;
   /** Called if the leader of a partition may have changed. */
   readonly onStaleRoute: () => void;
 }
@@ -352,7 +352,9 @@ export class ShareSession {
     this.reset(error);
     this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
     if (this.state !== "running") return;
-    for (const partition of this.assigned.values()) this.options.onResult(partition, error);
+    for (const partition of this.assigned.values()) {
+      this.options.onResult(partition, error, this.requestedMs);
+    }
     this.options.onStaleRoute();
     this.options.onError(error);
   }
