@@ -1,4 +1,5 @@
 /** Checks for system programs and installs missing ones with apt. */
+import { PGBOUNCER } from "../../support/connect/pgbouncer.ts";
 import { mustDownload, run, succeeds } from "../../support/processes/run.ts";
 import { ProgramError } from "../../support/processes/spawn.ts";
 
@@ -122,6 +123,14 @@ const PROGRAMS: readonly SystemProgram[] = [
     packages: ["chromium"],
     version: /Chromium (\S+)/,
     majorMin: 111,
+    isOptional: true,
+  },
+  {
+    name: "PgBouncer",
+    probe: [PGBOUNCER, "--version"],
+    packages: ["pgbouncer"],
+    version: /PgBouncer ([\d.]+)/,
+    majorMin: 1,
     isOptional: true,
   },
   {

@@ -14,12 +14,17 @@ import { systemClock } from "../../../lib/async/clock.ts";
 import { CACHE, CondaPackage } from "../conda_package.ts";
 import { freePort } from "../processes/ports.ts";
 import { mustRun } from "../processes/run.ts";
-import { RunningProgram } from "../processes/running_program.ts";
+import { type LaunchOptions, RunningProgram } from "../processes/running_program.ts";
 import { TemporaryDirectory } from "../temporary_directory.ts";
 
 /** PostgreSQL does not run as root, so root runs it as the user `nobody`. */
 const NOBODY = 65534;
 const IS_ROOT = Deno.uid() === 0;
+export const AS_SERVER: LaunchOptions = {
+  cwd: "/",
+  clearEnv: true,
+  ...IS_ROOT ? { uid: NOBODY, gid: NOBODY } : {},
+};
 
 /** Whether every user may enter a directory, or could once it exists. */
 function isPublic(path: string): boolean {
@@ -64,11 +69,10 @@ export function postgresTest(name: string, fn: (context: Deno.TestContext) => Pr
 }
 
 function launch(program: string, args: readonly string[]): RunningProgram {
-  const options = { cwd: "/", clearEnv: true, ...IS_ROOT ? { uid: NOBODY, gid: NOBODY } : {} };
-  return new RunningProgram(program, [POSTGRES.program(program), ...args], options);
+  return new RunningProgram(program, [POSTGRES.program(program), ...args], AS_SERVER);
 }
 
-async function giveToServer(path: string): Promise<void> {
+export async function giveToServer(path: string): Promise<void> {
   await Deno.chmod(path, 0o700);
   if (IS_ROOT) await mustRun(["chown", "-R", `${NOBODY}:${NOBODY}`, path]);
 }
