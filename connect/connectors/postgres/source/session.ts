@@ -26,6 +26,8 @@ export class Session implements FormatSettings {
   /** Called when `committedLsn` advances. */
   onCommitted: (() => void) | null = null;
   phase: "snapshot" | "streaming" = "streaming";
+  /** The current step of a snapshot, which completes the sentence "The snapshot is". */
+  snapshotStep = "starting";
   /** The age of the last transaction when it was read. It is 0 when idle, and null if unknown. */
   lagMs: number | null = null;
   /** Null until the stored offset has been checked. */
@@ -58,7 +60,7 @@ export class Session implements FormatSettings {
     };
     return {
       records: this.writer.take(),
-      offsets: [...this.ledger.takeOffsets(), {
+      offsets: [...this.ledger.takeOffsets(), ...this.ledger.takeHorizon(), {
         partition,
         offset: { ...toOffset(position), ...identityFields(this.walIdentity, position.lsn) },
       }],

@@ -34,6 +34,7 @@ export class Committed {
   readonly state = new Map<unknown, JsonObject | null>();
   /** The pending snapshot requests. */
   requests: readonly SnapshotRequest[] = [];
+  dismissed: readonly string[] = [];
   readonly results: SnapshotResult[] = [];
 }
 
@@ -41,6 +42,8 @@ export class SourceRun implements AsyncDisposable {
   readonly warnings: string[] = [];
   progress: TaskProgress = {};
   problems: readonly TaskProblem[] | null = null;
+  /** Added to the monotonic time. */
+  skippedMs = 0;
   private readonly stopping = new AbortController();
   private readonly batches: AsyncIterator<SourceBatch>;
 
@@ -52,12 +55,14 @@ export class SourceRun implements AsyncDisposable {
       config,
       Object.assign(Object.create(PLUGIN_CONTEXT), {
         logger: { ...silentLog, warn },
+        clock: { ...systemClock, monotonic: () => systemClock.monotonic() + this.skippedMs },
         connectorName: "cdc",
         taskId: 0,
         taskCount: 1,
         signal: this.stopping.signal,
         report: (progress: TaskProgress) => this.progress = progress,
         reportProblems: (problems: readonly TaskProblem[]) => this.problems = problems,
+        dismissed: committed.dismissed,
         snapshotRequests: committed.requests,
         offset: (partition: JsonObject) =>
           TASK_STATE_KEY in partition

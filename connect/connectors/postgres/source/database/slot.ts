@@ -4,6 +4,7 @@ import { FatalError, RetriableError } from "../../../../data/errors.ts";
 import { type PostgresConnection, quoteIdentifier } from "../../connection.ts";
 import type { SourceConfig } from "../config/source_config.ts";
 import { queryJson } from "./catalog.ts";
+import type { Database } from "./database.ts";
 import { parseLsn } from "./lsn.ts";
 
 /** The server releases a slot shortly after its previous connection closes. */
@@ -14,6 +15,8 @@ export interface Slot {
   readonly activePid: number | null;
   /** Whether the server has removed WAL or rows that the slot needs. */
   readonly isInvalidated: boolean;
+  /** Undefined before PostgreSQL 17. */
+  readonly isFailover?: boolean;
   readonly confirmedLsn: bigint;
   readonly restartLsn: bigint | null;
   /** The end of the server's WAL. */
@@ -30,6 +33,7 @@ interface SlotRow {
   readonly wal_status?: string | null;
   readonly conflicting?: boolean | null;
   readonly invalidation_reason?: string | null;
+  readonly failover?: boolean;
   readonly server_lsn: string;
 }
 
@@ -54,6 +58,7 @@ export async function findSlot(
   return {
     activePid: row.active_pid,
     isInvalidated: row.wal_status === "lost" || Boolean(row.conflicting || row.invalidation_reason),
+    isFailover: row.failover,
     confirmedLsn: parseLsn(row.confirmed_flush_lsn ?? "0/0"),
     restartLsn: row.restart_lsn === null ? null : parseLsn(row.restart_lsn),
     serverLsn: parseLsn(row.server_lsn),
@@ -99,6 +104,18 @@ export function createSlot(
 ): Promise<ExportedSnapshot> {
   const options = config["slot.failover"] ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT";
   return create(replication, `${quoteIdentifier(config["slot.name"])} LOGICAL pgoutput ${options}`);
+}
+
+/** Applies `slot.failover` to an idle slot. It never disables failover, which an administrator may have set. */
+export async function enableFailover(
+  { config, database }: { readonly config: SourceConfig; readonly database: Database },
+  slot: Slot | null,
+): Promise<void> {
+  if (!config["slot.failover"] || slot?.isFailover !== false) return;
+  await using replication = await database.connectReader("replication");
+  await replication.query(
+    `ALTER_REPLICATION_SLOT ${quoteIdentifier(config["slot.name"])} (FAILOVER)`,
+  );
 }
 
 /** Only a new slot can export a snapshot. The server drops this one when the connection closes. */

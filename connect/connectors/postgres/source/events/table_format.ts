@@ -56,11 +56,19 @@ export function definitionOf(table: CatalogTable, resolveType: TypeResolver): Ta
   return { ...table, columns };
 }
 
-function keyColumnsOf(table: TableDefinition, config: SourceConfig): ColumnDefinition[] {
+export function configuredKeyColumns<Column extends { readonly name: string }>(
+  table: TableName & { readonly columns: readonly Column[] },
+  config: SourceConfig,
+): Column[] {
   const configured = config["message.key.columns"].flatMap((pattern) =>
     table.columns.filter(({ name }) => pattern.matches(`${qualifiedName(table)}.${name}`))
   );
-  if (configured.length > 0) return [...new Set(configured)];
+  return [...new Set(configured)];
+}
+
+function keyColumnsOf(table: TableDefinition, config: SourceConfig): ColumnDefinition[] {
+  const configured = configuredKeyColumns(table, config);
+  if (configured.length > 0) return configured;
   return table.keyColumns.flatMap((key) => table.columns.filter(({ name }) => name === key));
 }
 

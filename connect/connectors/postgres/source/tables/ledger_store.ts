@@ -10,8 +10,12 @@ const CHUNK_LENGTH_MAX = 64 * 1024;
 export class LedgerStore {
   private chunks: string[] = [];
   private json: string | null = null;
+  /** It has a separate partition, because it changes with each check. */
+  horizon: number | null;
 
   constructor(private readonly topicPrefix: string, context: Pick<SourceTaskContext, "offset">) {
+    const xid = context.offset(this.partition("horizon"))?.xid;
+    this.horizon = xid === undefined ? null : Number(xid);
     for (;;) {
       const chunk = context.offset(this.partition(this.chunks.length))?.zlib;
       if (typeof chunk !== "string") break;
@@ -43,7 +47,13 @@ export class LedgerStore {
     return offsets;
   }
 
-  private partition(chunk: number): JsonObject {
+  writeHorizon(xid: number | null): SourceOffset[] {
+    if (xid === this.horizon) return [];
+    this.horizon = xid;
+    return [{ partition: this.partition("horizon"), offset: { xid } }];
+  }
+
+  private partition(chunk: number | "horizon"): JsonObject {
     return { server: this.topicPrefix, [TASK_STATE_KEY]: `tables-v1-${chunk}` };
   }
 }

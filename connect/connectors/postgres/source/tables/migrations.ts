@@ -1,13 +1,21 @@
 /** Decides whether a migration may have changed rows without events. In doubt, it reports a gap. */
+import type { Rewrite } from "./rewrites.ts";
 import type { ColumnShape, Storage, TableShape } from "./table_shape.ts";
 
 /** The OIDs of `text` and `varchar`, which have the same values in events. */
 const STRING_TYPES: readonly number[] = [25, 1043];
+const CAUSE_LENGTH_MAX = 1_000;
+const BACKFILLED = "was added with a default or generated value";
+const NOT_CAPTURED = "was not captured before";
 
 /** A difference between a table and its topic, which a snapshot removes. */
 export interface Gap {
   readonly code: string;
   readonly cause: string;
+  /** With `refill`, no row needs to be removed. With `manual`, only an operator starts the snapshot. */
+  readonly repair?: "refill" | "manual";
+  /** Identifies the latest occurrence, so that a dismissal cannot hide a later one. */
+  readonly id?: string;
 }
 
 export interface PossibleGap extends Gap {
@@ -38,6 +46,7 @@ export const TRUNCATED: Gap = {
 };
 export const CHANGES_LOST: Gap = {
   code: "changes_lost",
+  repair: "manual",
   cause: "The stream skipped a part of the WAL, so the table's topic may lack changes.",
 };
 export const STALE_ROWS: Gap = {
@@ -49,42 +58,59 @@ export const INCOMPLETE: Gap = {
   code: "snapshot_incomplete",
   cause: "A snapshot of the table was started and is not complete.",
 };
+export const UNVERIFIED: Gap = {
+  code: "table_unverified",
+  repair: "manual",
+  cause:
+    "The table was migrated or rewritten before the connector tracked migrations, so its topic may lack changes.",
+};
+
+/** Lists every cause, because a dismissal applies to all of them. */
+export function mergeGaps(old: Gap | null, { code, cause, repair }: Gap): Gap {
+  if (old === null) return { code, cause, repair };
+  const added = old.cause.length < CAUSE_LENGTH_MAX ? cause : "Further causes are omitted.";
+  return {
+    code: old.code,
+    cause: old.cause.includes(added) ? old.cause : `${old.cause} ${added}`,
+    repair: old.repair === repair ? repair : undefined,
+  };
+}
 
 function columnGap(name: string, change: string, { storage }: TableShape): PossibleGap {
   const cause =
     `The column ${name} ${change}, and PostgreSQL sends no events for the existing rows.`;
-  return { code: "column_changed", cause, unlessEmpty: storage };
+  const repair = change === BACKFILLED || change === NOT_CAPTURED ? "refill" : undefined;
+  return { code: "column_changed", cause, repair, unlessEmpty: storage };
 }
 
 function hasSameType(a: StreamedColumn, b: StreamedColumn): boolean {
   return a.typeOid === b.typeOid || [a, b].every(({ typeOid }) => STRING_TYPES.includes(typeOid));
 }
 
-export function isRewritten(before: TableShape, after: TableShape): boolean {
-  const files = new Map(before.storage.map(({ oid, file }) => [oid, file]));
-  return after.storage.some(({ oid, file }) => file !== (files.get(oid) ?? oid));
-}
-
 function columnChange(
   column: ColumnShape,
   before: TableShape,
   formerColumns: readonly string[],
-  hasRewrite: boolean,
+  rewrites: readonly Rewrite[],
 ): string | null {
   const old = before.columns.find(({ number }) => number === column.number);
   if (old === undefined) {
-    if (column.number <= before.lastColumnNumber) return "was not captured before";
+    if (column.number <= before.lastColumnNumber) return NOT_CAPTURED;
     if (
       formerColumns.includes(column.name) || before.columns.some(({ name }) => name === column.name)
     ) {
       return "was dropped and added again";
     }
-    return column.isBackfilled || column.isGenerated || hasRewrite
-      ? "was added with a default or generated value"
-      : null;
+    // Any rewrite clears `isBackfilled`.
+    const mayBeFilled = rewrites.some(({ nullColumns }) => !nullColumns?.includes(column.number));
+    return column.isBackfilled || column.isGenerated || mayBeFilled ? BACKFILLED : null;
   }
   if (old.name !== column.name) return `was renamed from ${old.name}`;
   if (!hasSameType(old, column)) return "changed its type";
+  if (old.settings !== undefined && old.settings !== column.settings) {
+    return "has another mask or handling config";
+  }
+  const hasRewrite = rewrites.some((each) => !each.isMaintenance && !each.hasSameToast);
   // `USING` can change the values even if the type stays.
   if (hasRewrite && old.version !== column.version) return "was altered as the table was rewritten";
   if (old.isGenerated && !column.isGenerated) return "is no longer generated";
@@ -92,19 +118,24 @@ function columnChange(
   return old.labels?.some((label) => !labels.has(label)) ? "has a renamed enum label" : null;
 }
 
-function* partitionGaps(before: TableShape, after: TableShape): Generator<PossibleGap> {
-  const gap = (change: string): Gap => ({
+function* partitionGaps(
+  before: TableShape,
+  after: TableShape,
+  rewrites: readonly Rewrite[],
+): Generator<PossibleGap> {
+  const gap = (change: string, repair?: Gap["repair"]): Gap => ({
+    repair,
     code: "partition_changed",
     cause: `A partition was ${change}, and PostgreSQL sends no events for its rows.`,
   });
   const added = new Map(after.storage.map((each) => [each.oid, each]));
   for (const { oid, attachment } of before.storage) {
-    if (added.get(oid)?.attachment !== attachment) yield gap("detached or dropped");
+    if (added.get(oid)?.attachment !== attachment) yield gap("detached or dropped", "manual");
     added.delete(oid);
   }
   const attached = [...added.values()].filter((each) => !each.isCreatedAsPartition);
-  if (attached.length > 0) yield { ...gap("attached"), unlessEmpty: attached };
-  if (isRewritten(before, after)) yield gap("truncated or rewritten");
+  if (attached.length > 0) yield { ...gap("attached", "refill"), unlessEmpty: attached };
+  if (rewrites.some((each) => !each.isMaintenance)) yield gap("truncated or rewritten");
 }
 
 /** Compares two readings of one table name. A consumer may still have values in `formerColumns`. */
@@ -112,25 +143,34 @@ export function* migrationGaps(
   before: TableShape,
   after: TableShape,
   formerColumns: readonly string[],
+  rewrites: readonly Rewrite[],
 ): Generator<PossibleGap> {
-  if (before.oid !== after.oid) yield REPLACED;
+  if (before.oid !== after.oid) return yield REPLACED;
   if (!after.memberships.some(({ id }) => before.memberships.some((old) => old.id === id))) {
     yield REPUBLISHED;
   }
-  const hasRewrite = isRewritten(before, after);
   for (const column of after.columns) {
-    const change = columnChange(column, before, formerColumns, hasRewrite);
+    const change = columnChange(column, before, formerColumns, rewrites);
     if (change !== null) yield columnGap(column.name, change, after);
     // The name of a column that was both added and dropped between the readings is unknown.
     if (Math.min(column.number, after.lastDroppedNumber) > before.lastColumnNumber) {
       yield columnGap(column.name, "may have been dropped and added again", after);
     }
   }
-  if (before.key !== after.key) {
-    const cause = "The primary key changed, so the earlier events have other keys.";
+  if (
+    before.key !== after.key ||
+    (before.eventKey !== undefined && before.eventKey !== after.eventKey)
+  ) {
+    const cause =
+      "The primary key or message.key.columns changed, so the earlier events have other keys.";
     yield { code: "key_changed", cause, unlessEmpty: after.storage };
   }
-  if (after.storage[0]?.oid !== after.oid) yield* partitionGaps(before, after);
+  if (after.storage[0]?.oid !== after.oid) yield* partitionGaps(before, after, rewrites);
+  else if (rewrites.some((each) => each.isTableAltered)) {
+    const cause =
+      "ALTER TABLE rewrote the table. If it was UNLOGGED for a time, its topic may lack changes.";
+    yield { code: "table_rewritten", cause };
+  }
 }
 
 /** Whether the stream has all rows of a table that was created since the last check. */
@@ -159,7 +199,7 @@ export function* streamedGaps(
     const old = streamed.find(({ name }) => name === column.name);
     if (old !== undefined) {
       if (!hasSameType(old, column)) yield columnGap(column.name, "changed its type", table);
-    } else if (column.isBackfilled) yield columnGap(column.name, "was added with a default", table);
+    } else if (column.isBackfilled) yield columnGap(column.name, BACKFILLED, table);
     else if (index < streamed.length && streamed.some(({ name }) => !names.has(name))) {
       yield columnGap(column.name, "was renamed or replaced", table);
     }

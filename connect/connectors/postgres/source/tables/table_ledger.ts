@@ -1,8 +1,13 @@
 /**
  * Records each captured table's last known shape, and whether its topic has a gap (ADR 50). Only a
- * snapshot clears a gap. Tables are identified by name, as their topics are.
+ * snapshot or a dismissal clears a gap. Tables are identified by name, as their topics are.
  */
 import type { SourceOffset } from "../../../../data/record.ts";
+import {
+  dismissCommand,
+  snapshotCommand,
+  type TaskProblem,
+} from "../../../../data/task_problem.ts";
 import type { SourceTaskContext } from "../../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../../connection.ts";
 import {
@@ -15,20 +20,24 @@ import { type ListedTable, listTables } from "../database/catalog.ts";
 import type { ServerInfo } from "../database/database.ts";
 import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
 import { TableTree } from "../database/table_tree.ts";
+import { sourcePartition } from "../offset.ts";
 import type { Relation } from "../stream/pgoutput.ts";
 import { compileDestination, retainsRemovedRows } from "./destinations.ts";
 import { LedgerStore } from "./ledger_store.ts";
 import {
   type Gap,
-  isRewritten,
   isStreamedSinceCreation,
+  mergeGaps,
   migrationGaps,
   NOT_SNAPSHOTTED,
   type PossibleGap,
   REPLACED,
   REPUBLISHED,
+  STALE_ROWS,
   streamedGaps,
+  UNVERIFIED,
 } from "./migrations.ts";
+import { findRewrites } from "./rewrites.ts";
 import { includedColumns, isEmpty, readShapes, type TableShape } from "./table_shape.ts";
 
 /** Beyond this, the oldest name is evicted, and a table that reuses it counts as new. */
@@ -57,6 +66,8 @@ interface StoredLedger {
 
 /** The catalog at one moment. */
 export interface CatalogReading {
+  /** All transactions with a lower ID had ended. */
+  readonly horizon: number;
   readonly tables: readonly ListedTable[];
   /** Of the captured tables, except partitions that are published as a captured parent. */
   readonly shapes: readonly TableShape[];
@@ -68,6 +79,9 @@ export async function readCatalog(
   connection: PostgresConnection,
 ): Promise<CatalogReading> {
   const { config } = session;
+  const { rows } = await connection.query(
+    "SELECT txid_snapshot_xmin(txid_current_snapshot()) AS xid",
+  );
   const tables = await listTables(connection);
   const shapes = await readShapes(
     connection,
@@ -86,6 +100,7 @@ export async function readCatalog(
     ).map(({ oid }) => oid),
   );
   return {
+    horizon: Number(rows[0].xid),
     tables,
     shapes: shapes.filter((shape) => isCaptured(config, shape) && !covered.has(shape.oid)),
     publication,
@@ -104,8 +119,9 @@ export class TableLedger {
   private readonly namesByOid = new Map<number, string>();
   private publication: PublicationVersion | null;
   private lastSnapshotMs: number;
-  /** False for a new connector and one from an earlier version. Its first reading counts as complete. */
+  /** False for a new connector and one from an earlier version. */
   private hasBaseline: boolean;
+  private horizon: number | null;
   private mayHaveChanged = false;
 
   constructor(private readonly session: LedgerSession) {
@@ -117,6 +133,37 @@ export class TableLedger {
     this.knownOids = new Set(stored?.knownOids);
     this.publication = stored?.publication ?? null;
     this.lastSnapshotMs = stored?.lastSnapshotMs ?? 0;
+    this.horizon = this.store.horizon;
+    for (const entry of this.entries.values()) {
+      if (entry.gap === null) continue;
+      const { id = crypto.randomUUID() } = entry.gap;
+      entry.gap = session.context.dismissed?.includes(id) ? null : { ...entry.gap, id };
+    }
+  }
+
+  problems(): TaskProblem[] {
+    const { config, context: { connectorName } } = this.session;
+    return [...this.entries].flatMap(([table, { gap, shape }]) => {
+      const omitted = shape.columns.filter((each) => each.isOmitted).map(({ name }) => ({
+        code: "column_omitted",
+        table,
+        cause: `Events omit the column ${name}, because its type is not supported.`,
+        remedy: "Set include.unknown.datatypes=true, or add the column to column.exclude.list.",
+      }));
+      if (gap === null) return omitted;
+      const fix = gap.code === STALE_ROWS.code && config.selectOverrides.has(table)
+        ? "Delete those rows from the copy, because a snapshot with a select override cannot."
+        : `Run ${snapshotCommand(connectorName, [table])}.`;
+      const remedy = `${fix} Otherwise, if the copy is correct, run ${
+        dismissCommand(connectorName, table)
+      }.`;
+      return [{ id: gap.id, code: gap.code, table, cause: gap.cause, remedy }, ...omitted];
+    });
+  }
+
+  /** It must be committed with `takeOffsets`, but needs no batch of its own: an older horizon is safe. */
+  takeHorizon(): SourceOffset[] {
+    return this.store.writeHorizon(this.horizon);
   }
 
   /** Returns the offsets that store the changes since the last call. */
@@ -137,11 +184,10 @@ export class TableLedger {
     return (this.entries.get(table)?.gap ?? null) !== null;
   }
 
-  /** Retains an earlier gap, which has the same remedy. */
-  addGap(table: string, { code, cause }: Gap): void {
+  addGap(table: string, gap: Gap): void {
     const entry = this.entries.get(table);
-    if (entry === undefined || entry.gap !== null) return;
-    entry.gap = { code, cause };
+    if (entry === undefined) return;
+    entry.gap = { ...mergeGaps(entry.gap, gap), id: crypto.randomUUID() };
     this.mayHaveChanged = true;
   }
 
@@ -163,9 +209,11 @@ export class TableLedger {
     this.mayHaveChanged = true;
   }
 
-  async update({ tables, shapes, publication }: CatalogReading): Promise<void> {
+  async update({ tables, shapes, publication, horizon }: CatalogReading): Promise<void> {
     this.namesByOid.clear();
-    for (const shape of shapes) await this.updateTable(shape);
+    let isComplete = true;
+    for (const shape of shapes) if (!await this.updateTable(shape)) isComplete = false;
+    if (isComplete) this.horizon = horizon;
     this.removeTablesExcept(shapes);
     if (publication !== null) this.checkPublication(publication, tables);
     this.publication = publication;
@@ -188,7 +236,7 @@ export class TableLedger {
       const [shape] = await readShapes(catalog, this.session, [relation]);
       if (shape !== undefined && qualifiedName(shape) === name) {
         await this.updateTable(shape);
-        await this.checkStreamedColumns(relation, this.entries.get(name)!);
+        await this.checkStreamedColumns(relation, shape);
       } else if (this.entries.has(name)) this.addGap(name, REPLACED);
       else this.formerTables.add(name);
     }
@@ -229,58 +277,74 @@ export class TableLedger {
     }
   }
 
-  private async checkStreamedColumns(relation: Relation, entry: LedgerEntry): Promise<void> {
+  private async checkStreamedColumns(relation: Relation, shape: TableShape): Promise<void> {
     const streamed = includedColumns(this.session.config, relation);
-    entry.gap ??= await this.firstGap(streamedGaps(streamed, entry.shape));
-    this.addFormerColumns(entry, streamed);
+    await this.addPossibleGaps(qualifiedName(shape), streamedGaps(streamed, shape));
+    this.addFormerColumns(shape, streamed);
   }
 
   private addFormerColumns(
-    entry: LedgerEntry,
+    shape: TableShape,
     earlier: readonly { readonly name: string }[],
   ): void {
+    const entry = this.entries.get(qualifiedName(shape))!;
     const names = new Set([...entry.formerColumns, ...earlier.map(({ name }) => name)]);
-    for (const { name } of entry.shape.columns) names.delete(name);
+    for (const { name } of shape.columns) names.delete(name);
     entry.formerColumns = [...names];
   }
 
-  private async updateTable(shape: TableShape): Promise<void> {
+  /** Returns false if a lock postpones the comparison to the next check. */
+  private async updateTable(shape: TableShape): Promise<boolean> {
     const name = qualifiedName(shape);
     const entry = this.entries.get(name);
     this.namesByOid.set(shape.oid, name);
     if (entry === undefined) {
-      this.entries.set(name, {
-        ...entryOf(shape),
-        gap: await this.firstGap(this.newTableGaps(shape)),
-      });
+      this.entries.set(name, entryOf(shape));
+      await this.addPossibleGaps(name, this.newTableGaps(shape));
       this.formerTables.delete(name);
-      return;
+      return true;
     }
     const before = entry.shape;
-    entry.gap ??= await this.firstGap(migrationGaps(before, shape, entry.formerColumns));
-    if (this.publication?.hasTruncates === false && isRewritten(before, shape)) {
+    const rewrites = await findRewrites(this.session.catalog, before, shape, this.horizon);
+    if (rewrites === null) return false;
+    // Until a table is published, each check would renew its gap and store the ledger.
+    const isUnpublished = entry.gap !== null && before.memberships.length === 0;
+    const gaps = migrationGaps(before, shape, entry.formerColumns, rewrites);
+    await this.addPossibleGaps(name, gaps.filter((gap) => gap !== REPUBLISHED || !isUnpublished));
+    if (this.publication?.hasTruncates === false && rewrites.some((each) => !each.isMaintenance)) {
       const cause = "The table was truncated or rewritten, and the publication omits truncates.";
       this.addGap(name, { code: "truncate_skipped", cause });
     }
     entry.shape = shape;
-    this.addFormerColumns(entry, before.columns);
+    this.addFormerColumns(shape, before.columns);
+    return true;
   }
 
   private newTableGaps(shape: TableShape): PossibleGap[] {
-    if (!this.hasBaseline) return [];
+    const { config, context } = this.session;
+    if (!this.hasBaseline) {
+      const offset = context.offset(sourcePartition(config["topic.prefix"]));
+      const isMigrated = shape.columns.some((each) => each.isBackfilled) ||
+        shape.storage.some(({ oid, file }) => file !== oid);
+      return isMigrated && offset !== null && !offset.snapshot ? [UNVERIFIED] : [];
+    }
     if (this.formerTables.has(qualifiedName(shape))) return [REPLACED];
     const isComplete = this.knownOids.has(shape.oid)
-      ? !takesSnapshots(this.session.config)
+      ? !takesSnapshots(config)
       : isStreamedSinceCreation(shape, this.publication?.memberships ?? []);
-    return isComplete ? [] : [{ ...NOT_SNAPSHOTTED, unlessEmpty: shape.storage }];
+    const gaps = isComplete ? [] : [{ ...NOT_SNAPSHOTTED, unlessEmpty: shape.storage }];
+    const generated = shape.columns.find((each) => each.isGenerated);
+    if (generated === undefined || config["generated.column.headers"]) return gaps;
+    const cause =
+      `Change events may lack the generated column ${generated.name}, and generated.column.headers is not set.`;
+    return [...gaps, { code: "column_changed", cause }];
   }
 
-  private async firstGap(gaps: Iterable<PossibleGap>): Promise<Gap | null> {
-    for (const { code, cause, unlessEmpty } of gaps) {
-      if (unlessEmpty === undefined || !await isEmpty(this.session.catalog, unlessEmpty)) {
-        return { code, cause };
+  private async addPossibleGaps(table: string, gaps: Iterable<PossibleGap>): Promise<void> {
+    for (const gap of gaps) {
+      if (gap.unlessEmpty === undefined || !await isEmpty(this.session.catalog, gap.unlessEmpty)) {
+        this.addGap(table, gap);
       }
     }
-    return null;
   }
 }

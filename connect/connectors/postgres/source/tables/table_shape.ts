@@ -1,4 +1,5 @@
 /** Reads the catalog facts from which a later reading shows whether rows changed without events. */
+import { crc32 } from "node:zlib";
 import type { PostgresConnection } from "../../connection.ts";
 import {
   isIncluded,
@@ -6,9 +7,24 @@ import {
   type SourceConfig,
   type TableName,
 } from "../config/source_config.ts";
-import { queryJson } from "../database/catalog.ts";
+import { loadTypes, queryJson, type SqlType } from "../database/catalog.ts";
 import type { ServerInfo } from "../database/database.ts";
 import { PARTS_SINCE_VERSION } from "../database/publication.ts";
+import { rulesFor } from "../events/column_format.ts";
+import { configuredKeyColumns } from "../events/table_format.ts";
+import { mapType, type TypeSettings } from "../types/type_mapping.ts";
+
+/** The config keys that determine the values of a type. */
+const HANDLING_KEYS: ReadonlyMap<string, readonly (keyof SourceConfig)[]> = new Map([
+  ["numeric", ["decimal.handling.mode"]],
+  ["money", ["decimal.handling.mode", "money.fraction.digits"]],
+  ["date", ["time.precision.mode"]],
+  ["time", ["time.precision.mode"]],
+  ["timestamp", ["time.precision.mode"]],
+  ["interval", ["interval.handling.mode"]],
+  ["hstore", ["hstore.handling.mode"]],
+  ["bytea", ["binary.handling.mode"]],
+]);
 
 export interface ColumnShape {
   /** The `attnum`, which a rename preserves and which is never reused. */
@@ -23,6 +39,10 @@ export interface ColumnShape {
   readonly isGenerated?: true;
   /** The OID and text of each label of its enum. */
   readonly labels?: readonly string[];
+  /** Whether events lack it, because its type is not supported. */
+  readonly isOmitted?: boolean;
+  /** A checksum of the configs that determine its values. Earlier versions did not store it. */
+  readonly settings?: number;
 }
 
 /** A table that stores rows: the captured table itself, or one of its partitions. */
@@ -30,6 +50,10 @@ export interface Storage {
   readonly oid: number;
   /** The `relfilenode`. It equals the OID until the table is rewritten or truncated. */
   readonly file: number;
+  /** The OID of its TOAST table, or 0. */
+  readonly toast?: number;
+  /** Whether the last `VACUUM` or `ANALYZE` found rows. */
+  readonly hasRows?: boolean;
   /** The transactions that attached it and its parents below the captured table. */
   readonly attachment: string;
   /** Whether it was created by `PARTITION OF`, and so never had rows outside its parent. */
@@ -45,6 +69,8 @@ export interface TableShape extends TableName {
   readonly lastDroppedNumber: number;
   /** The column numbers of the primary key. */
   readonly key: string | null;
+  /** Like `key`, after `message.key.columns`. Earlier versions did not store it. */
+  readonly eventKey?: string | null;
   readonly storage: readonly Storage[];
   /** The catalog rows that publish it. Publishing it again, or changing its row filter, creates a new one. */
   readonly memberships: readonly Membership[];
@@ -81,7 +107,8 @@ const COLUMNS = `${TREE}
 
 /** `ATTACH PARTITION` updates the catalog row of every column, but not those of the system columns. */
 const STORAGE = `${TREE}
-  SELECT json_build_object('oid', s.oid::int8, 'file', s.relfilenode::int8,
+  SELECT json_build_object('oid', s.oid::int8, 'file', s.relfilenode::int8, 'toast', s.reltoastrelid::int8,
+    'hasRows', s.reltuples > 0,
     'attachment', attachment, 'isCreatedAsPartition', s.relispartition AND EXISTS (
       SELECT FROM pg_attribute a JOIN pg_attribute system USING (attrelid)
       WHERE attrelid = s.oid AND system.attnum = -1 AND a.attinhcount > 0
@@ -129,7 +156,33 @@ export async function readShapes(
     oids,
     config["publication.name"],
   );
-  return shapes.map((shape) => ({ ...shape, columns: includedColumns(config, shape) }));
+  const resolveType = await loadTypes(connection, shapes.flatMap(({ columns }) => columns));
+  const settings = { config, moneyScale: server.moneyScale };
+  return shapes.map((shape) => ({
+    ...shape,
+    eventKey: configuredKeyColumns(shape, config).map(({ number }) => number).join(" ") ||
+      shape.key,
+    columns: includedColumns(config, shape).map((column) =>
+      withSettings(column, shape, resolveType(column.typeOid, column.modifier), settings)
+    ),
+  }));
+}
+
+function withSettings(
+  column: ColumnShape,
+  table: TableName,
+  type: SqlType,
+  settings: TypeSettings,
+): ColumnShape {
+  const { config } = settings;
+  const isUnknown = mapType(type, settings, false) === null;
+  if (isUnknown && !config["include.unknown.datatypes"]) {
+    return { ...column, isOmitted: true, settings: -1 };
+  }
+  const keys = HANDLING_KEYS.get((type.element ?? type).base) ??
+    (isUnknown ? ["binary.handling.mode"] as const : []);
+  const masks = rulesFor(config, qualifiedName(table), column.name).map(({ key }) => key);
+  return { ...column, settings: crc32([...keys.map((key) => config[key]), ...masks].join()) };
 }
 
 export function includedColumns<Column extends { readonly name: string }>(

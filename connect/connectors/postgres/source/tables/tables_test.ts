@@ -1,6 +1,7 @@
 import {
   assert,
   assertEquals,
+  assertMatch,
   assertStringIncludes,
   assertThrows,
 } from "../../../../../lib/testing/assert.ts";
@@ -87,7 +88,7 @@ const problemsOf = ({ problems }: SourceRun): string[] =>
 async function assertCopied(db: CdcDatabase, { records }: Committed, table: string): Promise<void> {
   const copy = new Map<unknown, Record<string, unknown>>();
   for (const record of records.filter(({ topic, value }) => topic === `shop.${table}` && value)) {
-    const id = (record.key as Struct).get("id");
+    const id = (record.key as Struct | null)?.get("id");
     const row = field(record, "after") as Struct | null;
     if (field(record, "op") === "t") copy.clear();
     else if (row === null) copy.delete(id);
@@ -156,6 +157,133 @@ async function migrations(db: CdcDatabase): Promise<void> {
   );
   await remedy(db, config, run);
   for (const i of MIGRATIONS.keys()) await assertCopied(db, committed, `public.m${i}`);
+}
+
+const WITH_TOAST = PLAIN.replace("varchar(9)", "text");
+const BACKFILL = "ALTER TABLE @ ADD f int DEFAULT 1";
+const USING = "ALTER TABLE @ ALTER f TYPE int USING f + 1";
+
+/** Each statement is a transaction, and all of them run between two checks. */
+const REWRITES: readonly Migration[] = [
+  ...[PLAIN, WITH_TOAST, `${PARTITIONED} CREATE TABLE @_2 PARTITION OF @ DEFAULT;`]
+    .flatMap((table): Migration[] => [
+      [table + BACKFILL, "VACUUM FULL @"],
+      [table + BACKFILL, "CLUSTER @ USING @_pkey; VACUUM FULL @"],
+      [table, "ALTER TABLE @ ADD c int, ALTER v SET NOT NULL; VACUUM FULL @"],
+      [table, `${BACKFILL}; VACUUM FULL @`, "column_changed"],
+      [table + BACKFILL, `${USING}, ALTER f SET NOT NULL; VACUUM FULL @`, "column_changed"],
+    ]),
+  [WITH_TOAST + BACKFILL, "UPDATE @ SET v = 'x'; VACUUM FULL @"],
+  [PLAIN, `DO $$BEGIN TRUNCATE @;${FILL}END$$`],
+  [PARTITIONED, "TRUNCATE @_1; INSERT INTO @ VALUES (3); VACUUM FULL @", "partition_changed"],
+  [
+    `${PARTITIONED} ANALYZE @`,
+    "TRUNCATE @_1; SELECT pg_stat_reset(); VACUUM FULL @",
+    "partition_changed",
+  ],
+  [
+    PLAIN,
+    "ALTER TABLE @ SET UNLOGGED; UPDATE @ SET v = 'x'; ALTER TABLE @ SET LOGGED",
+    "table_rewritten",
+  ],
+];
+
+async function rewrites(db: CdcDatabase): Promise<void> {
+  const config = { "publish.via.partition.root": "true", "skipped.operations": "none" };
+  await db.sql(REWRITES.map(([setup], i) => setup.replaceAll("@", `m${i}`)).join(";"));
+  const committed = await db.initialize(config);
+  for (const [i, [, sql]] of REWRITES.entries()) {
+    for (const statement of sql.split("; ")) await db.sql(statement.replaceAll("@", `m${i}`));
+  }
+  const run = await catchUp(db, config, committed);
+  assertEquals(
+    problemsOf(run),
+    REWRITES.flatMap(([, , code], i) => code ? `public.m${i} ${code}` : []).sort(),
+  );
+  await remedy(db, config, run);
+  for (const i of REWRITES.keys()) await assertCopied(db, committed, `public.m${i}`);
+}
+
+async function lockedRewrite(db: CdcDatabase): Promise<void> {
+  await db.sql(PARTITIONED.replaceAll("@", "p") + PARTITIONED.replaceAll("@", "q"));
+  const config = { "publish.via.partition.root": "true" };
+  const committed = await db.initialize(config);
+  {
+    await using run = db.run(
+      { ...config, ...FREQUENT_CHECKS, "heartbeat.interval.ms": "20" },
+      committed,
+    );
+    await run.until(() => run.problems !== null);
+    await db.sql("VACUUM FULL p");
+    await db.sql("TRUNCATE q_1; INSERT INTO t VALUES (1); ALTER TABLE t ADD c int DEFAULT 1");
+    await using maintenance = await db.server.connect();
+    await maintenance.query("BEGIN; LOCK TABLE p_1, q_1");
+    await run.until(() => problemsOf(run).join() === "public.t column_changed");
+  }
+  assertEquals(problemsOf(await catchUp(db, config, committed)), [
+    "public.q partition_changed",
+    "public.t column_changed",
+  ]);
+}
+
+async function failover(db: CdcDatabase): Promise<void> {
+  const committed = await db.initialize();
+  await catchUp(db, { "slot.failover": "true" }, committed);
+  // The column is missing before PostgreSQL 17.
+  const sql = "SELECT coalesce(to_json(s) ->> 'failover', 'true') FROM pg_replication_slots s";
+  assertEquals(await db.sql(sql), ["true"]);
+}
+
+async function dismissal(db: CdcDatabase): Promise<void> {
+  await db.sql("INSERT INTO t VALUES (1)");
+  const committed = await db.initialize();
+  await db.sql("ALTER TABLE t ADD c int DEFAULT 1");
+  committed.dismissed = [(await catchUp(db, {}, committed)).problems![0].id!];
+  await db.sql("INSERT INTO t VALUES (2)");
+  assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+  committed.dismissed = [];
+  assertEquals(problemsOf(await catchUp(db, {}, committed)), []);
+
+  await db.sql("ALTER TABLE t RENAME c TO d");
+  const [seen] = (await catchUp(db, {}, committed)).problems!;
+  await db.sql("TRUNCATE t");
+  await catchUp(db, {}, committed);
+  committed.dismissed = [seen.id!];
+  assertMatch((await catchUp(db, {}, committed)).problems![0].cause, /renamed.*truncated/);
+}
+
+async function configChanges(db: CdcDatabase): Promise<void> {
+  await db.sql(
+    ["a", "b", "c", "d", "e"].map((name) => PLAIN.replaceAll("@", name)).join("") +
+      "ALTER TABLE c ADD n numeric; ALTER TABLE d ADD i interval[]",
+  );
+  const committed = await db.initialize();
+  assertEquals(problemsOf(await catchUp(db, {}, committed)), ["public.d column_omitted"]);
+  await db.sql("CREATE TABLE g (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id) STORED)");
+  const config = {
+    "message.key.columns": "public.a:v;public.e:id",
+    "column.mask.with.3.chars": "public.b.v",
+    "decimal.handling.mode": "string",
+    "include.unknown.datatypes": "true",
+  };
+  assertEquals(problemsOf(await catchUp(db, config, committed)), [
+    "public.a key_changed",
+    ...["b", "c", "d", "g"].map((name) => `public.${name} column_changed`),
+  ]);
+}
+
+async function unverifiedRows(db: CdcDatabase): Promise<void> {
+  await db.sql(PLAIN.replaceAll("@", "u"));
+  const config = {
+    "snapshot.select.statement.overrides": "public.u",
+    "snapshot.select.statement.overrides.public.u": "SELECT * FROM public.u WHERE id = 1",
+  };
+  const committed = await db.initialize(config);
+  await db.sql(BACKFILL.replace("@", "u"));
+  committed.state.clear();
+  assertEquals(problemsOf(await catchUp(db, config, committed)), ["public.u table_unverified"]);
+  committed.requests = [{ id: "1", tables: ["public.u"] }];
+  assertMatch((await catchUp(db, config, committed)).problems![0].remedy, /^Delete those rows/);
 }
 
 async function publicationChanges(db: CdcDatabase): Promise<void> {
@@ -319,6 +447,12 @@ postgresTest("PostgreSQL source: tables", async (t) => {
   await using db = await CdcDatabase.start();
   const steps = {
     "each migration leaves the topic complete, or is reported with a remedy that works": migrations,
+    "maintenance is not reported, unlike rewrites that change rows": rewrites,
+    "a rewritten table is checked once it is unlocked": lockedRewrite,
+    "a dismissal is durable, and does not hide a later gap": dismissal,
+    "omitted columns and changed configs are reported for the affected tables": configChanges,
+    "migrations that predate the ledger and partial snapshots are reported": unverifiedRows,
+    "slot.failover applies to an existing slot": failover,
     "added, unpublished and republished tables are reported": publicationChanges,
     "a running task publishes and reports new tables, even while another is locked": periodicCheck,
     "a requested snapshot that is interrupted after each batch loses and repeats no change":
