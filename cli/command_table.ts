@@ -256,6 +256,12 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/connector/snapshot.ts")).connectorSnapshot,
   },
   {
+    name: "connector dismiss",
+    summary: "Dismiss a table's problems if its copy is correct",
+    isDestructive: false,
+    load: async () => (await import("./commands/connector/snapshot.ts")).connectorDismiss,
+  },
+  {
     name: "connector delete",
     summary: "Delete a connector",
     isDestructive: true,

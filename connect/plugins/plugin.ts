@@ -43,6 +43,8 @@ export interface TaskContext extends PluginContext {
   readonly taskCount: number;
   /** Aborted when the task must stop. The task ends its waits and closes its connections. */
   readonly signal: AbortSignal;
+  /** The IDs of the problems that an operator has dismissed. A dismissal restarts the task. */
+  readonly dismissed?: readonly string[];
   /** Publishes progress for the console, health report and metrics. Each call replaces the last. */
   report(progress: TaskProgress): void;
   /** Publishes the task's current problems. Each call replaces the last, also that of an earlier run. */
@@ -53,6 +55,10 @@ export interface TaskContext extends PluginContext {
 export interface TaskProgress {
   /** Such as `snapshot` or `streaming`. */
   readonly phase?: string;
+  /** A sentence for the status about work that needs no operator. It never contains row values. */
+  readonly activity?: string;
+  /** What the task has been waiting for too long. Unlike other problems, it ends with the run. */
+  readonly blocker?: TaskProblem;
   /** How far a source is behind its system. */
   readonly lagBytes?: number;
   readonly lagMs?: number;

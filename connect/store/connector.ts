@@ -57,6 +57,8 @@ export interface StoredConnector {
   readonly topicsEpoch: number;
   /** The latest snapshot requests, oldest first. The offset topic has their results. */
   readonly snapshots?: readonly SnapshotRequest[];
+  /** The IDs of the latest dismissed problems. */
+  readonly dismissed?: readonly string[];
   /** The IDs of the resource that it claims. The first is derived from `config`, the others from its validation. */
   readonly claimIds?: readonly string[];
   /** Set while a node modifies the offsets. Other changes wait until it is removed, or until the Unix time. */

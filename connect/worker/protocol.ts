@@ -44,6 +44,7 @@ export interface TaskSpec {
   readonly restore?: Restore;
   readonly problems?: readonly StoredProblem[];
   readonly snapshots?: readonly SnapshotRequest[];
+  readonly dismissed?: readonly string[];
 }
 
 export interface TaskSample {

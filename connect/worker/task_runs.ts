@@ -122,6 +122,7 @@ export class TaskRuns {
     return {
       ...{ connectorName, taskId, taskCount, config, secrets, restore, isPaused: run.isPaused },
       problems: spec.problems,
+      dismissed: spec.dismissed,
       client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
       isMasked: (topic) => channel.call("isMasked", topic),
       findPlugin(name, type) {

@@ -7,16 +7,17 @@ const state = {
   trace: z.string().nullish(),
 };
 
-/** Only Takhin reports problems. */
+/** Only Takhin reports problems and activity. */
 const problems = z.array(
   z.looseObject({ table: z.string().nullable(), cause: z.string(), remedy: z.string() }),
 ).optional();
+const activity = z.string().optional();
 
 export const Status = z.looseObject({
   name: z.string(),
   type: z.string().nullish(),
   connector: z.looseObject(state),
-  tasks: z.array(z.looseObject({ id: z.number(), ...state, problems })),
+  tasks: z.array(z.looseObject({ id: z.number(), ...state, problems, activity })),
 });
 export type Status = z.infer<typeof Status>;
 
@@ -52,6 +53,8 @@ export const Snapshot = z.looseObject({
 export type Snapshot = z.infer<typeof Snapshot>;
 
 export const Snapshots = z.object({ snapshots: z.array(Snapshot) });
+
+export const Dismissal = z.object({ problems: problems.unwrap() });
 
 export const Names = z.array(z.string());
 

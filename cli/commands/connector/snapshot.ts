@@ -1,10 +1,10 @@
-/** `connector snapshot`. */
+/** `connector snapshot` and `connector dismiss`, which resolve a table's problems. */
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../../command.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { type ConnectApi, connectorPath, unless } from "./api.ts";
-import { Snapshot, Snapshots, Status } from "./responses.ts";
+import { Dismissal, Snapshot, Snapshots, Status } from "./responses.ts";
 import { API_OPTIONS, openApiForChange } from "./target.ts";
 import { outcomeOf, waitSeconds } from "./wait.ts";
 
@@ -68,5 +68,27 @@ export const connectorSnapshot: Command = {
     else if (result.error) printError(`${PROGRAM}: connector ${name}: ${result.error}`);
     else if (seconds !== null) printLine("The snapshot is complete.");
     return result.error ? ExitCode.FAILED : ExitCode.OK;
+  },
+};
+
+export const connectorDismiss: Command = {
+  name: "connector dismiss",
+  summary: "Dismiss a table's problems if its copy is correct",
+  usage: "connector dismiss NAME [--table SCHEMA.TABLE]... [OPTION]...",
+  options: {
+    table: { value: "SCHEMA.TABLE", repeated: true, summary: "Table whose problems to dismiss" },
+    ...API_OPTIONS,
+  },
+  notes:
+    "Without --table, it dismisses the problems that name no table. The tasks restart, which\n" +
+    "also restarts a running snapshot. A problem that occurs again is reported again.",
+  async run(args) {
+    const name = onlyArgument(args, "connector name");
+    const api = await openApiForChange(args);
+    const body = { tables: args.texts("table") };
+    const result = await api.call("POST", `${connectorPath(name)}/dismissals`, Dismissal, { body });
+    if (args.has("json")) printJson({ name, ...result });
+    else for (const { cause } of result.problems) printLine(`Dismissed: ${cause}`);
+    return ExitCode.OK;
   },
 };

@@ -90,9 +90,9 @@ export function parseOffsetsBody(body: unknown): RequestedOffset[] {
   });
 }
 
-export function parseSnapshotBody(body: unknown): string[] {
+export function parseTablesBody(body: unknown, countMin: number): string[] {
   const { tables } = requireObject(body, "The request body", ["tables"]);
   const isName = (table: unknown): boolean => typeof table === "string" && table !== "";
-  if (Array.isArray(tables) && tables.length > 0 && tables.every(isName)) return tables;
-  throw badRequest('"tables" must be an array of one or more names, such as ["public.orders"]');
+  if (Array.isArray(tables) && tables.length >= countMin && tables.every(isName)) return tables;
+  throw badRequest('"tables" must be an array of names, such as ["public.orders"]');
 }

@@ -26,6 +26,7 @@ import {
 import { connectorOffsets, modifyOffsets } from "../core/offsets.ts";
 import { listPlugins, pluginKeys, validateConnector } from "../core/plugins.ts";
 import { readProgress } from "../core/progress.ts";
+import { dismissProblems } from "../core/dismissals.ts";
 import { listSnapshots, requestSnapshot } from "../core/snapshots.ts";
 import {
   activeTopics,
@@ -39,7 +40,7 @@ import {
   parseConfigBody,
   parseCreateBody,
   parseOffsetsBody,
-  parseSnapshotBody,
+  parseTablesBody,
   readJson,
 } from "./bodies.ts";
 
@@ -234,8 +235,13 @@ export const ROUTES: readonly ConnectRoute[] = [
     { snapshots: await listSnapshots(context, params.name) }
   )),
   route("post", `${CONNECTOR}/snapshots`, async (context, { params, request }) => {
-    const tables = parseSnapshotBody(await readJson(request));
+    const tables = parseTablesBody(await readJson(request), 1);
     return Response.json(await requestSnapshot(context, params.name, tables), { status: 202 });
+  }),
+  route("post", `${CONNECTOR}/dismissals`, async (context, { params, request }) => {
+    const tables = parseTablesBody(await readJson(request), 0);
+    const problems = await dismissProblems(context, params.name, tables);
+    return Response.json({ problems }, { status: 202 });
   }),
 
   query("get", "/connector-plugins", (context, request) => {

@@ -56,7 +56,11 @@ class Fixture {
       if (OPEN_ROUTES.includes(`${method} ${path}`)) continue;
       const url = path.replace("/connectors/{name}", SOURCE).replace("{task}", "0")
         .replace("{plugin}", "FileStreamSource");
-      const bodies: Record<string, object> = { offsets: {}, snapshots: { tables: ["public.t"] } };
+      const bodies: Record<string, object> = {
+        offsets: {},
+        snapshots: { tables: ["public.t"] },
+        dismissals: { tables: [] },
+      };
       const body = bodies[path.split("/").at(-1)!] ?? { name: "team/source" };
       const create = path === "/connectors" ? { ...body, config: {} } : body;
       const { status } = await api.send(
@@ -130,8 +134,10 @@ async function rolesGuardEveryRoute(fixture: Fixture): Promise<void> {
 
 async function onlyOwnerStartsWork({ alice, bob, broker }: Fixture): Promise<void> {
   await broker.allow({ user: "bob", type: "GROUP", name: "*", operation: "ALTER_CONFIGS" });
-  const snapshot = await bob.send("POST", `${SOURCE}/snapshots`, { tables: ["public.t"] });
-  assertStringIncludes(JSON.stringify(snapshot.body), "runs as User:alice");
+  for (const path of ["snapshots", "dismissals"]) {
+    const { body } = await bob.send("POST", `${SOURCE}/${path}`, { tables: ["public.t"] });
+    assertStringIncludes(JSON.stringify(body), "runs as User:alice");
+  }
   for (const request of ["PUT /resume", "POST /restart", "DELETE /offsets"]) {
     const [method, path] = request.split(" ");
     const { status, body } = await bob.send<{ message: string }>(method, SOURCE + path);

@@ -71,6 +71,34 @@ const CASES: Record<string, (connect: ConnectNode, db: CdcDatabase) => Promise<v
     assertEquals(values.filter((value) => (value?.length ?? 0) > 2 ** 21).length, 1);
   },
 
+  async "a snapshot that waits is activity in the status"(connect, db) {
+    const isShown = async (): Promise<boolean> =>
+      /Activity of task 0: The snapshot is waiting/.test(
+        await takhin(connect, "connector describe a"),
+      );
+    await db.sql("BEGIN; SELECT txid_current()");
+    await takhin(connect, "connector snapshot a --table public.t");
+    await waitUntil(isShown, "the activity", POLL);
+    await db.sql("COMMIT");
+    await waitUntil(async () => !await isShown(), "the end of the activity", POLL);
+  },
+
+  async "a dismissed problem is reported again if it recurs"(connect, db) {
+    const isClean = async (): Promise<boolean> => {
+      const [task] = (await connect.api.status("a")).tasks;
+      return task.state === "RUNNING" && task.problems === undefined;
+    };
+    for (let round = 0; round < 2; round++) {
+      await waitUntil(isClean, "a clean status", POLL);
+      const body = { tables: ["public.t"] };
+      assertEquals((await connect.api.send("POST", "/connectors/a/dismissals", body)).status, 409);
+      await db.sql("ALTER TABLE t ALTER c TYPE text USING c || ''");
+      await takhin(connect, "connector restart a");
+      const problem = await reported(connect, "column_changed");
+      await applyRemedy(connect, { ...problem, remedy: problem.remedy.split("Otherwise")[1] });
+    }
+  },
+
   async "the slot of a stopped connector is denied to another one"(connect, db) {
     await takhin(connect, "connector stop a --wait");
     const config = db.config({ ...SOURCE, "topic.prefix": "b" });
