@@ -13,19 +13,25 @@ export interface TaskProblem {
   readonly cause: string;
   /** Has the exact SQL statements or commands in backticks, in the order in which to run them. */
   readonly remedy: string;
+  /** Set if an operator can dismiss the problem. Each occurrence has a new one. */
+  readonly id?: string;
 }
 
 export interface StoredProblem extends TaskProblem {
   /** The source's position of the last skipped change. */
   readonly position?: number;
+  /** Set if records of this topic were deleted before a sink read them. */
+  readonly topic?: string;
 }
 
-/** Returns the problems of a task as the APIs show them, starting with the one that has stopped it. */
-export function listProblems(
-  task: { readonly problems?: readonly StoredProblem[]; readonly failureProblem?: TaskProblem },
-): TaskProblem[] {
-  const { problems = [], failureProblem } = task;
-  return (failureProblem ? [failureProblem, ...problems] : problems)
+/** Returns the problems of a task as the APIs show them, starting with the one that stops or blocks it. */
+export function listProblems(task: {
+  readonly problems?: readonly StoredProblem[];
+  readonly failureProblem?: TaskProblem;
+  readonly progress?: { readonly blocker?: TaskProblem };
+}): TaskProblem[] {
+  const { problems = [], failureProblem, progress } = task;
+  return [failureProblem, progress?.blocker, ...problems].filter((each) => each !== undefined)
     .map(({ code, table, cause, remedy }) => ({ code, table, cause, remedy }));
 }
 
@@ -49,6 +55,12 @@ export class TaskProblemError extends FatalError {
   constructor(readonly problem: TaskProblem, options?: ErrorOptions) {
     super(describeProblem(problem), options);
   }
+}
+
+/** Returns the command, in backticks, that dismisses the problems of a table, or those without one. */
+export function dismissCommand(connector: string, table: string | null): string {
+  const option = table === null ? "" : ` --table ${shellWord(table)}`;
+  return `\`takhin connector dismiss ${shellWord(connector)}${option}\``;
 }
 
 /** Returns the command, in backticks, that requests a snapshot of the tables. */

@@ -36,6 +36,11 @@ export function replacesTable(value: Value): boolean {
   return operation === "r" || operation === "t";
 }
 
+/** Whether the value is the truncate event that precedes a replacing snapshot in each partition. */
+export function isSnapshotMarker(value: Value): boolean {
+  return fieldOf(value, "op") === "t" && fieldOf(fieldOf(value, "source"), "snapshot") === "true";
+}
+
 /** Returns only the table. A source has one schema per table, so this allocates nothing per record. */
 export function sourceOrigin(record: ConnectRecord): ChangeOrigin | null {
   const { valueSchema, value } = record.deleteEvent ?? record;

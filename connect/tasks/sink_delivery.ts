@@ -16,6 +16,7 @@ import {
   type Stage,
 } from "./error_policy.ts";
 import type { RecordConverters } from "./record_converters.ts";
+import type { SinkOffsets } from "./sink_offsets.ts";
 import type { TaskControl } from "./task_control.ts";
 import type { TransformChain } from "./transform_chain.ts";
 
@@ -41,6 +42,7 @@ export interface DeliveryResult {
 
 export interface SinkDeliveryOptions {
   readonly control: TaskControl;
+  readonly offsets: SinkOffsets;
   readonly errors: ErrorPolicy;
   readonly converters: RecordConverters;
   readonly transforms: TransformChain;
@@ -102,6 +104,7 @@ export class SinkDelivery {
     const values = slots.map((slot) => slot instanceof BadRecord ? null : slot?.value ?? null);
     this.values.set(run, values);
     if (control.problems.hasSkipped) values.forEach((value) => control.problems.onSinkValue(value));
+    this.options.offsets.updateGap(run, slots);
     await transforms.apply(slots);
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i];

@@ -6,7 +6,10 @@ import {
 } from "../../client/admin/group_offsets.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
 import { RetriableError } from "../data/errors.ts";
+import type { ConnectRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition } from "../plugins/plugin.ts";
+import { BadRecord, type Slot } from "./error_policy.ts";
+import { formatGap, type InputGap, repairScope, splitMetadata, tableOf } from "./input_gaps.ts";
 
 const NO_OFFSET = -1;
 
@@ -14,6 +17,10 @@ interface PartitionState extends SinkPartition {
   committed: SinkPosition;
   /** The offset after the last record that was passed to the sink, filtered or skipped. */
   processed: number;
+  /** The offset at which the next fetch starts, unless records are deleted. */
+  fetched: number;
+  gap: InputGap | null;
+  committedGap: InputGap | null;
   lag: number | null;
   topicId: string | null;
 }
@@ -22,6 +29,13 @@ const nameOf = ({ topic, partition }: SinkPartition) => partitionName(topic, par
 
 export class SinkOffsets {
   private readonly states = new Map<string, PartitionState>();
+
+  /** @param dismissed The IDs of the gaps that an operator has accepted. */
+  constructor(private readonly dismissed: readonly string[] = []) {}
+
+  get gaps(): (InputGap & { readonly topic: string })[] {
+    return [...this.states.values()].flatMap(({ topic, gap }) => gap ? { ...gap, topic } : []);
+  }
 
   get partitions(): SinkPartition[] {
     return Array.from(this.states.values(), ({ topic, partition }) => ({ topic, partition }));
@@ -44,10 +58,12 @@ export class SinkOffsets {
   /** Returns the committed position. */
   add(added: SinkPartition, offsets: ReadonlyMap<string, CommittedOffset>): SinkPosition {
     const { topic, partition } = added;
-    const { offset = NO_OFFSET, metadata = "" } = offsets.get(nameOf(added)) ?? {};
+    const { offset = NO_OFFSET, metadata: stored = "" } = offsets.get(nameOf(added)) ?? {};
+    const { gap: committedGap, metadata } = splitMetadata(stored);
+    const gap = committedGap && !this.dismissed.includes(committedGap.id) ? committedGap : null;
     const committed = { topic, partition, offset, ...metadata !== "" && { metadata } };
     const state = { topic, partition, committed, processed: NO_OFFSET, lag: null, topicId: null };
-    this.states.set(nameOf(added), state);
+    this.states.set(nameOf(added), { ...state, fetched: offset, gap, committedGap });
     return committed;
   }
 
@@ -68,6 +84,41 @@ export class SinkOffsets {
     throw new RetriableError(`topic ${fetched.topic} was deleted and created again`);
   }
 
+  /** Returns whether records before the response were deleted unread. Compaction never moves a fetch position. */
+  setFetched(response: FetchedPartition, nextOffset: number, startsAtEnd: boolean): boolean {
+    const state = this.states.get(nameOf(response))!;
+    const expected = state.fetched;
+    state.fetched = nextOffset;
+    if (expected === NO_OFFSET) return !startsAtEnd && response.offset > 0;
+    return response.offset > expected;
+  }
+
+  addGap(position: SinkPosition, detectedMs: number): void {
+    const state = this.states.get(nameOf(position))!;
+    // The gap is committed even if no record follows it.
+    state.processed = position.offset;
+    state.gap = { id: crypto.randomUUID(), detectedMs, table: null };
+    this.replaceGaps(position.topic, state.gap);
+  }
+
+  /** The records after a gap may name its table, or repair it. */
+  updateGap(partition: SinkPartition, records: readonly Slot<ConnectRecord>[]): void {
+    const state = this.states.get(nameOf(partition))!;
+    for (let i = 0; i < records.length && state.gap !== null; i++) {
+      const record = records[i];
+      if (record === null || record instanceof BadRecord) continue;
+      const table = state.gap.table ?? tableOf(record);
+      if (table !== state.gap.table) this.replaceGaps(state.topic, { ...state.gap, table });
+      const scope = repairScope(record, state.gap);
+      if (scope === "partition") state.gap = null;
+      if (scope === "topic") this.replaceGaps(state.topic, null);
+    }
+  }
+
+  private replaceGaps(topic: string, gap: InputGap | null): void {
+    for (const state of this.states.values()) if (state.topic === topic) state.gap &&= gap;
+  }
+
   setProcessed(partition: SinkPartition, offset: number): void {
     this.states.get(nameOf(partition))!.processed = offset;
   }
@@ -80,13 +131,16 @@ export class SinkOffsets {
     const state = this.states.get(nameOf(position));
     if (state === undefined) return;
     state.committed = position;
+    state.committedGap = state.gap;
     // A sink may commit during a `put` that then fails, and a later commit must not undo that.
     state.processed = Math.max(state.processed, position.offset);
   }
 
   /** The ID keeps the position of a deleted topic from being committed for a new topic of the same name. */
-  withTopicId(position: SinkPosition): OffsetAndMetadata {
-    return { ...position, topicId: this.states.get(nameOf(position))?.topicId ?? undefined };
+  toStored(position: SinkPosition): OffsetAndMetadata {
+    const { topicId, gap = null } = this.states.get(nameOf(position)) ?? {};
+    const metadata = formatGap(gap) + (position.metadata ?? "");
+    return { ...position, metadata, topicId: topicId ?? undefined };
   }
 
   /**
@@ -95,7 +149,8 @@ export class SinkOffsets {
    */
   toCommit(notDurable: readonly SinkPosition[]): SinkPosition[] {
     const limits = new Map(notDurable.map((position) => [nameOf(position), position]));
-    return Array.from(this.states).flatMap(([name, { topic, partition, committed, processed }]) => {
+    return Array.from(this.states).flatMap(([name, state]) => {
+      const { topic, partition, committed, processed, gap, committedGap } = state;
       const limit = limits.get(name);
       const end = processed === NO_OFFSET ? committed.offset : processed;
       const position = limit !== undefined && limit.offset <= end
@@ -103,6 +158,7 @@ export class SinkOffsets {
         : { topic, partition, offset: end };
       const isUnchanged = position.offset === committed.offset &&
         (position.metadata === undefined || position.metadata === (committed.metadata ?? ""));
+      if (isUnchanged && gap !== committedGap && committed.offset >= 0) return [committed];
       return position.offset < 0 || isUnchanged ? [] : [position];
     });
   }

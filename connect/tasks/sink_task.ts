@@ -64,8 +64,10 @@ export function startSinkTask(connector: SinkConnector, options: TaskOptions): R
       await transforms.load(options);
       await control.untilResumed();
       const deadLetters = await control.unlessStopped(DeadLetterWriter.open(control));
-      const delivery = new SinkDelivery({ control, errors, converters, transforms, deadLetters });
-      await new SinkRunner(control, delivery).run(connector, errors.toleratesErrors);
+      const offsets = new SinkOffsets(options.dismissed);
+      const stages = { converters, transforms, deadLetters };
+      const delivery = new SinkDelivery({ control, offsets, errors, ...stages });
+      await new SinkRunner(control, delivery, offsets).run(connector, errors.toleratesErrors);
     } catch (error) {
       control.fail(error);
     }
@@ -77,7 +79,7 @@ class SinkRunner {
   private readonly overrides: Parsed<typeof CONSUMER_OVERRIDES>;
   private readonly cluster: ClusterClient;
   private readonly consumer: Consumer;
-  private readonly offsets = new SinkOffsets();
+  private readonly startsAtEnd: boolean;
   private readonly pending = new PendingRecords();
   /** Rebalances arrive with heartbeats, so this keeps them from overlapping with other calls to the sink. */
   private readonly calls = new SerialQueue();
@@ -85,9 +87,14 @@ class SinkRunner {
   private task: SinkTask | null = null;
   private commitDueMs = 0;
 
-  constructor(private readonly control: TaskControl, private readonly delivery: SinkDelivery) {
+  constructor(
+    private readonly control: TaskControl,
+    private readonly delivery: SinkDelivery,
+    private readonly offsets: SinkOffsets,
+  ) {
     const overrides = this.overrides = parseConfig(CONSUMER_OVERRIDES, control.options.config);
     const isCommitted = overrides["consumer.override.isolation.level"] === "read_committed";
+    this.startsAtEnd = overrides["consumer.override.auto.offset.reset"] === "latest";
     this.cluster = control.createClient("connector-consumer", RETRY_TIMEOUT_MS);
     this.consumer = new Consumer({
       cluster: this.cluster,
@@ -198,6 +205,9 @@ class SinkRunner {
       );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       offsets.checkTopicId(response);
+      if (offsets.setFetched(response, nextOffset, this.startsAtEnd)) {
+        offsets.addGap(response, Math.floor(control.clock.now()));
+      }
       this.pending.add(response, records, nextOffset);
       this.updateLag(response, offset);
     }
@@ -220,9 +230,10 @@ class SinkRunner {
       return control.fail(failure);
     }
     // Without a commit, a restart would look up the end again and skip what arrived meanwhile.
-    const startsAtEnd = overrides["consumer.override.auto.offset.reset"] === "latest";
     for (const { response, nextOffset } of runs) {
-      if (nextOffset > response.offset || startsAtEnd) offsets.setProcessed(response, nextOffset);
+      if (nextOffset > response.offset || this.startsAtEnd) {
+        offsets.setProcessed(response, nextOffset);
+      }
       this.updateLag(response, nextOffset);
     }
     control.counters.lagRecords = offsets.lag;
@@ -256,6 +267,7 @@ class SinkRunner {
   }
 
   private async commit(task: SinkTask, isForced = false): Promise<void> {
+    this.control.problems.reportGaps(this.offsets.gaps);
     const notDurable = await task.flush?.(isForced) ?? [];
     try {
       await this.commitPositions(this.offsets.toCommit(notDurable));
@@ -293,7 +305,7 @@ class SinkRunner {
   private async commitPositions(positions: readonly SinkPosition[]): Promise<void> {
     if (positions.length === 0) return;
     await this.delivery.flushDeadLetters();
-    await this.consumer.commit(positions.map((each) => this.offsets.withTopicId(each)));
+    await this.consumer.commit(positions.map((each) => this.offsets.toStored(each)));
     for (const position of positions) this.offsets.setCommitted(position);
     this.control.counters.commits++;
     this.control.counters.lastCommitMs = this.control.clock.now();

@@ -17,7 +17,7 @@ export class SourceLedger {
   ) {
     this.results = stored.results.filter(({ id }) => requests.some((each) => each.id === id));
     problems.restoreSkipped(stored.skipped);
-    this.written = JSON.stringify(this.current);
+    this.written = JSON.stringify({ ...this.current, skipped: stored.skipped });
   }
 
   get pendingRequests(): SnapshotRequest[] {

@@ -46,6 +46,8 @@ export interface TaskOptions {
   readonly restore?: Restore;
   /** The last problems of the previous run. */
   readonly problems?: readonly StoredProblem[];
+  /** The IDs of the problems that an operator has dismissed. */
+  readonly dismissed?: readonly string[];
 }
 
 /** The record goes to the partition that its key hashes to, unless `partition` is set. */

@@ -52,8 +52,9 @@ export class TaskControl implements RunningTask {
     this.isPaused = options.isPaused;
     this.problems = new TaskProblems(type, connectorName, options.problems ?? [], (problems) => {
       if (!this.hasEnded) listener.onProblems?.(problems);
-    });
+    }, options.dismissed);
     this.context = {
+      dismissed: options.dismissed,
       nodeRole: context.nodeRole,
       ...{
         clock,

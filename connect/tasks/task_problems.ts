@@ -1,13 +1,18 @@
 /** The current problems of a task: those that its connector reports, and the tables whose changes it has skipped. */
-import { shellWord } from "../../lib/text/printable.ts";
 import { restartCommand } from "../data/restore.ts";
-import { snapshotCommand, type StoredProblem, type TaskProblem } from "../data/task_problem.ts";
+import {
+  dismissCommand,
+  snapshotCommand,
+  type StoredProblem,
+  type TaskProblem,
+} from "../data/task_problem.ts";
 import type { Value } from "../data/value.ts";
 import { type ChangeOrigin, changeOrigin, replacesTable } from "./change_events.ts";
 
 const SKIPPED = "records_skipped";
+const OMITTED = "problems_omitted";
 
-/** A status record has at most this many characters of reported problems, and as many of skipped tables. */
+/** A status record has at most this many characters of reported problems, and as many of skipped tables and of gaps. */
 const CHARACTERS_MAX = 128 * 1024;
 
 const keyOf = ({ table, cause }: TaskProblem): string => table ?? cause;
@@ -20,11 +25,12 @@ function bounded(problems: readonly TaskProblem[]): readonly TaskProblem[] {
   if (listed.length === problems.length) return problems;
   const cause = `${problems.length - listed.length} more problems are omitted.`;
   const remedy = "Fix the listed problems to see the others.";
-  return [...listed, { code: "problems_omitted", table: null, cause, remedy }];
+  return [...listed, { code: OMITTED, table: null, cause, remedy }];
 }
 
 export class TaskProblems {
   private reported: readonly TaskProblem[];
+  private gaps: readonly StoredProblem[];
   private skips = new Map<string, StoredProblem>();
   /** The tables of which this run has skipped a change. */
   private readonly skippedNow = new Set<string>();
@@ -36,10 +42,13 @@ export class TaskProblems {
     private readonly connector: string,
     earlier: readonly StoredProblem[],
     private readonly onChange: (problems: readonly StoredProblem[]) => void,
+    private readonly dismissed: readonly string[] = [],
   ) {
     this.published = JSON.stringify(earlier);
-    this.reported = earlier.filter(({ code }) => code !== SKIPPED);
-    this.restoreSkipped(earlier.filter(({ code }) => code === SKIPPED));
+    const current = earlier.filter(({ id = "" }) => !dismissed.includes(id));
+    this.reported = current.filter(({ code }) => code !== SKIPPED && code !== OMITTED);
+    this.gaps = current.filter(({ topic }) => topic !== undefined);
+    this.restoreSkipped(current.filter(({ code, topic }) => code === SKIPPED && !topic));
   }
 
   get hasSkipped(): boolean {
@@ -55,8 +64,24 @@ export class TaskProblems {
     this.publishSoon();
   }
 
+  reportGaps(gaps: readonly Pick<StoredProblem, "id" | "table" | "topic">[]): void {
+    const distinct = new Map(gaps.map((gap) => [gap.id, gap]));
+    this.gaps = bounded(Array.from(distinct.values(), ({ id, table, topic }) => {
+      const cause = `Records of topic ${topic} were deleted before the sink read them.`;
+      const snapshot = snapshotCommand("SOURCE", [table ?? "TABLE"]);
+      const remedy = `Check the topic's retention. If it has change events, run ${snapshot} with ` +
+        "the name of the source connector. If the sink does not need the records, run " +
+        `${dismissCommand(this.connector, table)}.`;
+      return { code: SKIPPED, table, cause, remedy, id, topic };
+    }));
+    this.publishSoon();
+  }
+
   restoreSkipped(problems: readonly StoredProblem[]): void {
-    this.skips = new Map(problems.map((each) => [keyOf(each), each]));
+    // Earlier releases stored no ID.
+    const current = problems.map((each) => ({ ...each, id: each.id ?? keyOf(each) }))
+      .filter(({ id }) => !this.dismissed.includes(id));
+    this.skips = new Map(current.map((each) => [keyOf(each), each]));
     this.publishSoon();
   }
 
@@ -70,6 +95,7 @@ export class TaskProblems {
     this.skippedNow.add(key);
     this.skips.set(key, {
       ...{ code: SKIPPED, table, cause, remedy: `${fix} ${this.recovery(table)}` },
+      id: crypto.randomUUID(),
       position: Math.max(position ?? 0, known?.position ?? 0),
     });
     this.publishSoon();
@@ -98,10 +124,9 @@ export class TaskProblems {
 
   private recovery(table: string | null): string {
     if (this.type === "source") return `Then run ${snapshotCommand(this.connector, [table!])}.`;
-    const name = shellWord(this.connector);
     return `Then run ${snapshotCommand("SOURCE", [table ?? "TABLE"])} with the name of the ` +
       "source connector. If this problem remains after the copy is repaired, dismiss it with " +
-      `\`takhin connector stop ${name} --wait && takhin connector resume ${name}\`.`;
+      `${dismissCommand(this.connector, table)}.`;
   }
 
   /** The changes of one batch are published together. */
@@ -110,7 +135,7 @@ export class TaskProblems {
     this.isPublishDue = true;
     queueMicrotask(() => {
       this.isPublishDue = false;
-      const problems = [...this.reported, ...this.skipped];
+      const problems = [...this.reported, ...this.skipped, ...this.gaps];
       const text = JSON.stringify(problems);
       if (text !== this.published) this.onChange(problems);
       this.published = text;

@@ -220,9 +220,9 @@ export class SupervisedTask {
         this.connector;
       const isPaused = targetState === "PAUSED";
       const spec = { connectorName, type, taskId: this.task, taskCount, config, isPaused };
-      const { state: { problems }, connector: { snapshots } } = this;
+      const { state: { problems }, connector: { snapshots, dismissed } } = this;
       const run = worker.runTask(
-        { ...spec, restore, problems, snapshots, secrets: [...worker.secrets.values] },
+        { ...spec, restore, problems, snapshots, dismissed, secrets: [...worker.secrets.values] },
         this.handler(lease),
       );
       this.current = { run, lease };
@@ -283,7 +283,11 @@ export class SupervisedTask {
         publisher.publish();
       },
       onTopic: (topic) => publisher.addTopic(topic),
-      onSample: (sample) => state.onSample(worker.secrets.redactValue(sample)),
+      onSample(sample) {
+        const published = JSON.stringify(state.progress);
+        state.onSample(worker.secrets.redactValue(sample, [...TEXTS, "phase", "activity"]));
+        if (JSON.stringify(state.progress) !== published) publisher.publish();
+      },
       onProblems(problems) {
         state.problems = worker.secrets.redactValue(problems, TEXTS);
         publisher.publish();

@@ -222,7 +222,9 @@ export class Supervisor implements TaskRuntime {
     return state.tombstones(this.configs.connectors);
   }
 
-  private async stopTask(key: string, task: SupervisedTask): Promise<void> {
+  private async stopTask(key: string, task: SupervisedTask, reason: string): Promise<void> {
+    const { connector, task: id } = task.report();
+    this.node.logger.info("stopping task", { connector, task: id, reason });
     this.stoppingTasks++;
     task.stop();
     await task.ended;
@@ -253,17 +255,29 @@ export class Supervisor implements TaskRuntime {
     return owned;
   }
 
+  /** Returns null if the task may continue. */
+  private stopReason(task: SupervisedTask, next: OwnedTask | undefined): string | null {
+    if (next === undefined) {
+      if (this.loadedTopicId !== this.configTopicId) return "the config topic was deleted";
+      const { connector: name, task: id } = task.report();
+      const connector = this.configs.connectors.get(name);
+      return connector !== undefined && id < activeTasks(connector).length
+        ? "this broker is isolated, or no longer leads the task's status partition"
+        : "the connector was stopped, deleted or scaled down";
+    }
+    if (!task.matches(next.connector)) return "a config change or a request restarts the task";
+    // A credential can also become valid, if this node's metadata lagged behind the config.
+    if (next.revocation !== task.revocation) return "the owner's credential changed";
+    // A clone must not use the external systems of its original.
+    return task.isRunning ? this.node.storeDivergence?.()?.message ?? null : null;
+  }
+
   private assignTasks(): void {
     if (this.isClosed) return;
     const owned = this.ownedTasks();
-    // A clone must not use the external systems of its original. The next task reports the reason.
-    const isDiverged = Boolean(this.node.storeDivergence?.());
     for (const [key, task] of this.tasks) {
-      const next = owned.get(key);
-      // A credential can also become valid, if this node's metadata lagged behind the config.
-      const isCurrent = next?.revocation === task.revocation && task.matches(next.connector);
-      if (task.isStopped || (isCurrent && !(isDiverged && task.isRunning))) continue;
-      void this.stopTask(key, task);
+      const reason = task.isStopped ? null : this.stopReason(task, owned.get(key));
+      if (reason !== null) void this.stopTask(key, task, reason);
     }
     for (const [key, { connector, id, term, revocation }] of owned) {
       let task = this.tasks.get(key);

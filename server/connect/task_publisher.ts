@@ -81,7 +81,7 @@ export class TaskPublisher {
 
   private statusRecord(): TextRecord {
     const { node: { services: { nodeId, image } }, task } = this.options;
-    const { state, trace, failureKind, restarts, retryAtMs, problems, failureProblem } =
+    const { state, trace, failureKind, restarts, retryAtMs, problems, failureProblem, progress } =
       this.options.state;
     const { name, id, tasks } = this.options.connector();
     const [{ host, port }] = image.brokers.get(nodeId)!.endpoints;
@@ -89,7 +89,7 @@ export class TaskPublisher {
       ...{ connector: name, connectorId: id, task, generation: tasks[task].generation },
       ...{ state, nodeId, workerId: hostPort(host, port), trace, restarts, retryAtMs },
       ...state === "FAILED" && { failureKind },
-      ...{ problems, failureProblem },
+      ...{ problems, failureProblem, progress },
     });
   }
 }

@@ -65,6 +65,12 @@ export class LocalTaskState {
     this.sample = null;
   }
 
+  /** The part of the progress that changes rarely enough for the status record. */
+  get progress(): TaskSample["progress"] {
+    const { activity, blocker } = this.sample?.progress ?? {};
+    return { activity, blocker };
+  }
+
   private get counters(): TaskCounters {
     return addCounters(this.endedRuns, this.sample?.counters ?? newCounters());
   }

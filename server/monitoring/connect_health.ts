@@ -1,4 +1,4 @@
-/** The health of the Kafka Connect tasks on this node, and the problems that any task reports. */
+/** The health of the Kafka Connect tasks on all nodes. */
 import type { TaskProblem } from "../../connect/data/task_problem.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Problem, TaskReport } from "../../services/host.ts";
@@ -30,14 +30,17 @@ export interface ConnectHealthInput {
   readonly unlistedProblems: number;
 }
 
-/** Returns null if the node has no tasks, and the `remote` ones of other nodes have no problems. */
+/** Returns null if no node has a task. */
 export function connectHealthInput(
-  all: readonly TaskReport[],
+  local: readonly TaskReport[],
   remote: readonly TaskReport[] = [],
 ): ConnectHealthInput | null {
-  const problems = [...all, ...remote]
+  // Several nodes report a task that is moving, or whose config is unreadable.
+  const byTask = Map.groupBy([...local, ...remote], (each) => `${each.task}:${each.connector}`);
+  const all = Array.from(byTask.values(), ([first]) => first);
+  if (all.length === 0) return null;
+  const problems = all
     .flatMap(({ connector, problems = [] }) => problems.map((each) => ({ connector, ...each })));
-  if (all.length === 0 && problems.length === 0) return null;
   const unlistedProblems = problems.splice(LISTED_PROBLEMS_MAX).length;
   const affected = (tasks: readonly TaskReport[], detail: (task: TaskReport) => string | null) => {
     if (tasks.length === 0) return null;
@@ -56,7 +59,7 @@ export function connectHealthInput(
       ({ failureKind }) => failureKind ? `${failureKind} error` : "see its status",
     );
   return {
-    tasks: all.length,
+    tasks: local.length,
     problems,
     unlistedProblems,
     failed: inState("FAILED"),

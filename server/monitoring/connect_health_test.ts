@@ -11,8 +11,8 @@ const HEALTHY: TaskReport = {
 Deno.test("connect health: starting and recovered tasks have no problems", () => {
   const facts = connectHealthInput([
     { ...HEALTHY, state: "UNASSIGNED" },
-    { ...HEALTHY, state: "RESTARTING" },
-    { ...HEALTHY, lastError: "earlier", progress: { retainedBytes: 2 ** 30 } },
+    { ...HEALTHY, task: 1, state: "RESTARTING" },
+    { ...HEALTHY, task: 2, lastError: "earlier", progress: { retainedBytes: 2 ** 30 } },
   ])!;
   assertEquals([...connectProblems(facts)], []);
 });
@@ -45,12 +45,23 @@ Deno.test("connect health: a problem of another node's task is reported, with or
   assertEquals([...connectProblems(hidden)].length, 1);
 });
 
+Deno.test("connect health: every node reports a task that is down, and counts it once", () => {
+  for (const state of ["FAILED", "RESTARTING", "UNASSIGNED"] as const) {
+    const down = { ...HEALTHY, state, lastError: "no route" };
+    const expected = [...connectProblems(connectHealthInput([down])!)];
+    assertEquals(expected.length, 1);
+    for (const local of [[], [down], [{ ...HEALTHY, task: 1 }]]) {
+      assertEquals([...connectProblems(connectHealthInput(local, [down])!)], expected);
+    }
+  }
+});
+
 Deno.test("connect health: the remedy mentions WAL only if an affected task has a replication slot", () => {
   for (const state of ["FAILED", "RESTARTING", "UNASSIGNED"] as const) {
     const down = { ...HEALTHY, state, lastError: "no route" };
     const mentionsWal = (source: TaskReport) => {
       const [{ remedy }] = connectProblems(
-        connectHealthInput([down, { ...source, hasReplicationSlot: true }])!,
+        connectHealthInput([down, { ...source, task: 1, hasReplicationSlot: true }])!,
       );
       return remedy.includes("WAL");
     };

@@ -112,14 +112,15 @@ function taskTable(status: Status, progress: Reports): string[] {
 }
 
 function problemLines({ tasks }: Status): string[] {
-  return tasks.flatMap(({ id, problems = [] }) =>
-    problems.flatMap(({ table, cause, remedy }) => [
+  return tasks.flatMap(({ id, activity, problems = [] }) => [
+    ...activity === undefined ? [] : ["", `Activity of task ${id}: ${activity}`],
+    ...problems.flatMap(({ table, cause, remedy }) => [
       "",
       `Problem of task ${id}${table === null ? "" : ` with table ${table}`}:`,
       `  Cause: ${cause}`,
       `  Remedy: ${remedy}`,
-    ])
-  );
+    ]),
+  ]);
 }
 
 /** Null means unknown. */

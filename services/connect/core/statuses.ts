@@ -21,6 +21,7 @@ export interface TaskStateInfo extends StateInfo {
   readonly id: number;
   /** Omitted if there are none. */
   readonly problems?: readonly TaskProblem[];
+  readonly activity?: string;
 }
 
 export interface ConnectorStatus {
@@ -57,7 +58,7 @@ function describeTask(
   const version = connector.pluginVersion;
   const status = currentStatus(connector, id, all);
   if (status !== null) {
-    const { state, workerId, trace } = status;
+    const { state, workerId, trace, progress } = status;
     const problems = listProblems(status);
     return {
       id,
@@ -66,6 +67,7 @@ function describeTask(
       version,
       ...trace && { trace: visibleError(context, connector.name, trace) },
       ...problems.length > 0 && { problems },
+      ...progress?.activity && { activity: progress.activity },
     };
   }
   const assignment = connector.tasks[id];

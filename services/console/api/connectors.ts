@@ -73,6 +73,7 @@ export const ConnectorTask = z.object({
   restarts: Count.nullable().meta({ description: "Automatic restarts, counted like `counters`" }),
   nextAttemptAt: Timestamp.nullable(),
   phase: z.string().nullable().meta({ example: "snapshot" }),
+  activity: z.string().optional().meta({ example: "The snapshot is locking public.orders." }),
   counters: z.object({
     recordsRead: Count,
     recordsWritten: Count,

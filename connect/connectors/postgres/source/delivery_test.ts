@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertRejects } from "../../../../lib/testing/assert.ts";
+import { waitFor } from "../../../../lib/testing/wait.ts";
 import { CdcDatabase, field, summary } from "../../../../tests/support/connect/cdc/cdc_database.ts";
 import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import { Committed } from "../../../../tests/support/connect/cdc/source_run.ts";
@@ -130,6 +131,47 @@ async function writesDuringSnapshot(db: CdcDatabase): Promise<void> {
   assertEquals(run.committed.records.map(summary), expected);
 }
 
+async function blockedSnapshot(db: CdcDatabase): Promise<void> {
+  const committed = await db.initialize();
+  committed.requests = [{ id: "1", tables: ["public.t"] }];
+  await using other = await db.server.connect();
+  const { rows: [{ pid }] } = await other.query(
+    "BEGIN; SELECT txid_current(), pg_backend_pid() AS pid",
+  );
+  await using run = db.run({ "status.update.interval.ms": "50" }, committed);
+  const completed = run.until(({ results }) => results.length > 0);
+  await db.until("SELECT count(*) > 0 FROM pg_locks WHERE NOT granted");
+  const { cause, remedy } = await waitFor(() => {
+    run.skippedMs += 1_000;
+    return run.progress.blocker;
+  }, "the blocker");
+  assert(cause.includes(`process ${pid} (role postgres`), cause);
+  const { activity, lagBytes, lagMs } = run.progress;
+  assert(activity!.includes("waiting") && lagBytes !== undefined && lagMs !== undefined);
+  await db.sql(remedy.split("`")[1]);
+  await completed;
+  await db.sql("INSERT INTO t VALUES (1)");
+  await run.untilCount(2);
+  assertEquals([run.progress.activity, run.progress.blocker], [undefined, undefined]);
+}
+
+async function markersPerTable(db: CdcDatabase): Promise<void> {
+  await db.sql(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE z (id int PRIMARY KEY);
+    INSERT INTO a VALUES (1), (2); INSERT INTO t VALUES (3), (4)`);
+  const committed = await db.initialize();
+  committed.requests = [{ id: "1", tables: ["public.a", "public.t", "public.z"] }];
+  await using run = db.run({}, committed);
+  await run.until(({ results }) => results.length > 0);
+  const events = committed.records.slice(4)
+    .map((each) =>
+      ["source.table", "op", "source.snapshot"].map((path) => field(each, path)).join(" ")
+    );
+  assertEquals(events, [
+    ...["a t true", "a r first", "a r last_in_data_collection"],
+    ...["t t true", "t r first_in_data_collection", "z t true", "t r last"],
+  ]);
+}
+
 async function interruptedSnapshot(db: CdcDatabase): Promise<void> {
   await db.sql("INSERT INTO t VALUES (1), (2)");
   const committed = new Committed();
@@ -224,6 +266,8 @@ postgresTest("PostgreSQL source: delivery", async (t) => {
     "an idle source lets the server shut down": serverShutdown,
     "a missing or advanced slot fails the task, unless the config allows it": lostPosition,
     "writes during the snapshot are streamed after it, once": writesDuringSnapshot,
+    "a blocked snapshot names its blocker, and reports its lag": blockedSnapshot,
+    "a requested snapshot empties one table at a time": markersPerTable,
     "an interrupted snapshot first streams the deletes that it would miss": interruptedSnapshot,
     "an interrupted snapshot is not followed by placeholders for rows that it may have missed":
       toastAfterInterruptedSnapshot,

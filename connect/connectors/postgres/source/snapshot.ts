@@ -33,6 +33,7 @@ import {
 import type { Position } from "./offset.ts";
 import { snapshotRowLimit } from "./row_limit.ts";
 import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
+import { generatedHeaders } from "./stream/streamed_table.ts";
 import { INCOMPLETE, STALE_ROWS } from "./tables/migrations.ts";
 import type { SelectedTables, SnapshotScope } from "./tables/snapshot_scope.ts";
 import type { TableShape } from "./tables/table_shape.ts";
@@ -45,6 +46,9 @@ const FIND_REWRITTEN = `
   SELECT c.relname FROM pg_class c JOIN pg_locks l ON l.relation = c.oid
   WHERE l.pid = pg_backend_pid() AND c.relkind = 'r' AND c.relfilenode <> '0'
     AND c.relfilenode <> pg_relation_filenode(c.oid) LIMIT 1`;
+
+/** It is below `deadlock_timeout`, so that an automatic snapshot yields to a migration instead of aborting it. */
+const LOCK_TIMEOUT_MS = 200;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   b: "\b",
@@ -153,7 +157,7 @@ async function planTables(
     if (table.hidesRows) throw new FatalError(rowSecurityProblem(table, config));
     const part = parts.get(table.oid);
     const definition = definitionOf(withPublishedColumns(table, part), resolveType);
-    const format = session.compile(definition);
+    const format = session.compile({ ...definition, headers: generatedHeaders(session, table) });
     const override = config.selectOverrides.get(format.qualifiedName);
     const only = parentOids.has(table.oid) ? "ONLY " : "";
     const where = part?.rowFilter ? ` WHERE ${part.rowFilter}` : "";
@@ -190,11 +194,12 @@ export class Snapshot {
   private commonSource: Struct | null = null;
   /** The headers of the rows of each replaced table. */
   private readonly headers = new Map<TableFormat, readonly Header[]>();
+  private id: string | undefined;
 
   private constructor(
     private readonly session: Session,
     private readonly connection: PostgresConnection,
-    private readonly tables: readonly SnapshotTable[],
+    private readonly groups: readonly (readonly SnapshotTable[])[],
     private readonly scope: SnapshotScope,
     private readonly shapes: readonly TableShape[],
     private readonly xid: bigint,
@@ -210,9 +215,11 @@ export class Snapshot {
     shapes: readonly TableShape[],
   ): Promise<Snapshot> {
     const { config } = session;
+    if (scope.isAutomatic) await connection.query(`SET LOCAL lock_timeout = ${LOCK_TIMEOUT_MS}`);
     const tables = await planTables(session, connection, scope.select(shapes));
     await connection.query(RESTORE_SEARCH_PATH);
     for (const table of tables) {
+      session.snapshotStep = `locking ${table.format.qualifiedName}`;
       await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
     }
     const { rows: [rewritten] } = await connection.query(FIND_REWRITTEN);
@@ -221,7 +228,9 @@ export class Snapshot {
         `the table ${rewritten.relname} was rewritten as the snapshot started`,
       );
     }
-    return new Snapshot(session, connection, tables, scope, shapes, xid, lsn);
+    // Replaced tables that share a topic are emptied together, so their rows are consecutive.
+    const groups = Map.groupBy(tables, (each) => each.isReplaced ? scope.route(each.format) : each);
+    return new Snapshot(session, connection, [...groups.values()], scope, shapes, xid, lsn);
   }
 
   /** The last batch has the last row, and the offset that marks the snapshot as complete. */
@@ -236,8 +245,12 @@ export class Snapshot {
       partial: null,
       isSnapshotPending: this.scope.isFull,
     };
-    await this.writeMarkers(origin);
-    for (const { format, select } of this.tables) {
+    const tables = this.groups.flat();
+    const groupsByFirst = new Map(this.groups.map((group) => [group[0].format, group]));
+    for (const [i, { format, select, isReplaced }] of tables.entries()) {
+      session.snapshotStep = `reading ${format.qualifiedName} (table ${i + 1} of ${tables.length})`;
+      const group = groupsByFirst.get(format);
+      if (isReplaced && group !== undefined) await this.writeMarkers(group, origin);
       const limit = snapshotRowLimit(session.config, format.qualifiedName);
       const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`, limit);
       const nameTable = (error: unknown) => {
@@ -257,7 +270,7 @@ export class Snapshot {
     this.release("last", origin);
     const complete = { ...pending, isSnapshotPending: false };
     await this.connection.close();
-    const names = new Set(this.tables.map(({ format }) => format.qualifiedName));
+    const names = new Set(tables.map(({ format }) => format.qualifiedName));
     for (const shape of this.shapes) {
       if (names.has(qualifiedName(shape))) session.ledger.completeSnapshot(shape);
     }
@@ -266,21 +279,19 @@ export class Snapshot {
     return complete;
   }
 
-  /** All markers precede all rows, because tables may share a topic. */
-  private async writeMarkers(origin: EventOrigin): Promise<void> {
+  /** Sinks empty a table at its marker, so a topic's markers immediately precede its rows. */
+  private async writeMarkers(group: readonly SnapshotTable[], origin: EventOrigin): Promise<void> {
     const { ledger, writer } = this.session;
-    const replaced = this.tables.filter(({ isReplaced }) => isReplaced);
-    const topicsWithRows = new Set<string>();
-    for (const { format, select } of replaced) {
-      const { rowCount } = await this.connection.query(`SELECT FROM (${select}) AS r LIMIT 1`);
-      if (rowCount > 0) topicsWithRows.add(this.scope.route(format));
+    let hasRows = false;
+    for (const { select } of group) {
+      const probe = `SELECT FROM (${select}) AS r LIMIT 1`;
+      hasRows ||= (await this.connection.query(probe)).rowCount > 0;
     }
-    let id: string | undefined;
-    for (const { format } of replaced) {
-      id ??= snapshotId(ledger.nextSnapshotMs());
+    if (hasRows) this.endTable(origin);
+    this.id ??= snapshotId(ledger.nextSnapshotMs());
+    for (const { format } of group) {
       const source = writer.source(format, origin, this.lsn, "true");
-      const hasRows = topicsWithRows.has(this.scope.route(format));
-      this.headers.set(format, writer.replaceTable(format, source, id, hasRows));
+      this.headers.set(format, writer.replaceTable(format, source, this.id, hasRows));
       ledger.addGap(format.qualifiedName, INCOMPLETE);
     }
   }
@@ -288,7 +299,7 @@ export class Snapshot {
   private hold(table: TableFormat, tuple: Tuple, origin: EventOrigin): void {
     const { held } = this;
     if (held === null || held.table !== table) {
-      this.release(this.isFirstRow() ? "first" : "last_in_data_collection", origin);
+      this.endTable(origin);
       this.held = { table, tuple, isFirstInTable: true };
       this.commonSource = this.session.writer.source(table, origin, this.lsn, "true");
       return;
@@ -305,10 +316,16 @@ export class Snapshot {
     held.isFirstInTable = false;
   }
 
+  /** A row of another table must follow. */
+  private endTable(origin: EventOrigin): void {
+    this.release(this.isFirstRow() ? "first" : "last_in_data_collection", origin);
+    this.held = null;
+  }
+
   /** Whether the held row is the first one of the first table. */
   private isFirstRow(): boolean {
     return this.held !== null && this.held.isFirstInTable &&
-      this.held.table === this.tables[0].format;
+      this.held.table === this.groups[0][0].format;
   }
 
   private release(marker: SnapshotMarker, origin: EventOrigin): void {

@@ -18,6 +18,7 @@ async function begin(
   connection: PostgresConnection,
   hasSlot: boolean,
 ): Promise<SnapshotPoint> {
+  session.snapshotStep = "waiting for the server's open write transactions";
   await using replication = await session.database.connectReader("replication");
   const exported = hasSlot
     ? await createTemporarySlot(replication)
@@ -34,7 +35,10 @@ function failRequests(
 ): SourceBatch {
   const lacksSlot = error instanceof RetriableError && error.cause instanceof PostgresError &&
     error.cause.code === NO_FREE_SLOT;
-  if (scope.isFull || position === null || !(lacksSlot || error instanceof FatalError)) throw error;
+  // The next catalog check repeats an automatic snapshot.
+  const isPostponed = scope.isAutomatic && error instanceof RetriableError;
+  if (scope.isFull || position === null) throw error;
+  if (!(lacksSlot || isPostponed || error instanceof FatalError)) throw error;
   const message = error.message +
     (lacksSlot ? ". A snapshot needs a temporary slot; raise max_replication_slots" : "");
   session.context.logger.warn("failed to take the requested snapshot", { error: message });
@@ -80,6 +84,7 @@ export async function* takeSnapshot(
     yield failRequests(session, scope, start, error);
     return start!;
   }
+  session.snapshotStep = "waiting for the stream to reach it";
   const reading = await readCatalog(session, connection);
   await ledger.update(reading);
   let position = positionAt(point.lsn);

@@ -79,6 +79,7 @@ function describeTask(
     restarts: report?.restarts ?? status?.restarts ?? null,
     nextAttemptAt: status?.retryAtMs ?? null,
     phase: report?.progress.phase ?? null,
+    activity: info.activity,
     counters: report ? countersOf(report) : null,
     recordsPerSecond: rates.observe(rateKey, report?.counters.recordsWritten ?? null),
     lagRecords: report?.lag ?? null,

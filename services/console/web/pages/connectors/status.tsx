@@ -212,6 +212,9 @@ export function Status({ connector, commands }: StatusProps) {
       <section className="stack-small">
         <h2>{text.tasks}</h2>
         {tasks.length > 0 && <TaskTable connector={connector} commands={commands} />}
+        {tasks.map(({ id, activity }) =>
+          activity && <p key={id}>{text.taskName(id)}: {activity}</p>
+        )}
         {recovered.map(({ id, lastError }) => (
           <p key={id} className="connector-text">
             <span className="muted">{text.lastError(id)}</span>

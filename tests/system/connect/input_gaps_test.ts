@@ -1,0 +1,139 @@
+/** A sink reports the records that were deleted before it read them, and no others. */
+import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { deleteRecords } from "../../../client/admin/topics.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import type { RawConfig } from "../../../connect/config/config_def.ts";
+import { SNAPSHOT_START } from "../../../connect/data/snapshot_start.ts";
+import type { StoredProblem } from "../../../connect/data/task_problem.ts";
+import type { SinkConnector } from "../../../connect/plugins/plugin.ts";
+import type { TaskOptions } from "../../../connect/tasks/task.ts";
+import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { produceValues } from "../../support/client/topic_contents.ts";
+import {
+  runTaskCases,
+  SMALL_INTERNAL_TOPICS,
+  type TaskFixture,
+} from "../../support/connect/task_fixture.ts";
+import { TestCluster } from "../../support/test_cluster.ts";
+
+const JSON_VALUES = {
+  "value.converter": "JsonConverter",
+  "value.converter.schemas.enable": "false",
+};
+const IDLE = { put: () => Promise.resolve(), close: () => Promise.resolve() };
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const event = (op: string, snapshot: string): string =>
+  JSON.stringify({ op, source: { schema: "public", table: "t", snapshot } });
+const [INSERT, MARKER, ROW] = [event("c", "false"), event("t", "true"), event("r", "true")];
+
+/** Appends the values, and deletes the records before `offset`. */
+async function expire(
+  f: TaskFixture,
+  values: string[],
+  offset: number,
+  partition = 0,
+): Promise<void> {
+  await produceValues(f.cluster, f.name, values, partition);
+  await deleteRecords(f.cluster, f.name, [{ partition, offset }]);
+}
+
+/** Runs a task until it has no lag. By default it inherits no status, as if its partitions had moved. */
+async function drain(
+  f: TaskFixture,
+  options: Partial<TaskOptions> = {},
+  config: RawConfig = {},
+  open: SinkConnector["open"] = () => Promise.resolve(IDLE),
+): Promise<readonly StoredProblem[]> {
+  let problems = options.problems ?? [];
+  let isAssigned = false;
+  const task = f.startSink(
+    async (config, context) => {
+      const sink = await open(config, context);
+      return { ...sink, assigned: (positions) => (isAssigned = true, sink.assigned?.(positions)) };
+    },
+    { ...JSON_VALUES, ...config },
+    {
+      ...options,
+      listener: {
+        onState() {},
+        onTopic() {},
+        onProgress() {},
+        onProblems: (all) => problems = all,
+      },
+    },
+  );
+  await f.until(task, () => isAssigned && task.counters.lagRecords === 0);
+  assertEquals(await task.stop(), null);
+  return problems;
+}
+
+const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
+  async "a gap is reported until it is dismissed, and so is the next one"(f) {
+    await produceValues(f.cluster, f.name, ["1"]);
+    assertEquals(await drain(f), []);
+    await expire(f, ["2"], 1);
+    assertEquals(await drain(f), []);
+    await expire(f, ["3"], 3);
+    const problems = await drain(f);
+    assertEquals(problems.map(({ code }) => code), ["records_skipped"]);
+    assertStringIncludes(problems[0].cause, f.name);
+    assertEquals([await drain(f), await drain(f, { problems })], [problems, problems]);
+    const dismissed = [problems[0].id!];
+    assertEquals([await drain(f, { problems, dismissed }), await drain(f)], [[], []]);
+    await expire(f, ["4"], 4);
+    assertEquals((await drain(f, { dismissed })).length, 1);
+  },
+
+  async "a new sink needs the start of a snapshot in each partition"(f) {
+    await createTopicIfMissing(f.cluster, f.name, { partitions: 3 });
+    await expire(f, [INSERT, MARKER, ROW], 1, 0);
+    await expire(f, [MARKER, ROW, ROW], 2, 1);
+    await expire(f, [MARKER, ROW], 2, 2);
+    assertEquals((await drain(f)).map(({ table }) => table), ["public.t"]);
+    await produceValues(f.cluster, f.name, [MARKER], 1);
+    assertEquals((await drain(f)).length, 1);
+    await produceValues(f.cluster, f.name, [MARKER], 2);
+    assertEquals([await drain(f), await drain(f)], [[], []]);
+  },
+
+  async "the first row of an unwrapped snapshot repairs all partitions"(f) {
+    await createTopicIfMissing(f.cluster, f.name, { partitions: 2 });
+    for (const partition of [0, 1]) await expire(f, ["1"], 1, partition);
+    assertEquals((await drain(f)).length, 1);
+    const headers = [[encode(SNAPSHOT_START.key), encode("true")]] as const;
+    const timestamp = Date.now() + 1_000;
+    await using producer = new Producer(f.cluster, { topic: f.name });
+    await producer.start();
+    await producer.send({ value: encode("1"), headers, timestamp });
+    await producer.flush();
+    assertEquals(await drain(f), []);
+  },
+
+  async "a sink that starts at the end reports only later gaps"(f) {
+    const latest = { "consumer.override.auto.offset.reset": "latest" };
+    await expire(f, ["1", "2"], 1);
+    assertEquals(await drain(f, {}, latest), []);
+    await expire(f, ["3"], 3);
+    assertEquals((await drain(f, {}, latest)).length, 1);
+  },
+
+  async "a sink's own metadata outlasts a gap and its dismissal"(f) {
+    await expire(f, ["1", "2"], 1);
+    const notes: unknown[] = [];
+    const open: SinkConnector["open"] = (_, context) =>
+      Promise.resolve({
+        ...IDLE,
+        assigned: ([{ metadata }]) => void notes.push(metadata),
+        put: ([{ origin }]) => context.commit({ ...origin, offset: 2, metadata: "a\nnote" }),
+      });
+    const [{ id }] = await drain(f, {}, {}, open);
+    await drain(f, { dismissed: [id!] }, {}, open);
+    assertEquals([await drain(f, {}, {}, open), notes], [[], [undefined, "a\nnote", "a\nnote"]]);
+  },
+};
+
+Deno.test("sink input gaps", async (t) => {
+  await using nodes = await TestCluster.start(1, () => SMALL_INTERNAL_TOPICS);
+  await runTaskCases(t, nodes.clientOptions, CASES);
+});
