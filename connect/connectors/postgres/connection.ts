@@ -30,6 +30,7 @@ const SESSION_SETTINGS = `
   SET DateStyle = 'ISO, MDY'; SET TimeZone = 'UTC'; SET IntervalStyle = 'postgres';
   SET extra_float_digits = 3; SET bytea_output = 'hex'; SET standard_conforming_strings = on;
   SET array_nulls = on`;
+const LOCAL_SETTINGS = SESSION_SETTINGS.replaceAll("SET ", "SET LOCAL ");
 
 export interface ConnectionSettings extends ServerAddress {
   readonly database: string;
@@ -40,6 +41,11 @@ export interface ConnectionSettings extends ServerAddress {
   readonly replication?: boolean;
   /** Statements to run first. They cannot override the settings that determine the text of values. */
   readonly initialStatements?: readonly string[];
+  /**
+   * Statements that start every transaction. If set, the session has no state, because a pooler may share
+   * it with other clients. A query with parameters must then not be concurrent with another query.
+   */
+  readonly transactionSetup?: string;
   /** Covers TCP, TLS and authentication (default: 30 seconds). */
   readonly connectTimeoutMs?: number;
   /** Closes the connection if a `query` takes longer (default: no limit). */
@@ -108,6 +114,7 @@ export class PostgresConnection implements AsyncDisposable {
   private readonly splitter: CopySplitter;
   /** The first failure, which explains all later ones. */
   private failure: Error | null = null;
+  private isInTransaction = false;
   private readonly onAbort = () => this.destroy(new Error("the task is stopping"));
 
   private constructor(
@@ -120,6 +127,10 @@ export class PostgresConnection implements AsyncDisposable {
       this.failure ??= classify(error, settings);
       this.onLost?.(this.failure);
     });
+    this.client.connection.on(
+      "readyForQuery",
+      ({ status }) => this.isInTransaction = status !== "I",
+    );
     // The driver has no hook before its parser, so the splitter intercepts the stream's events.
     const emit: (event: string | symbol, ...args: unknown[]) => boolean = stream.emit.bind(stream);
     this.splitter = new CopySplitter((bytes) => emit("data", bytes));
@@ -179,7 +190,7 @@ export class PostgresConnection implements AsyncDisposable {
       signal.throwIfAborted();
       await connection.client.connect();
       for (const statement of settings.initialStatements ?? []) await connection.query(statement);
-      await connection.query(SESSION_SETTINGS);
+      await connection.query(settings.transactionSetup === undefined ? SESSION_SETTINGS : "SELECT");
       return connection;
     } catch (error) {
       connection.destroy();
@@ -196,6 +207,16 @@ export class PostgresConnection implements AsyncDisposable {
 
   /** Without parameters, `sql` may have several statements, and the result is the last one's. */
   async query<R = Row>(sql: string, parameters?: readonly Parameter[]): Promise<QueryResult<R>> {
+    const { transactionSetup: setup } = this.settings;
+    if (setup === undefined || this.isInTransaction) return await this.send(sql, parameters);
+    // The statements of one message are one transaction, which a `BEGIN` among them keeps open.
+    if (parameters === undefined) return await this.send(`${LOCAL_SETTINGS}; ${setup}; ${sql}`);
+    await this.query("BEGIN");
+    // After an error, `COMMIT` rolls back.
+    return await this.send<R>(sql, parameters).finally(() => this.send("COMMIT"));
+  }
+
+  private async send<R>(sql: string, parameters?: readonly Parameter[]): Promise<QueryResult<R>> {
     this.checkOpen();
     const { queryTimeoutMs } = this.settings;
     const expire = () => this.destroy(new Error(`a query timed out after ${queryTimeoutMs} ms`));

@@ -8,6 +8,9 @@ import { FatalError, RetriableError } from "../../data/errors.ts";
  */
 const RETRIABLE = /^(?:08(?!P01)|40|53|57|58030|55006|55P03|25006|25P0[34])/;
 
+/** PgBouncer reports its own errors as protocol violations, including outages and timeouts. */
+const POOLER_OUTAGE = /server (?:conn|login|shutting)|cannot connect|no more connections|timeout/;
+
 export interface ServerErrorFields {
   readonly message: string;
   readonly code?: string;
@@ -33,5 +36,7 @@ export class PostgresError extends FatalError {
 
 export function fromServerError(fields: ServerErrorFields): PostgresError | RetriableError {
   const error = new PostgresError(fields);
-  return RETRIABLE.test(error.code) ? new RetriableError(error.message, { cause: error }) : error;
+  const isRetriable = RETRIABLE.test(error.code) ||
+    (error.code === "08P01" && POOLER_OUTAGE.test(error.message));
+  return isRetriable ? new RetriableError(error.message, { cause: error }) : error;
 }

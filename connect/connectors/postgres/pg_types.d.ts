@@ -26,7 +26,10 @@ export interface Submittable {
 
 export class Client {
   constructor(options: ClientOptions);
-  readonly connection: { sendCopyFromChunk(chunk: Buffer): void };
+  readonly connection: {
+    sendCopyFromChunk(chunk: Buffer): void;
+    on(event: "readyForQuery", listener: (message: { status: "I" | "T" | "E" }) => void): void;
+  };
   getStartupConf(): Record<string, string>;
   on(event: "error", listener: (error: Error) => void): void;
   connect(): Promise<unknown>;

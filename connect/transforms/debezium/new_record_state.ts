@@ -155,7 +155,7 @@ class RowExtractor {
 
   /** A truncate event has no row. A snapshot without rows becomes a tombstone, so that sinks still see it. */
   #truncate(record: ConnectRecord): ConnectRecord | null {
-    if (record.key === null || !hasSnapshotStart(record)) return null;
+    if (!hasSnapshotStart(record)) return null;
     return this.#hasTombstones ? { ...record, valueSchema: null, value: null } : null;
   }
 

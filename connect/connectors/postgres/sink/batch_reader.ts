@@ -38,7 +38,6 @@ export class BatchReader {
     onBadRecord: BisectOptions["onBadRecord"],
   ): Promise<Batch> {
     const { session } = this;
-    await session.state.load();
     const destinations = new Destinations(session, this.evolution);
     const rows: RowChange[] = [];
     for (const change of await this.snapshots.apply(await this.toChanges(records, onBadRecord))) {
@@ -104,6 +103,6 @@ export class BatchReader {
         "not apply truncate events",
       remedy: `Run ${snapshotAdvice(record)}`,
     });
-    await this.session.differences.add({ sql }, problem);
+    await this.session.differences.add({ target: sql }, problem);
   }
 }

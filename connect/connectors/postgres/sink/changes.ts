@@ -2,6 +2,7 @@
 import { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { type Schema, STRING } from "../../../data/schema.ts";
+import { hasSnapshotStart } from "../../../data/snapshot_start.ts";
 import { Struct, type Value } from "../../../data/value.ts";
 import { SNAPSHOT_HEADER } from "../snapshot_marker.ts";
 import type { SinkSettings } from "./config/settings.ts";
@@ -171,7 +172,10 @@ function tableNameOf(record: SinkRecord, settings: SinkSettings): string {
   });
 }
 
-function kindOf({ value }: SinkRecord, isEvent: boolean): ChangeKind {
+function kindOf(record: SinkRecord, isEvent: boolean): ChangeKind {
+  const { value } = record;
+  // Unwrapping turns the marker of a snapshot without rows into a tombstone.
+  if (value === null && hasSnapshotStart(record) && snapshotIdOf(record)) return "truncate";
   if (!isEvent) return value === null ? "delete" : "write";
   const kind = KINDS.get(memberOf(value, "op"));
   if (kind === undefined) throw new DataError("the change event has an unknown op");
@@ -196,9 +200,9 @@ export function toChange(record: SinkRecord, settings: SinkSettings): Change | n
           : "the record is a truncate event; use Debezium's sink class with truncate.enabled=true",
       );
     }
-    // A tombstone has no source to name a table, and follows a delete event that had one.
-    if (value === null && settings.tableFormat.includes("${source.")) return null;
   }
+  // A tombstone has no source to name a table, and follows a delete event that had one.
+  if (value === null && settings.tableFormat.includes("${source.")) return null;
   const tableName = tableNameOf(record, settings);
   if (kind === "truncate") {
     return { record, kind, tableName, key: [], fields: [], isCaptured: true, snapshotId };

@@ -1,4 +1,4 @@
-/** Opens a connection with the session settings that the sink needs. */
+/** Opens a connection that applies the sink's settings to each transaction. */
 import { TaskProblemError } from "../../../data/task_problem.ts";
 import type { PluginContext } from "../../../plugins/plugin.ts";
 import {
@@ -9,62 +9,49 @@ import {
 } from "../connection.ts";
 import { readTls } from "../tls_files.ts";
 import type { SinkSettings } from "./config/settings.ts";
-import { sqlRemedy } from "./problems.ts";
 
 /** Offsets are committed after the rows, so a commit that a crash can undo would lose records. */
-const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
+const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', true)
   WHERE current_setting('synchronous_commit') = 'off'`;
 
 export const IDLE_SECONDS_MAX = 15;
 
 /** The open transaction of a frozen task, or of a node that lost power, blocks the next task until it ends. */
-const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '${IDLE_SECONDS_MAX}s';
-  SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3`;
+const IDLE_LIMITS = `SET LOCAL idle_in_transaction_session_timeout = '${IDLE_SECONDS_MAX}s';
+  SET LOCAL tcp_keepalives_idle = 15; SET LOCAL tcp_keepalives_interval = 5;
+  SET LOCAL tcp_keepalives_count = 3`;
 
-const INSUFFICIENT_PRIVILEGE = "42501";
+/** A task that has waited for an advisory lock must see the previous holder's changes. */
+const ISOLATION = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
-async function setReplicationRole(
-  database: PostgresConnection,
-  role: string,
-  user: string,
-): Promise<void> {
-  const name = "session_replication_role";
-  try {
-    // Setting it needs a privilege even if the value stays the same.
-    await database.query("SELECT set_config($1, $2, false) WHERE current_setting($1) <> $2", [
-      name,
-      role,
-    ]);
-  } catch (error) {
-    if (!(error instanceof PostgresError) || error.code !== INSUFFICIENT_PRIVILEGE) throw error;
-    throw new TaskProblemError({
-      code: "replication_role_denied",
-      table: null,
-      cause: `The user ${user} may not set ${name}`,
-      remedy: `${sqlRemedy(`GRANT SET ON PARAMETER ${name} TO ${quoteIdentifier(user)}`)}. ` +
-        `Alternatively, before PostgreSQL 15, run \`ALTER ROLE ${
-          quoteIdentifier(user)
-        } SET ${name} = ${role}\``,
-    });
-  }
-}
+const ROLE = "session_replication_role";
 
 export async function connect(
-  { connection, tls, searchPath, replicationRole }: SinkSettings,
+  { connection, tls, searchPath, replicationRole: role }: SinkSettings,
   context: ConnectionContext & PluginContext,
 ): Promise<PostgresConnection> {
   const security = await readTls(connection.sslMode, tls, "connection.", context);
-  const database = await PostgresConnection.open({ ...connection, ...security }, context);
+  const setup = [ISOLATION, DURABLE_COMMITS, IDLE_LIMITS];
+  const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
+  if (schemas !== undefined) setup.push(`SET LOCAL search_path = ${schemas}`);
+  if (role !== null) {
+    // Setting it needs a privilege even if the value stays the same.
+    setup.push(`SELECT set_config('${ROLE}', '${role}', true)
+      WHERE current_setting('${ROLE}') <> '${role}'`);
+  }
+  const transactionSetup = setup.join("; ");
   try {
-    await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMITS}`);
-    const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
-    if (schemas !== undefined) await database.query(`SET search_path = ${schemas}`);
-    if (replicationRole !== null) {
-      await setReplicationRole(database, replicationRole, connection.user);
-    }
-    return database;
+    return await PostgresConnection.open({ ...connection, ...security, transactionSetup }, context);
   } catch (error) {
-    await database.close();
-    throw error;
+    if (!(error instanceof PostgresError && error.message.includes(ROLE))) throw error;
+    const user = quoteIdentifier(connection.user);
+    throw new TaskProblemError({
+      code: "replication_role_denied",
+      table: null,
+      cause: `The user ${connection.user} may not set ${ROLE}`,
+      remedy: "Remove session.replication.role from the config. Alternatively, as a superuser, " +
+        `run \`GRANT SET ON PARAMETER ${ROLE} TO ${user}\` (before PostgreSQL 15, ` +
+        `\`ALTER ROLE ${user} SET ${ROLE} = ${role}\`), and restart the task`,
+    });
   }
 }

@@ -2,7 +2,7 @@
 import { DataError, FatalError } from "../../../data/errors.ts";
 import { PostgresError } from "../connection.ts";
 import type { Change, FieldValue } from "./changes.ts";
-import { problemError, snapshotAdvice, sqlRemedy } from "./problems.ts";
+import { problemError, problemOf, snapshotAdvice, sqlRemedy } from "./problems.ts";
 import type { NarrowColumnError } from "./rows.ts";
 import { originStatement } from "./schema/column_origin.ts";
 import {
@@ -12,10 +12,10 @@ import {
   retypeStatement,
 } from "./schema/definitions.ts";
 import type { Evolution } from "./schema/evolution.ts";
-import { checkKey } from "./schema/primary_key.ts";
+import { checkKey, needsRekey, rekeyStatements } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
 import { isDataError, isForeignKeyViolation, isTransient } from "./sql_errors.ts";
-import { readTable, type Table, tableSql } from "./table.ts";
+import { hasRows, readTable, type Table, tableSql } from "./table.ts";
 import { withLock } from "./transaction.ts";
 import { typeSql } from "./values/column_types.ts";
 
@@ -41,6 +41,8 @@ export class Destinations {
   private readonly tables = new Map<string, Table | null>();
   /** The last change for which each table was prepared. */
   private readonly prepared = new Map<string, Change>();
+  /** The tables that have rows with a former key. */
+  private readonly outdated = new Set<string>();
 
   constructor(private readonly session: SinkSession, private readonly evolution: Evolution) {}
 
@@ -54,14 +56,18 @@ export class Destinations {
   }
 
   /**
-   * Returns null for a delete or truncate in a table that has not been created yet. Throws `DataError` or
-   * `TaskProblemError` if the change has a field that cannot get a column.
+   * Returns null for a delete or truncate in a table that has not been created yet, and for a change that
+   * a snapshot must replace. Throws `DataError` or `TaskProblemError` if the change has a field that
+   * cannot get a column.
    */
   async prepare(change: Change): Promise<Table | null> {
     const { evolution } = this;
     let table = this.tables.get(change.tableName);
     if (table === undefined) table = await this.read(change);
     table ??= await this.create(change);
+    if (table !== null && needsRekey(change, table, this.session.settings)) {
+      table = await this.rekey(change, table);
+    }
     if (table === null) return null;
     const { statements, incomplete } = await evolution.plan(change, table);
     // Differences are stored first, because they cannot be detected after the DDL.
@@ -74,6 +80,7 @@ export class Destinations {
           current === null ? [] : (await evolution.plan(change, current)).statements,
       );
     }
+    if (await evolution.generateColumns(change, table)) table = await this.read(change) ?? table;
     checkKey(change, table, this.session.settings);
     this.prepared.set(change.tableName, change);
     return table;
@@ -115,6 +122,27 @@ export class Destinations {
         "apply the source's migration to the target"
       : sqlRemedy(statement);
     throw problemError(change.record, { code: "column_too_narrow", cause, remedy });
+  }
+
+  /** Rows with the former key cannot be matched, so changes are skipped until a snapshot has removed them. */
+  private async rekey(change: Change, table: Table): Promise<Table | null> {
+    const { database, differences, settings, state } = this.session;
+    const { record, tableName } = change;
+    if (!this.prepared.has(tableName) && !this.outdated.has(tableName)) {
+      table = await this.define(change, async (current) => {
+        if (current === null || !needsRekey(change, current, settings)) return [];
+        return await hasRows(database, current) ? [] : rekeyStatements(change, current, settings);
+      });
+      if (!needsRekey(change, table, settings)) return table;
+    }
+    // The task stops instead if the snapshot has kept the rows, or if a restart would forget the problem.
+    if (change.snapshotId !== null || !await state.create()) return table;
+    this.outdated.add(tableName);
+    const cause = `The source's primary key has changed, so the sink skips changes to ${table.sql}`;
+    const remedy = `Run ${snapshotAdvice(record)}. Alternatively, if the source is not Takhin's, ` +
+      "empty the table, and repeat its snapshot";
+    await differences.add(table, problemOf(record, { code: "key_mismatch", cause, remedy }));
+    return null;
   }
 
   private async read({ tableName }: Change): Promise<Table | null> {
@@ -195,7 +223,10 @@ export class Destinations {
       // The message of a data error can quote a value.
       const reason = isDataError(error) ? `SQLSTATE ${code}` : message;
       const cause = `The sink failed to create or alter its table: ${reason}`;
-      throw problemError(record, { code: "ddl_failed", cause, remedy: sqlRemedy(statement) });
+      const remedy = message.includes("used by a view")
+        ? "Drop the target's views of the column, restart the task, and create them again"
+        : sqlRemedy(statement);
+      throw problemError(record, { code: "ddl_failed", cause, remedy });
     }
   }
 }

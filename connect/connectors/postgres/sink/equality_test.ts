@@ -7,6 +7,11 @@ import {
 } from "../../../../lib/testing/assert.ts";
 import { seeds } from "../../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import {
+  PgBouncer,
+  pgBouncerTest,
+  RESET_EACH_TRANSACTION,
+} from "../../../../tests/support/connect/pgbouncer.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import {
   event,
@@ -25,6 +30,7 @@ import {
 } from "../../../../tests/support/connect/sink_context.ts";
 import type { RawConfig } from "../../../config/config_def.ts";
 import { Decimal } from "../../../data/decimal.ts";
+import { RetriableError } from "../../../data/errors.ts";
 import { parseString } from "../../../data/parse_string.ts";
 import {
   DATE,
@@ -321,7 +327,7 @@ const MIGRATIONS: Cases = {
     assertEquals(await db.rows(), ["(1)", "(2)", "(3000000000)"]);
   },
   async "a generated column is reported until the table generates it"(db) {
-    const headers = [generatedColumnHeader("g", "integer", "id * 10")];
+    const headers = [generatedColumnHeader("g", "integer", "(id * 10)")];
     for (const column of ["", ", g int"]) {
       await db.reset(`CREATE TABLE t (id int PRIMARY KEY${column})`);
       const context = tolerant();
@@ -496,11 +502,206 @@ const VALUES: Cases = {
   },
 };
 
+const STAMPED = `CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY LIST (id);
+  CREATE TABLE part PARTITION OF t DEFAULT;
+  CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.v = 9; RETURN NEW; END';
+  CREATE TRIGGER f BEFORE INSERT ON part FOR EACH ROW EXECUTE FUNCTION f();
+  CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`;
+
+const generating = (expression: string): RecordParts => (
+  { ...change("u", 1), headers: [generatedColumnHeader("g", "text", expression)] }
+);
+
+const TARGETS: Cases = {
+  async "a trigger is reported until it is disabled and a snapshot follows, or is allowed"(db) {
+    await db.reset(STAMPED);
+    const record = change("r", 1, { v: [INT, 1] });
+    assertEquals(codesOf(await db.write(UPSERT, [[row(1, {})]])), []);
+    assertEquals(codesOf(await db.write(UPSERT, [[record]])), ["target_trigger"]);
+    for (const role of ["origin", "replica"]) {
+      const config = { ...UPSERT, "session.replication.role": role };
+      assertEquals(codesOf(await db.write(config, [[record]])), []);
+    }
+    await applyRemedy(db, (await db.write(UPSERT, [[record]])).problems[0]);
+    const context = await db.write(UPSERT, [inSnapshot(1, change("t", 0), record)]);
+    assertEquals([codesOf(context), await db.rows()], [[], ["(1,1)"]]);
+  },
+  async "a dismissed difference is reported again only if it recurs"(db) {
+    await db.reset();
+    const { problems: [{ id }] } = await db.write(EVOLVE, [[change("t", 0)]]);
+    const context = Object.assign(tolerant(), { dismissed: [id] });
+    assertEquals(codesOf(await db.write(EVOLVE, [[]], { context })), []);
+    assertEquals(codesOf(await db.write(EVOLVE, [[]])), []);
+    await db.write(EVOLVE, [[change("t", 0)]], { context });
+    assertEquals(codesOf(context), ["truncate_skipped"]);
+  },
+  async "policies that discard or reject changes have a remedy"(db) {
+    await db.connection.query("CREATE ROLE tenant LOGIN PASSWORD 'p'");
+    const config = { ...UPSERT, "connection.username": "tenant", "connection.password": "p" };
+    for (const access of ["ALTER TABLE t OWNER", "GRANT ALL ON t"]) {
+      const table = `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+        GRANT ALL ON SCHEMA public TO tenant; ${access} TO tenant;
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+        CREATE POLICY r ON t FOR SELECT USING (true); CREATE POLICY w ON t FOR UPDATE USING (true)`;
+      for (const records of [[change("d", 1)], inSnapshot(1, change("t", 0))]) {
+        await db.reset(table);
+        const context = await db.write(config, [records]);
+        assertEquals(codesOf(context), ["row_security"]);
+        await applyRemedy(db, context.problems[0]);
+        await db.write(config, [inSnapshot(2, change("t", 0), change("r", 2))], { context });
+        assertEquals([codesOf(context), await db.rows()], [[], ["(2)"]]);
+      }
+      await db.reset(table);
+      await remedied(db, "row_security", config, [row(2, {})]);
+    }
+  },
+  async "a generated column that differs from the source's is reported despite a snapshot"(db) {
+    const table = "CREATE TABLE t (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id * 2) STORED)";
+    for (const record of [generating("(id * 3)"), change("u", 1, { g: [INT, 3] })]) {
+      await db.reset(table);
+      const snapshot = inSnapshot(1, change("t", 0), change("r", 1, { g: [INT, 3] }));
+      assertEquals(codesOf(await db.write(UPSERT, [[record], [generating("(id * 2)")]])), []);
+      const context = await db.write(UPSERT, [[generating("(id * 2)"), record], snapshot]);
+      assertEquals(codesOf(context), ["generated_mismatch"]);
+      await applyRemedy(db, context.problems[0]);
+      await db.write(UPSERT, [inSnapshot(2, ...snapshot)], { context });
+      assertEquals([codesOf(context), await db.rows()], [[], ["(1,3)"]]);
+    }
+  },
+  async "expressions are equal regardless of their columns' types, and otherwise differ"(db) {
+    const expressions = [
+      "lower(s) || 'A'",
+      "lower(s) || 'a'",
+      "s IN ('a', ')')",
+      "(n + 1) * 2.5",
+      "n + 1 * 2.5",
+      "n * -1",
+      "f(s)",
+      "CASE WHEN n > 0 THEN s ELSE '' END",
+      "coalesce(s, 'x')",
+    ];
+    const create = (table: string, columns: string, expression: string) =>
+      `CREATE TABLE ${table} (id int PRIMARY KEY, ${columns}, g text GENERATED ALWAYS AS (${expression}) STORED);`;
+    let previous = generating("id");
+    for (const expression of expressions) {
+      await db.reset(`CREATE FUNCTION f(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT $1';
+        ${create("source", "s varchar(9), n int", expression)}`);
+      const { rows: [{ sql }] } = await db.connection.query(
+        "SET LOCAL search_path = ''; SELECT pg_get_expr(adbin, adrelid) AS sql FROM pg_attrdef",
+      );
+      await db.connection.query(create("t", "s text, n numeric", sql!));
+      assertEquals(codesOf(await db.write(UPSERT, [[previous]])), ["generated_mismatch"], sql!);
+      previous = generating(sql!);
+      assertEquals(codesOf(await db.write(UPSERT, [[previous]])), [], sql!);
+    }
+  },
+  async "money is not rounded, and rounded nanoseconds are reported"(db) {
+    await db.reset("CREATE TABLE t (id int PRIMARY KEY, m money, at timestamp)");
+    const at = (count: bigint): Field => [plain("int64", "io.debezium.time.NanoTimestamp"), count];
+    const exact = change("c", 1, { m: decimal(9, "1.250"), at: at(1000n) });
+    assertEquals(codesOf(await db.write(UPSERT, [[exact]])), []);
+    const record = change("c", 1, { m: decimal(9, "1.255"), at: at(1n) });
+    const context = await remedied(db, "column_too_narrow", UPSERT, [record]);
+    assertEquals(codesOf(context), ["value_rounded"]);
+    await applyRemedy(db, context.problems[0]);
+    await db.write(UPSERT, [inSnapshot(1, change("t", 0), record)], { context });
+    assertEquals(await db.rows(), ['(1,1.255,"1970-01-01 00:00:00.000000001")']);
+  },
+  async "an unwrapped snapshot of an empty table without a key removes its rows"(db) {
+    await db.reset("CREATE TABLE t (id int); INSERT INTO t VALUES (1)");
+    const [{ headers }] = inSnapshot(1, change("t", 0));
+    const none: Field = [{ ...struct({}).schema!, optional: true }, null];
+    const value = struct(
+      { before: none, after: none, source: none, op: [STRING, "t"] },
+      "t.Envelope",
+    );
+    const marker = sinkRecord(0, { value, headers: [...headers!, SNAPSHOT_START] });
+    const unwrapped = await extractNewRecordState.create({}, tolerant()).apply(marker);
+    const config = { "truncate.enabled": "true", "snapshot.replace.rows": "true" };
+    await db.write(config, [[{
+      value: schemaless(unwrapped!.value),
+      headers: unwrapped!.headers,
+    }]]);
+    assertEquals(await db.rows(), []);
+  },
+  async "a changed key of a created table needs only a snapshot, and stops no other table"(db) {
+    const config = { ...EVOLVE, "truncate.enabled": "true" };
+    const [id, v]: Field[] = [[INT, 1], [STRING, "b"]];
+    for (const key of [{ renamed: id }, { id, v }, { id, added: v }, { v }] as Fields[]) {
+      await db.reset();
+      const context = await db.write(config, [
+        [change("c", 1, { v: [STRING, "a"] }), change("c", key, { v })],
+        [change("d", key), change("c", 1, {}, "other")],
+      ]);
+      assertEquals([codesOf(context), await db.rows("other")], [["key_mismatch"], ["(1)"]]);
+      const snapshot = inSnapshot(1, change("t", 0), change("r", key, { v }));
+      await db.write(config, [snapshot, [change("u", key, { v })]], { context });
+      assertEquals([codesOf(context), await db.rows("(SELECT v FROM t)")], [[], ["(b)"]]);
+    }
+  },
+  async "a created table follows a wider key and a dropped NOT NULL without a problem"(db) {
+    await db.reset();
+    const wide = change("c", { id: [plain("int64"), 2n ** 31n] }, { v: [OPTIONAL_STRING, null] });
+    const context = await db.write(EVOLVE, [[change("c", 1, { v: [STRING, "a"] }), wide]]);
+    assertEquals([codesOf(context), await db.rows()], [[], ["(1,a)", "(2147483648,)"]]);
+  },
+  async "a table is shown as an activity while a snapshot refills it"(db) {
+    await db.reset();
+    const activities: unknown[] = [];
+    const report = ({ activity }: { activity?: string }) => activities.push(activity);
+    const snapshot = inSnapshot(1, change("t", 0), change("r", 1));
+    const context = Object.assign(tolerant(), { report });
+    await db.write(EVOLVE, [[change("c", 1)], snapshot, [change("c", 2)]], { context });
+    assertEquals(activities, [undefined, "Refilling t from a snapshot.", undefined]);
+  },
+};
+
+pgBouncerTest("PostgreSQL sink: a pooler neither loses nor leaks its settings", async () => {
+  await using server = await PostgresServer.start();
+  await using connection = await server.connect();
+  const db = new SinkDatabase(server, connection);
+  await db.reset(`CREATE SCHEMA copy; SET LOCAL search_path = copy; ${STAMPED};
+    ALTER TABLE t ADD durability text DEFAULT current_setting('synchronous_commit');
+    ALTER DATABASE postgres SET synchronous_commit = off;
+    ALTER DATABASE postgres SET default_transaction_isolation = serializable`);
+  for (const [index, settings] of [RESET_EACH_TRANSACTION, {}].entries()) {
+    await using pooler = await PgBouncer.start(server, { settings });
+    const config = {
+      ...UPSERT,
+      "connection.url":
+        `jdbc:postgresql://${server.host}:${pooler.port}/postgres?currentSchema=copy`,
+      "session.replication.role": "replica",
+    };
+    await db.write(config, [
+      inSnapshot(index, change("t", 0), change("r", index, { v: [INT, 1] })),
+    ]);
+    assertEquals(await db.rows("copy.t"), [`(${index},1,local)`]);
+    await using other = await pooler.connect("postgres");
+    const { rows } = await other.query(`SELECT name FROM pg_settings
+      WHERE source = 'session' AND name ~ 'role|path|commit|timeout|tcp'`);
+    assertEquals(rows, []);
+    await remedied(db, "column_missing", config, [change("c", 1, { added: [INT, 1] })]);
+    await connection.query("ALTER TABLE copy.t DROP added");
+  }
+});
+
+pgBouncerTest("PostgreSQL sink: an outage behind a pooler is retriable", async () => {
+  await using server = await PostgresServer.start();
+  await using connection = await server.connect();
+  const settings = { query_wait_timeout: "1", client_login_timeout: "1" };
+  await using pooler = await PgBouncer.start(server, { settings });
+  await server.crash();
+  const config = { "connection.url": `jdbc:postgresql://${server.host}:${pooler.port}/postgres` };
+  await assertRejects(() => new SinkDatabase(server, connection).write(config, []), RetriableError);
+});
+
 postgresTest("PostgreSQL sink: equality", async (test) => {
   await using server = await PostgresServer.start();
   await using connection = await server.connect();
   const db = new SinkDatabase(server, connection);
-  for (const [name, run] of [ORDER, SNAPSHOTS, MIGRATIONS, VALUES].flatMap(Object.entries)) {
+  for (
+    const [name, run] of [ORDER, SNAPSHOTS, MIGRATIONS, VALUES, TARGETS].flatMap(Object.entries)
+  ) {
     await test.step(name, () => run(db));
   }
 });

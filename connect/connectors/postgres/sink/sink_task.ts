@@ -19,6 +19,7 @@ import { resolveKeyChanges } from "./key_changes.ts";
 import { problemOf, snapshotAdvice } from "./problems.ts";
 import { checkRestoredPosition } from "./restored_position.ts";
 import type { RowChange } from "./rows.ts";
+import { checkTarget } from "./schema/target_checks.ts";
 import type { SinkSession } from "./session.ts";
 import { isTransient, UnavailableValueError } from "./sql_errors.ts";
 import { Differences } from "./state/differences.ts";
@@ -81,11 +82,13 @@ export class PostgresSinkTask implements SinkTask {
     using _watch = watchFrozenSessions(this.auxiliary, this.context);
     await this.writeWithRetries(this.notes.unwritten(records));
     this.notes.delivered(records);
+    this.snapshots.reportRefills();
     await this.session.differences.report();
   }
 
   async flush(isForced = false): Promise<readonly SinkPosition[]> {
     if (!isForced && !this.session.differences.isEmpty) await this.refreshProblems();
+    this.snapshots.reportRefills();
     return this.notes.positions;
   }
 
@@ -93,10 +96,19 @@ export class PostgresSinkTask implements SinkTask {
     await Promise.all([this.database.close(), this.auxiliary.close()]);
   }
 
+  /** Also removes the differences that an operator has accepted. */
+  private async loadState(): Promise<void> {
+    const { state, differences, settings, context: { dismissed = [] } } = this.session;
+    await state.load();
+    await differences.remove(({ problem: { id = "", code } }) =>
+      dismissed.includes(id) || (code === "target_trigger" && settings.replicationRole === "origin")
+    );
+  }
+
   /** An operator or another task can resolve a problem while this task receives no records. */
   private async refreshProblems(): Promise<void> {
     try {
-      await this.session.state.load();
+      await this.loadState();
       await this.session.differences.report();
     } catch (error) {
       // A task that is stopping has closed its connections, but must still commit its offsets.
@@ -146,7 +158,11 @@ export class PostgresSinkTask implements SinkTask {
     const diagnose = (row: RowChange, error: PostgresError) =>
       violationProblem(row, error, session);
     this.partitionCounts.clear();
+    await this.loadState();
     const { rows, stop } = await this.reader.read(records, onBadRecord);
+    for (const group of Map.groupBy(rows, ({ table }) => table).values()) {
+      await checkTarget(group, session);
+    }
     const written = stop === null ? records : records.slice(0, records.indexOf(stop.record));
     const changes = await resolveKeyChanges(rows, { settings, hasOnePartition, onBadRecord });
     if (changes.length > 0) {

@@ -2,8 +2,10 @@
 import { type PostgresConnection, PostgresError, type Row } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import type { Step } from "./plan.ts";
+import { problemError, sqlRemedy } from "./problems.ts";
 import type { RowChange } from "./rows.ts";
 import { keyProblem } from "./schema/primary_key.ts";
+import { rowSecurityProblem } from "./schema/target_checks.ts";
 import { UnavailableValueError } from "./sql_errors.ts";
 import {
   deleteStatement,
@@ -18,6 +20,12 @@ import {
 
 const NO_MATCHING_UNIQUE_INDEX = "42P10";
 
+function explainPolicy({ record, table }: RowChange, error: unknown): never {
+  const isPolicy = error instanceof PostgresError && error.message.includes("row-level security");
+  if (!isPolicy || table.liftPolicies === null) throw error;
+  throw problemError(record, rowSecurityProblem(table, sqlRemedy(table.liftPolicies)));
+}
+
 export class StepWriter {
   constructor(
     private readonly database: PostgresConnection,
@@ -29,7 +37,8 @@ export class StepWriter {
     const { statementRowsMax } = this.settings;
     for (const step of steps) {
       for (let start = 0; start < step.length; start += statementRowsMax) {
-        await this.writeRows(step.slice(start, start + statementRowsMax));
+        await this.writeRows(step.slice(start, start + statementRowsMax))
+          .catch((error) => explainPolicy(step[start], error));
       }
     }
   }

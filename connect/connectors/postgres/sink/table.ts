@@ -1,6 +1,6 @@
 /** Resolves table and column names, and reads a table's definition from the system catalogs. */
 import { FatalError } from "../../../data/errors.ts";
-import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
+import { type PostgresConnection, quoteIdentifier, quoteLiteral } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { type ColumnOrigin, parseOrigin } from "./schema/column_origin.ts";
 import type { ColumnType } from "./values/literals.ts";
@@ -21,6 +21,8 @@ export interface Column {
   readonly cast: string;
   /** Whether PostgreSQL computes it from other columns. */
   readonly isGenerated: boolean;
+  /** Its generation or default expression. */
+  readonly expression: string | null;
   /** Whether it is `GENERATED ALWAYS AS IDENTITY`, which can be inserted but not updated. */
   readonly isIdentity: boolean;
   readonly isToastable: boolean;
@@ -47,6 +49,9 @@ export interface Cascade {
 export interface Table {
   /** The same for all names of the table. */
   readonly oid: string;
+  /** The quoted name that the config gives it, which identifies it in the state table. */
+  readonly target: string;
+  /** It has any schema but `public`, because operators run remedies with another search path. */
   readonly sql: string;
   readonly name: string;
   readonly schemaSql: string;
@@ -62,7 +67,38 @@ export interface Table {
   readonly isOrdered: boolean;
   /** Whether a foreign key refers to it. */
   readonly isReferenced: boolean;
+  /** The statements that disable the user triggers which the sink's writes fire, if there are any. */
+  readonly disableTriggers: string | null;
+  /** The statement that exempts the sink from row-level security, if that applies to it. */
+  readonly liftPolicies: string | null;
+  /** The commands, as letters of `pg_policy.polcmd`, from which policies may hide rows. */
+  readonly filteredCommands: string;
 }
+
+/** Omits a partition's clones of its parent's triggers, and well-known triggers that change no values. */
+const DISABLE_TRIGGERS = `
+  SELECT string_agg(format('ALTER TABLE %s DISABLE TRIGGER %I',
+    (pg_identify_object('pg_class'::regclass, tgrelid, 0)).identity, tgname), '; ' ORDER BY t.oid)
+  FROM pg_catalog.pg_trigger t
+  WHERE tgrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
+    AND c.relkind <> 'v' AND NOT tgisinternal AND tgenabled IN ('A',
+      CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END::"char")
+    AND tgfoid <> 'suppress_redundant_updates_trigger'::regproc AND tgname <> 'ts_insert_blocker'
+    AND (tgrelid = c.oid OR NOT EXISTS (SELECT FROM pg_catalog.pg_depend
+      WHERE classid = t.tableoid AND objid = t.oid AND deptype = 'P'))`;
+
+const LIFT_POLICIES = `
+  SELECT format(CASE WHEN pg_has_role(c.relowner, 'USAGE') THEN 'ALTER TABLE %s.%I NO FORCE ROW LEVEL SECURITY'
+    ELSE 'CREATE POLICY takhin_sink ON %s.%I TO %I USING (true)' END,
+    c.relnamespace::regnamespace, c.relname, current_user) WHERE row_security_active(c.oid)`;
+
+const FILTERED_COMMANDS = `
+  SELECT command FROM unnest('{r,w,d}'::"char"[]) command WHERE row_security_active(c.oid) AND (
+    SELECT bool_or(polpermissive AND qual = 'true') AND bool_and(polpermissive OR qual = 'true')
+    FROM pg_catalog.pg_policy, pg_get_expr(polqual, polrelid) qual
+    WHERE polrelid = c.oid AND polcmd IN (command, '*') AND EXISTS (
+      SELECT FROM unnest(polroles) r WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)
+  ) IS NOT TRUE`;
 
 const TABLE_QUERY = `
   SELECT c.oid, c.relname, c.relkind, c.relnamespace::regnamespace AS schema,
@@ -74,7 +110,8 @@ const TABLE_QUERY = `
       WHERE p.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
         AND (p.relhastriggers OR p.relhasrules OR p.relkind NOT IN ('r', 'p'))
     ) AS ordered,
-    EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = c.oid) AS referenced
+    EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = c.oid) AS referenced,
+    (${DISABLE_TRIGGERS}) AS triggers, (${LIFT_POLICIES}) AS policies, ARRAY(${FILTERED_COMMANDS}) AS filtered
   FROM pg_catalog.pg_class c WHERE c.oid = to_regclass($1)`;
 
 const CASCADE_QUERY = `
@@ -99,7 +136,9 @@ const COLUMN_QUERY = `
   SELECT DISTINCT ON (attnum) attname, attgenerated, attidentity, attlen, modifier, is_array,
     attnotnull, atthasdef OR attidentity <> '' AS has_default, col_description($1, attnum) AS comment,
     (SELECT json_agg(enumlabel) FROM pg_catalog.pg_enum WHERE enumtypid = type) AS labels,
-    depth > is_array::int AS is_domain,
+    depth > is_array::int AS is_domain, scale(0::money::numeric) AS money_scale,
+    (SELECT pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_attrdef WHERE adrelid = $1 AND adnum = attnum)
+      AS expression,
     ARRAY(SELECT contype FROM pg_catalog.pg_constraint WHERE conrelid = $1 AND attnum = ANY (conkey))
       AS constraints,
     (SELECT typname FROM pg_catalog.pg_type WHERE oid = type),
@@ -108,6 +147,12 @@ const COLUMN_QUERY = `
   WHERE attrelid = $1 ORDER BY attnum, depth DESC`;
 
 type TextRow = Readonly<Record<string, string>>;
+
+/** Inlines `$1`, which saves two round trips. An escape string does not depend on the session's settings. */
+async function select(database: PostgresConnection, sql: string, value: string) {
+  const literal = `E${quoteLiteral(value.replaceAll("\\", "\\\\"))}`;
+  return (await database.query<TextRow>(sql.replaceAll("$1", () => literal))).rows;
+}
 
 function toColumn(row: TextRow, index: number): Column {
   const type = { name: row.typname, isArray: row.is_array === "t", modifier: Number(row.modifier) };
@@ -119,9 +164,10 @@ function toColumn(row: TextRow, index: number): Column {
     index,
     name: row.attname,
     sql: quoteIdentifier(row.attname),
-    type,
+    type: { ...type, moneyScale: Number(row.money_scale) },
     cast,
     isGenerated: row.attgenerated !== "",
+    expression: row.expression,
     isIdentity: row.attidentity === "a",
     isToastable: row.attlen === "-1",
     isKey: row.constraints.includes("p"),
@@ -135,7 +181,7 @@ function toColumn(row: TextRow, index: number): Column {
 }
 
 async function readCascades(database: PostgresConnection, oid: string): Promise<Cascade[]> {
-  return (await database.query<TextRow>(CASCADE_QUERY, [oid])).rows.map((row) => ({
+  return (await select(database, CASCADE_QUERY, oid)).map((row) => ({
     name: row.name,
     onDelete: row.on_delete === "t",
     onUpdate: row.on_update === "t",
@@ -150,13 +196,14 @@ export async function hasRows(database: PostgresConnection, { sql }: Table): Pro
 
 /** Returns null if the table does not exist. */
 export async function readTable(database: PostgresConnection, sql: string): Promise<Table | null> {
-  const [table] = (await database.query<TextRow>(TABLE_QUERY, [sql])).rows;
+  const [table] = await select(database, TABLE_QUERY, sql);
   if (table === undefined) return null;
-  const columns = (await database.query<TextRow>(COLUMN_QUERY, [table.oid])).rows.map(toColumn);
+  const columns = (await select(database, COLUMN_QUERY, table.oid)).map(toColumn);
   const isReferenced = table.referenced === "t";
   return {
     oid: table.oid,
-    sql,
+    target: sql,
+    sql: table.schema === "public" ? sql : `${table.schema}.${quoteIdentifier(table.relname)}`,
     name: table.relname,
     schemaSql: table.schema,
     isPartitioned: table.relkind === "p",
@@ -167,6 +214,9 @@ export async function readTable(database: PostgresConnection, sql: string): Prom
     columnsByName: new Map(columns.map((column) => [column.name, column])),
     isOrdered: table.ordered === "t" || isReferenced,
     isReferenced,
+    disableTriggers: table.triggers,
+    liftPolicies: table.policies,
+    filteredCommands: table.filtered,
   };
 }
 

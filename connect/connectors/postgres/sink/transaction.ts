@@ -8,7 +8,7 @@ export async function withLock(
   name: string,
   run: () => Promise<unknown>,
 ): Promise<void> {
-  await database.query("BEGIN ISOLATION LEVEL READ COMMITTED");
+  await database.query("BEGIN");
   try {
     await database.query("SELECT pg_advisory_xact_lock(hashtext('takhin'), hashtext($1))", [name]);
     await run();
@@ -22,7 +22,7 @@ export async function withLock(
 
 /** Starts a transaction that excludes those of `withLock` with this name. */
 export async function beginShared(database: PostgresConnection, name: string): Promise<void> {
-  await database.query("BEGIN ISOLATION LEVEL READ COMMITTED");
+  await database.query("BEGIN");
   const sql = "SELECT pg_advisory_xact_lock_shared(hashtext('takhin'), hashtext($1))";
   await database.query(sql, [name]);
 }

@@ -65,6 +65,11 @@ export const COMMON_KEYS = {
       "Unit of an ambiguous time or timestamp in a change event without a schema (default: stop).",
     default: null,
   }),
+  "create.generated.columns": key.boolean({
+    doc: "Create the generated columns that the source's generated.column.headers define. " +
+      "Any producer of the topics can then run immutable SQL expressions as the sink's role.",
+    default: "false",
+  }),
   "snapshot.replace.rows": key.boolean({
     doc: "Empty a table when its source repeats a snapshot, if deletes or truncates are enabled " +
       "(default: with delete.enabled, if truncates are enabled too or the table has its topic's name).",
@@ -109,6 +114,7 @@ export function commonSettings(
   | "topics"
   | "timeUnit"
   | "reportsUnavailable"
+  | "createsGeneratedColumns"
   | "snapshotReplacesRows"
 > {
   const declared = (["sslmode", "sslrootcert"] as const).flatMap((name) => {
@@ -139,6 +145,7 @@ export function commonSettings(
     replicationRole: values["session.replication.role"],
     topics: config.topics?.trim() ? config.topics.split(",").map((topic) => topic.trim()) : null,
     reportsUnavailable: values["unavailable.value.handling"] === "report",
+    createsGeneratedColumns: values["create.generated.columns"],
     snapshotReplacesRows: values["snapshot.replace.rows"],
     timeUnit: values["schemaless.time.unit"],
   };

@@ -48,6 +48,7 @@ export interface SinkSettings {
   readonly stringColumn: string | null;
   /** Whether a record whose TOAST value is unknown is skipped and reported, instead of being bad. */
   readonly reportsUnavailable: boolean;
+  readonly createsGeneratedColumns: boolean;
   readonly snapshotReplacesRows: boolean | null;
   readonly placeholder: string;
   readonly statementRowsMax: number;

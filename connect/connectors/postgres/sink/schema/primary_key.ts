@@ -6,6 +6,31 @@ import { type Change, isCaptured } from "../changes.ts";
 import type { SinkSettings } from "../config/settings.ts";
 import { problemError, snapshotAdvice, sqlRemedy } from "../problems.ts";
 import { type Column, findColumn, type Table } from "../table.ts";
+import { addClause, columnName, originStatements } from "./definitions.ts";
+
+/** Whether the source has changed the key of a table that the sink created, and that snapshots replace. */
+export function needsRekey(change: Change, table: Table, settings: SinkSettings): boolean {
+  const { addsColumns, keyMode, deletes, truncates, snapshotReplacesRows } = settings;
+  const isReplaced = deletes === "apply" && (snapshotReplacesRows ?? truncates === "apply");
+  if (!addsColumns || !isReplaced || keyMode !== "record_key" || !change.isCaptured) return false;
+  const old = table.columns.filter(({ isKey }) => isKey);
+  const key = change.key.map(({ name }) => findColumn(table, name, settings));
+  const isCreated = old.length > 0 && old.every(({ origin }) => origin !== null);
+  return isCreated && !table.hasOtherUniqueIndex && change.kind !== "truncate" &&
+    (key.length !== old.length || key.some((column) => !column?.isKey));
+}
+
+/** The table must be empty. */
+export function rekeyStatements(change: Change, table: Table, settings: SinkSettings): string[] {
+  const added = change.key.filter(({ name }) => findColumn(table, name, settings) === undefined);
+  const clauses = [
+    ...added.map((field) => addClause(change, field, settings)),
+    `DROP CONSTRAINT ${quoteIdentifier(table.primaryKey!)}`,
+    `ADD PRIMARY KEY (${change.key.map((field) => columnName(field, settings)).join(", ")})`,
+  ];
+  const comments = originStatements(change, table.sql, added, settings);
+  return [`ALTER TABLE ${table.sql} ${clauses.join(", ")}`, ...comments];
+}
 
 /** `additions` are the `ADD COLUMN` clauses of the key columns that the table lacks. */
 export function keyProblem(

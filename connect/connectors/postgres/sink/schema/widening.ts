@@ -32,6 +32,7 @@ const INTEGER = /^\s*[+-]?\d+\s*$/;
 /** The modifier of a string type includes the size of its header. */
 const HEADER_BYTES = 4;
 const SECOND_DIGITS_MAX = 6;
+const MONEY_DIGITS_MAX = 19;
 
 /** Returns a type that stores the values of both types, which is `text` if they are unrelated. */
 export function commonType(a: ColumnType, b: ColumnType): ColumnType {
@@ -139,6 +140,11 @@ function forScalar(text: string, type: ColumnType): string | null {
       return forInteger(text, 64);
     case "numeric":
       return forNumeric(text, type);
+    case "money": {
+      const modifier = numericModifier(MONEY_DIGITS_MAX, type.moneyScale ?? 2);
+      // PostgreSQL is left to reject other text.
+      return NUMBER.test(text) ? forNumeric(text, { ...type, name: "numeric", modifier }) : null;
+    }
     case "float4":
     case "float8":
       return forFloat(text, type);

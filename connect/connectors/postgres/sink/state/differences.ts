@@ -1,6 +1,6 @@
 /** Reports the known differences between a table and its source, until a snapshot replaces its rows. */
 import { z } from "zod";
-import type { TaskProblem } from "../../../../data/task_problem.ts";
+import { dismissCommand, type TaskProblem } from "../../../../data/task_problem.ts";
 import type { SinkTaskContext } from "../../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../../connection.ts";
 import type { Column, Table } from "../table.ts";
@@ -10,6 +10,7 @@ const PREFIX = "problem ";
 
 const DIFFERENCE = z.object({
   problem: z.object({
+    id: z.string().optional(),
     code: z.string(),
     table: z.string().nullable(),
     cause: z.string(),
@@ -20,9 +21,14 @@ const DIFFERENCE = z.object({
   column: z.string().optional(),
   /** If set, dropping the column does not end it. */
   mustBeGenerated: z.boolean().optional(),
+  /** The column's incorrect generation expression. Only a change to it ends the difference. */
+  wrongExpression: z.string().optional(),
 });
 
-const COLUMN_KIND = `SELECT attgenerated AS kind FROM pg_catalog.pg_attribute
+type Difference = z.infer<typeof DIFFERENCE>;
+
+const COLUMN_KIND = `SELECT attgenerated AS kind, pg_get_expr(adbin, adrelid) AS expression
+  FROM pg_catalog.pg_attribute LEFT JOIN pg_catalog.pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
   WHERE attrelid = to_regclass($1) AND attname = $2`;
 
 export class Differences {
@@ -42,35 +48,33 @@ export class Differences {
 
   /** It must be called outside a transaction, unless the state table exists. */
   async add(
-    { sql: target }: Pick<Table, "sql">,
+    { target }: Pick<Table, "target">,
     problem: TaskProblem,
-    column?: Pick<Column, "name" | "sql"> & { readonly mustBeGenerated?: boolean },
+    column?: Pick<Column, "name" | "sql"> & Pick<Difference, "mustBeGenerated" | "wrongExpression">,
   ): Promise<void> {
-    const { state, context: { taskId } } = this;
+    const { state, context: { taskId, connectorName } } = this;
     const name = `${PREFIX}${problem.code} ${column?.sql ?? ""}`;
     if (this.entries().some((entry) => entry.target === target && entry.name === name)) return;
-    const isStored = await state.create();
-    const dismissal = isStored
-      ? `run \`${state.deleteStatement(target, name)}\``
-      : "restart the task";
-    // The next event would report a column again, so that problem cannot be dismissed.
-    const remedy = column !== undefined
-      ? problem.remedy
-      : `${problem.remedy}. Otherwise, if the table is correct, ${dismissal}.`;
+    const dismissal = dismissCommand(connectorName, problem.table);
+    const remedy = `${problem.remedy}. Otherwise, if the table is correct, run ${dismissal}.`;
     const value = JSON.stringify({
-      problem: { ...problem, remedy },
+      // The next event would report a column again, so that problem cannot be dismissed.
+      problem: column === undefined ? { ...problem, remedy, id: crypto.randomUUID() } : problem,
       taskId,
       column: column?.name,
       mustBeGenerated: column?.mustBeGenerated,
+      wrongExpression: column?.wrongExpression,
     });
-    if (isStored) await state.set({ target, name, value });
+    if (await state.create()) await state.set({ target, name, value });
     else this.unstored.push({ target, name, value });
   }
 
-  async clear(target: string): Promise<void> {
-    this.unstored = this.unstored.filter((entry) => entry.target !== target);
-    await this.database.query(this.state.deleteStatement(target, PREFIX));
-    await this.state.load();
+  async remove(matches: (difference: Difference, target: string) => boolean): Promise<void> {
+    for (const entry of this.entries()) {
+      if (!matches(DIFFERENCE.parse(JSON.parse(entry.value)), entry.target)) continue;
+      this.unstored = this.unstored.filter((each) => each !== entry);
+      if (this.state.exists) await this.state.delete(entry);
+    }
   }
 
   /** Each difference is reported by one task. */
@@ -78,11 +82,16 @@ export class Differences {
     const { context, database } = this;
     const problems: TaskProblem[] = [];
     for (const { target, value } of this.entries()) {
-      const { problem, taskId, column, mustBeGenerated } = DIFFERENCE.parse(JSON.parse(value));
+      const { problem, taskId, column, mustBeGenerated, wrongExpression } = DIFFERENCE.parse(
+        JSON.parse(value),
+      );
       if (taskId % context.taskCount !== context.taskId) continue;
       if (column !== undefined) {
         const { rows: [found] } = await database.query(COLUMN_KIND, [target, column]);
-        if (found === undefined ? !mustBeGenerated : found.kind !== "") continue;
+        const isOpen = wrongExpression === undefined
+          ? (found === undefined ? mustBeGenerated : found.kind === "")
+          : found?.expression === wrongExpression;
+        if (!isOpen) continue;
       }
       problems.push(problem);
     }

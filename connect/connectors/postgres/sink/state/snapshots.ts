@@ -10,6 +10,7 @@ import { quoteIdentifier } from "../../connection.ts";
 import type { Change } from "../changes.ts";
 import { foreignKeyProblem } from "../order.ts";
 import { problemError, problemOf, snapshotAdvice, sourceField, sqlRemedy } from "../problems.ts";
+import { checkPolicies } from "../schema/target_checks.ts";
 import type { SinkSession } from "../session.ts";
 import { isDataError, isForeignKeyViolation } from "../sql_errors.ts";
 import { hasRows, readTable, type Table, tableSql } from "../table.ts";
@@ -22,6 +23,9 @@ const ENTRY = "snapshot";
  * no marker, because it was added later, or because retention has deleted the marker.
  */
 const CLOCK_SKEW_MS_MAX = 5_000;
+
+/** Only one partition has a table's last row, and an unwrapped record does not identify it. */
+const REFILL_IDLE_MS_MAX = 10_000;
 
 const SNAPSHOT = z.object({
   id: z.string(),
@@ -71,6 +75,8 @@ export class Snapshots {
   private readonly feeders = new Map<string, string | null>();
   /** The snapshots by which the current batch was filtered, by table name. */
   private readonly current = new Map<string, Snapshot | null>();
+  /** The time of the last batch of each table that is being refilled. */
+  private readonly refills = new Map<string, number>();
   private readonly lock: string;
 
   constructor(private readonly session: SinkSession) {
@@ -95,6 +101,9 @@ export class Snapshots {
       await withLock(this.session.database, this.lock, () => this.reach(change, followsRows));
       current.set(change.tableName, this.stored(change.tableName));
     }
+    for (const name of current.keys()) {
+      this.trackRefill(changes.findLast(({ tableName }) => tableName === name)!);
+    }
     return changes.filter(({ kind, snapshotId, record, tableName }) =>
       (kind === "write" || snapshotId === null) &&
       !isSuperseded(record, current.get(tableName)!)
@@ -106,6 +115,25 @@ export class Snapshots {
     await beginShared(this.session.database, this.lock);
     await this.session.state.load();
     return this.current.entries().every(([name, used]) => this.stored(name)?.id === used?.id);
+  }
+
+  reportRefills(): void {
+    const { refills, session: { context } } = this;
+    const since = context.clock.monotonic() - REFILL_IDLE_MS_MAX;
+    for (const [name, time] of refills) if (time < since) refills.delete(name);
+    const activity = `Refilling ${[...refills.keys()].join(", ")} from a snapshot.`;
+    context.report(refills.size === 0 ? {} : { activity });
+  }
+
+  private trackRefill({ tableName, kind, record, snapshotId }: Change): void {
+    const snapshot = this.current.get(tableName)!;
+    const isLast = kind === "write"
+      ? sourceField(record, "snapshot")?.startsWith("last")
+      : hasSnapshotStart(record);
+    const expectsRows = snapshot?.replacesRows && snapshotId !== null && !isLast;
+    if (expectsRows || isSuperseded(record, snapshot)) {
+      this.refills.set(tableName, this.session.context.clock.monotonic());
+    } else this.refills.delete(tableName);
   }
 
   private get removesRows(): boolean {
@@ -138,7 +166,7 @@ export class Snapshots {
     let snapshot = this.stored(change.tableName);
     if (!isNew(change, snapshot)) return;
     if (snapshot === null || snapshot.id !== change.snapshotId) {
-      await differences.clear(target);
+      await differences.remove((old, table) => table === target && !old.wrongExpression);
       const replacesRows = this.removesRows && !retainsRows(change.record) &&
         await this.empty(change, target, followsRows);
       snapshot = { id: change.snapshotId!, topic, timestamp, replacesRows, offsets: {} };
@@ -154,6 +182,7 @@ export class Snapshots {
     const isFilled = table !== null && await hasRows(database, table);
     const obstacle = await this.findObstacle(change, target, isFilled);
     if (obstacle === null) {
+      if (table !== null) await checkPolicies(change.record, table, this.session);
       if (isFilled) await this.deleteRows(change.record, table);
       return true;
     }
@@ -163,7 +192,7 @@ export class Snapshots {
       cause: `The snapshot did not remove deleted rows from ${target}, because ${obstacle.reason}`,
       remedy: obstacle.remedy,
     });
-    await differences.add({ sql: target }, problem);
+    await differences.add({ target }, problem);
     return false;
   }
 

@@ -74,6 +74,15 @@ export class StateTable {
     await this.load();
   }
 
+  /** Keeps an entry that another task has changed. */
+  async delete({ target, name, value }: StateEntry): Promise<void> {
+    await this.database.query(
+      `DELETE FROM ${this.sql} WHERE (connector, target, name, value) = ($1, $2, $3, $4)`,
+      [this.connector, target, name, value],
+    );
+    await this.load();
+  }
+
   /** Returns the statement that deletes a target's entries whose names have the prefix. */
   deleteStatement(target: string, prefix: string): string {
     return `DELETE FROM ${this.sql ?? NAME} WHERE connector = ${quoteLiteral(this.connector)} ` +

@@ -17,6 +17,8 @@ export interface ColumnType {
   readonly isArray: boolean;
   /** PostgreSQL's type modifier, such as the length of a bit string or the precision of a time, or -1. */
   readonly modifier: number;
+  /** The fractional digits of `money`, which depend on the database's locale. */
+  readonly moneyScale?: number;
 }
 
 export interface LiteralInput {
