@@ -28,7 +28,7 @@ function isDefinition(sql: string): boolean {
   return match !== null && depth === 0;
 }
 
-/** Returns the SQL that follows each column's name. Any producer can write it, so a sink must not run it. */
+/** Returns the SQL that follows each column's name. Any producer can write it, so a sink runs it only if configured to. */
 export function generatedColumnsIn(headers: readonly Header[]): Map<string, string> {
   const definitions = new Map<string, string>();
   for (const { key, value } of headers) {

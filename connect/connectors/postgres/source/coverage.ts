@@ -8,11 +8,18 @@ import {
   type SourceConfig,
   type TableName,
 } from "./config/source_config.ts";
-import { type CatalogTable, describeTables, type ListedTable } from "./database/catalog.ts";
+import {
+  type CatalogColumn,
+  type CatalogTable,
+  describeTables,
+  type ListedTable,
+} from "./database/catalog.ts";
 import type { ServerInfo } from "./database/database.ts";
 import {
   configuredIdentity,
-  GENERATED_COLUMNS_SINCE_VERSION,
+  findBlockingColumn,
+  findPublishable,
+  lacksIdentity,
   OPERATION_NAMES,
   type Publication,
   publishedOperations,
@@ -66,7 +73,9 @@ class Coverage {
     const mode = config["publication.autocreate.mode"];
     const oids = new Set(publication?.publishedTables.concat(publication.listedTables));
     const published = tables.filter((table) => {
-      if (mode === "filtered") return table.isLogged && isCaptured(config, table);
+      if (mode === "filtered" && !config["follow.migrations"]) {
+        return table.isLogged && isCaptured(config, table);
+      }
       return publication === null ? mode === "all_tables" : oids.has(table.oid);
     });
     this.tree = new TableTree(tables);
@@ -86,7 +95,7 @@ class Coverage {
   }
 
   /** Returns why a captured table's topic will lack changes, or null if it gets all of them. */
-  findGap(table: ListedTable): Finding | null {
+  findGap(table: ListedTable, isKeyless: boolean): Finding | null {
     const name = qualifiedName(table);
     if (table.isPartitioned && !this.isViaRoot) return this.findPartitionGap(table);
     if (!table.isLogged) {
@@ -99,7 +108,10 @@ class Coverage {
       const cause =
         `The publication ${publication} omits ${name}, so its changes are not captured.`;
       const sql = `ALTER PUBLICATION ${quoteIdentifier(publication)} ADD TABLE ${quoted(table)}`;
-      return gap(NOT_PUBLISHED, table, cause, `Run \`${sql}\`.`);
+      const remedy = isKeyless
+        ? "Give it a primary key, or add it to table.exclude.list. Publishing it as it is would block its updates."
+        : `Run \`${sql}\`.`;
+      return gap(NOT_PUBLISHED, table, cause, remedy);
     }
     if (source !== table) {
       if (isCaptured(this.config, source)) return null;
@@ -156,12 +168,8 @@ function identityWarning(table: CatalogTable): Finding {
 
 function generatedIdentityWarning(
   table: CatalogTable,
-  publication: Publication | null,
+  column?: CatalogColumn,
 ): Finding[] {
-  const column = table.columns.find(({ name, isGenerated, isVirtual }) =>
-    isGenerated && (isVirtual || !publication?.hasGeneratedColumns) &&
-    (table.identityColumns?.includes(name) ?? true)
-  );
   if (column === undefined) return [];
   const fix = column.isVirtual
     ? "Use the primary key as the replica identity."
@@ -202,16 +210,25 @@ export async function publicationWarnings(
       gap("operation_not_published", null, `The publication ${name} omits each ${op}.`, remedy)
     );
   const coverage = new Coverage(config, publication, tables);
-  const gaps = tables.filter((table) => isCaptured(config, table))
-    .flatMap((table) => coverage.findGap(table) ?? []);
+  const publishable = new Set(
+    config["follow.migrations"]
+      ? await findPublishable(connection, config, server, publication, tables)
+      : [],
+  );
+  const captured = tables.filter((table) => isCaptured(config, table) && !publishable.has(table));
+  const unpublished = await describeTables(
+    connection,
+    captured.filter((table) => !coverage.members.has(table)),
+  );
+  const keyless = new Set(unpublished.filter(lacksIdentity).map(({ oid }) => oid));
+  const gaps = captured.flatMap((table) => coverage.findGap(table, keyless.has(table.oid)) ?? []);
   const warnings = [...omitted, ...gaps];
   if (!operations.includes("u") && !operations.includes("d")) return warnings;
   const withRows = [...coverage.members].filter((table) => !table.isPartitioned);
   const blocked = (await describeTables(connection, withRows)).flatMap((current) => {
     const table = withIdentity(current, configuredIdentity(config, current));
-    if (table.identityColumns?.length === 0) return [identityWarning(table)];
-    if (server.version < GENERATED_COLUMNS_SINCE_VERSION) return [];
-    return generatedIdentityWarning(table, publication);
+    if (lacksIdentity(table)) return [identityWarning(table)];
+    return generatedIdentityWarning(table, findBlockingColumn(table, server, publication));
   });
   return [...warnings, ...blocked];
 }

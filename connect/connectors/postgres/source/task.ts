@@ -15,7 +15,7 @@ import {
   runPublicationStatement,
   setReplicaIdentities,
 } from "./database/publication.ts";
-import { createSlot } from "./database/slot.ts";
+import { createSlot, enableFailover, findIdleSlot } from "./database/slot.ts";
 import { parseOffset, type Position, positionAt, sourcePartition } from "./offset.ts";
 import { Session } from "./session.ts";
 import { SlotMonitor } from "./slot_monitor.ts";
@@ -25,6 +25,7 @@ import { streamChanges } from "./stream/stream.ts";
 import { CHANGES_LOST } from "./tables/migrations.ts";
 import { SnapshotScope } from "./tables/snapshot_scope.ts";
 import { readCatalog } from "./tables/table_ledger.ts";
+import { TableMonitor } from "./tables/table_monitor.ts";
 import { takeSnapshot } from "./take_snapshot.ts";
 
 /** The publication must exist before the slot, because decoding sees the catalog as of each change. */
@@ -76,7 +77,8 @@ async function* snapshotOnly(
   const scope = new SnapshotScope(session, stored?.isSnapshotPending ?? true);
   session.context.reportProblems([]);
   if (!scope.isEmpty) {
-    session.context.report({ phase: "snapshot" });
+    using monitor = new SlotMonitor(session);
+    monitor.setPhase("snapshot");
     await using connection = await session.database.connectReader("snapshot");
     const current = session.server.isStandby ? "pg_last_wal_replay_lsn" : "pg_current_wal_lsn";
     const lsn = parseLsn((await connection.query(`SELECT ${current}() AS lsn`)).rows[0].lsn!);
@@ -92,7 +94,10 @@ async function* capture(session: Session, stored: Position | null): AsyncGenerat
   const mode = session.config["snapshot.mode"];
   if (mode === "initial_only") return yield* snapshotOnly(session, stored);
   const start = yield* findStart(session, stored);
+  await enableFailover(session, start.slot);
   await preparePublication(session, start.position !== null);
+  using tables = new TableMonitor(session);
+  if (session.config["follow.migrations"]) await tables.publish();
   session.committedLsn = start.position?.lsn ?? 0n;
   if (stored === null || start.position?.lsn !== stored.lsn) {
     session.ledger.addGapToAll(CHANGES_LOST);
@@ -106,8 +111,18 @@ async function* capture(session: Session, stored: Position | null): AsyncGenerat
   if (position === null || !scope.isEmpty) {
     position = yield* takeSnapshot(session, scope, start.slot, position);
   }
-  monitor.setPhase("streaming");
-  yield* streamChanges(session, position, null);
+  for (;;) {
+    monitor.setPhase("streaming");
+    position = yield* streamChanges(session, position, null, tables);
+    const { due } = tables.repairs;
+    session.context.logger.info("taking a snapshot after a migration", { tables: due.join() });
+    tables.repairs.countAttempt();
+    monitor.setPhase("snapshot");
+    const slot = await findIdleSlot(session.catalog, session.config, session.context.clock);
+    position = yield* takeSnapshot(session, new SnapshotScope(session, false, due), slot, position);
+    // This also lets the stream run for one interval before the next snapshot.
+    await tables.check();
+  }
 }
 
 export async function* readChanges(

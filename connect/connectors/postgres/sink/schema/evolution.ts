@@ -1,9 +1,13 @@
 /** Compares a change with its table, and plans the DDL that lets the table follow the source. */
 import { DataError } from "../../../../data/errors.ts";
+import { PostgresError, quoteIdentifier } from "../../connection.ts";
+import { generatedColumnsIn } from "../../generated_columns.ts";
+import { FOLLOWS_HEADER } from "../../snapshot_marker.ts";
 import type { Change, FieldValue } from "../changes.ts";
 import { problemError, problemOf, snapshotAdvice, sqlRemedy } from "../problems.ts";
 import type { SinkSession } from "../session.ts";
-import { type Column, findColumn, hasRows, type Table } from "../table.ts";
+import { type Column, findColumn, hasRows, storedName, type Table } from "../table.ts";
+import { withLock } from "../transaction.ts";
 import { GEOMETRY, typeSql } from "../values/column_types.ts";
 import { lsnOf, originStatement } from "./column_origin.ts";
 import {
@@ -14,7 +18,7 @@ import {
   originStatements,
   retypeStatement,
 } from "./definitions.ts";
-import { checkGeneratedColumns } from "./generated.ts";
+import { checkGeneratedColumns, hasOtherExpression } from "./generated.ts";
 import { keyProblem, renamedKeyProblem } from "./primary_key.ts";
 import { commonType } from "./widening.ts";
 
@@ -22,18 +26,25 @@ export interface Migration {
   readonly statements: string[];
   /** The columns in which existing rows may differ from the source afterward. */
   readonly incomplete: string[];
+  readonly retyped: string[];
 }
+
+/** Whether the source sends all rows again if a migration changed them, or else reports that itself. */
+const isFollowed = ({ record }: Change): boolean =>
+  record.headers.some(({ key }) => key === FOLLOWS_HEADER);
 
 export class Evolution {
   /** For each table and topic, the columns that this task has seen in events, with the highest such LSN. */
   private readonly written = new Map<string, Map<string, bigint>>();
+  /** The last definition that was tried for each generated column, because an attempt locks the table. */
+  private readonly attempted = new Map<string, string>();
 
   constructor(private readonly session: SinkSession) {}
 
   /** Throws `TaskProblemError` or `DataError` if a field cannot get a column. */
   async plan(change: Change, table: Table): Promise<Migration> {
     const { settings } = this.session;
-    const migration: Migration = { statements: [], incomplete: [] };
+    const migration: Migration = { statements: [], incomplete: [], retyped: [] };
     const { present, missing } = this.match(change, table);
     if (missing.length > 0) this.addColumns(change, table, missing, migration);
     if (!change.isCaptured || !settings.addsColumns) return migration;
@@ -51,7 +62,63 @@ export class Evolution {
         migration.statements.push(`${alter} DROP NOT NULL`, `${alter} DROP DEFAULT`, forget);
       }
     }
+    if (settings.createsGeneratedColumns) this.dropExpressions(change, table, migration);
     return migration;
+  }
+
+  /** Returns whether it altered the table. A column that PostgreSQL rejects stays a reported problem. */
+  async generateColumns({ record, fields }: Change, table: Table): Promise<boolean> {
+    const { context, database, settings } = this.session;
+    if (!settings.createsGeneratedColumns) return false;
+    const inputs = table.columns.filter((each) => !each.isGenerated).map(({ sql, type }) =>
+      sql + typeSql(type)
+    );
+    let isAltered = false;
+    for (const [field, definition] of generatedColumnsIn(record.headers)) {
+      const column = findColumn(table, field, settings);
+      if (
+        column?.origin === null || column?.isKey || !settings.includesField(record.topic, field)
+      ) continue;
+      const isDue = column?.isGenerated
+        ? hasOtherExpression(column, definition)
+        : !fields.some(({ name }) => name === field);
+      const sql = column?.sql ?? quoteIdentifier(storedName(field, settings));
+      if (!isDue || this.attempted.get(table.oid + sql) === definition + inputs) continue;
+      const statements =
+        `ALTER TABLE ${table.sql} DROP COLUMN IF EXISTS ${sql}, ADD COLUMN ${sql} ${definition}; ` +
+        originStatement(table.sql, sql, { type: "generated", lsn: lsnOf(record) ?? 0n });
+      try {
+        await withLock(database, table.target, () => database.query(statements));
+        isAltered = true;
+      } catch (error) {
+        if (!(error instanceof PostgresError)) throw error;
+        context.logger.warn("failed to create a generated column", {
+          table: table.sql,
+          column: sql,
+          sqlState: error.code,
+        });
+      }
+      this.attempted.set(table.oid + sql, definition + inputs);
+    }
+    return isAltered;
+  }
+
+  /** Drops the sink's expressions that the source no longer has, or that would block a change of type. */
+  private dropExpressions({ record, kind }: Change, table: Table, migration: Migration): void {
+    const defined = [...generatedColumnsIn(record.headers).keys()]
+      .map((field) => findColumn(table, field, this.session.settings));
+    for (const column of table.columns) {
+      if (!column.isGenerated || column.origin === null) continue;
+      const isRemoved = kind === "write" && !defined.includes(column) &&
+        (lsnOf(record) ?? 0n) > column.origin.lsn;
+      if (!isRemoved && !migration.retyped.some((name) => column.expression!.includes(name))) {
+        continue;
+      }
+      migration.statements.unshift(
+        `ALTER TABLE ${table.sql} ALTER COLUMN ${column.sql} DROP EXPRESSION`,
+      );
+      this.attempted.delete(table.oid + column.sql);
+    }
   }
 
   /** Reports the columns that earlier events had and this one lacks. */
@@ -81,11 +148,12 @@ export class Evolution {
         code: "stale_column",
         cause: `The column ${column.sql} of ${table.sql} is no longer updated, because the ` +
           "source has dropped, renamed or excluded it, or generates it",
-        remedy: `In the target database, run \`${drop}\`. Then run ${snapshotAdvice(record)}. ` +
+        remedy: `In the target database, run \`${drop}\`. ` +
           "Alternatively, if the source generates the column, drop it and add it again with the " +
           "same GENERATED ALWAYS AS expression",
       });
       await differences.add(table, problem, column);
+      if (isFollowed(change)) continue;
       // A new column may be this one under another name.
       await this.reportIncomplete(change, table, missing.map((each) => columnName(each, settings)));
     }
@@ -133,7 +201,7 @@ export class Evolution {
       throw problemError(record, { code: "column_missing", cause, remedy });
     }
     migration.statements.push(statement, ...originStatements(change, table.sql, missing, settings));
-    for (const field of isCaptured ? missing : []) {
+    for (const field of isCaptured && !isFollowed(change) ? missing : []) {
       const startsNull = field.schema!.optional && field.schema!.defaultValue === undefined;
       if (startsNull || isBackfilled(change, field)) continue;
       migration.incomplete.push(columnName(field, settings));
@@ -174,6 +242,7 @@ export class Evolution {
       retypeStatement(table, column, type, isExact),
       originStatement(table.sql, column.sql, { ...origin, type: typeSql(type) }),
     );
+    migration.retyped.push(column.name);
     if (type.name !== wanted.name) migration.incomplete.push(column.sql);
   }
 }

@@ -154,10 +154,16 @@ export const SUPPORTED_KEYS = {
       "The tables of the publication, if it must be created. filtered also updates it at each start.",
     ),
   ),
+  "follow.migrations": key.boolean(
+    replication(
+      "false",
+      "Whether the task takes the snapshot that a new or migrated table needs, instead of reporting it (Takhin only).",
+    ),
+  ),
   "generated.column.headers": key.boolean(
     replication(
       "false",
-      "Whether a change has a header with the definition of each generated column that it omits (Takhin only).",
+      "Whether an event has a header with the definition of each generated column (Takhin only).",
     ),
   ),
   "publish.via.partition.root": key.boolean(

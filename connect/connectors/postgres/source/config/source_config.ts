@@ -32,6 +32,10 @@ function checkCombinations(config: Parsed<typeof SUPPORTED_KEYS>, raw: RawConfig
       throw new ConfigError(exclude, `Set either ${include} or ${exclude}, but not both`);
     }
   }
+  if (config["follow.migrations"] && config["snapshot.mode"] === "initial_only") {
+    const message = "follow.migrations needs streaming. Remove it, or snapshot.mode=initial_only";
+    throw new ConfigError("follow.migrations", message);
+  }
   const driverKey = Object.keys(raw).find((key) => key.startsWith("driver."));
   if (driverKey !== undefined) {
     const message = `Takhin does not support ${driverKey}, because it has no JDBC driver. ` +

@@ -9,6 +9,7 @@ import {
   type TableName,
 } from "../config/source_config.ts";
 import {
+  type CatalogColumn,
   type CatalogTable,
   describeTables,
   type ListedTable,
@@ -16,6 +17,7 @@ import {
   queryJson,
 } from "./catalog.ts";
 import type { ServerInfo } from "./database.ts";
+import { TableTree } from "./table_tree.ts";
 
 const MODE = "publication.autocreate.mode";
 /** The version that added column lists, row filters and publications of schemas. */
@@ -162,7 +164,7 @@ function createStatement(config: SourceConfig, captured: readonly ListedTable[])
     const message = `The publication ${name} does not exist. Create it, or change ${MODE}`;
     throw new ConfigError("publication.name", message);
   }
-  const tables = mode === "filtered"
+  const tables = mode === "filtered" && !config["follow.migrations"]
     ? `FOR TABLE ${tableList(captured)}`
     : mode === "all_tables"
     ? "FOR ALL TABLES"
@@ -173,7 +175,10 @@ function createStatement(config: SourceConfig, captured: readonly ListedTable[])
     `WITH (publish = '${operations}'${viaRoot})`;
 }
 
-/** Returns the statement that the config requires, or null if there is none. Throws `ConfigError`. */
+/**
+ * Returns the statement that the config requires, or null if there is none. With `follow.migrations`,
+ * only `publishNewTables` adds tables. Throws `ConfigError`.
+ */
 export function publicationStatement(
   config: SourceConfig,
   publication: Publication | null,
@@ -198,7 +203,7 @@ export function publicationStatement(
     DROP: tables.filter(({ oid }) =>
       listed.has(oid) && !wanted.has(oid) && !publication.mayBeShared
     ),
-    ADD: captured.filter(({ oid }) => !listed.has(oid)),
+    ADD: config["follow.migrations"] ? [] : captured.filter(({ oid }) => !listed.has(oid)),
   };
   return Object.entries(changes).filter(([, changed]) => changed.length > 0)
     .map(([verb, changed]) =>
@@ -225,23 +230,74 @@ export async function runPublicationStatement(
   }
 }
 
-/** Publishes the captured tables that the role owns, unless that would block their updates. */
+export const lacksIdentity = (table: CatalogTable): boolean => table.identityColumns?.length === 0;
+
+/** Whether a unique index identifies each row, and `REPLICA IDENTITY FULL` cannot block a write. */
+function suitsFullIdentity({ identityClause, keyColumns, columns }: CatalogTable): boolean {
+  return identityClause === "DEFAULT" && keyColumns.length > 0 &&
+    !columns.some((each) =>
+      each.isGenerated || (each.isOptional && keyColumns.includes(each.name))
+    );
+}
+
+/** Finds the captured tables that the task may publish, and whose updates that would not block. */
+export async function findPublishable(
+  connection: PostgresConnection,
+  config: SourceConfig,
+  server: ServerInfo,
+  publication: Publication | null,
+  tables: readonly ListedTable[],
+): Promise<ListedTable[]> {
+  if (config[MODE] !== "filtered" || server.isStandby) return [];
+  if (publication !== null && (!publication.isOwned || publication.isForAllTables)) return [];
+  const published = new Set(publication?.listedTables.concat(publication.publishedTables));
+  const missing = tables.filter((table) =>
+    table.isLogged && table.isOwned && !published.has(table.oid) && isCaptured(config, table)
+  );
+  const tree = new TableTree(tables);
+  const withPartitions = (table: ListedTable): ListedTable[] =>
+    table.isPartitioned ? [table, ...tree.descendants(table)] : [table];
+  const described = await describeTables(connection, missing.flatMap(withPartitions));
+  const byOid = new Map(described.map((table) => [table.oid, table]));
+  const staysWritable = ({ oid, isPartitioned, parents }: ListedTable): boolean => {
+    const table = byOid.get(oid);
+    if (table === undefined || findBlockingColumn(table, server, publication)) return false;
+    // A new partition does not inherit a replica identity.
+    const mayAlter = config["follow.migrations"] && !isPartitioned && parents.length === 0;
+    return !lacksIdentity(table) || (mayAlter && suitsFullIdentity(table));
+  };
+  return missing.filter((table) => withPartitions(table).every(staysWritable));
+}
+
+/** PostgreSQL rejects updates and deletes if the replica identity has an unpublished generated column. */
+export function findBlockingColumn(
+  table: CatalogTable,
+  server: ServerInfo,
+  publication: Publication | null,
+): CatalogColumn | undefined {
+  if (server.version < GENERATED_COLUMNS_SINCE_VERSION) return undefined;
+  return table.columns.find(({ name, isGenerated, isVirtual }) =>
+    isGenerated && (isVirtual || !publication?.hasGeneratedColumns) &&
+    (table.identityColumns?.includes(name) ?? true)
+  );
+}
+
+/** It must run in a transaction, so that no table is ever published without a replica identity. */
 export async function publishNewTables(
   connection: PostgresConnection,
   config: SourceConfig,
+  server: ServerInfo,
 ): Promise<void> {
   const publication = await findPublication(connection, config);
-  if (!publication?.isOwned || publication.isForAllTables) return;
-  const published = new Set([...publication.listedTables, ...publication.publishedTables]);
-  const missing = (await listTables(connection)).filter((table) =>
-    table.isLogged && table.isOwned && !published.has(table.oid) && isCaptured(config, table)
-  );
-  const added = (await describeTables(connection, missing)).filter(({ identityColumns }) =>
-    identityColumns?.length !== 0
-  );
-  if (added.length === 0) return;
+  const tables = await listTables(connection);
+  const added = await findPublishable(connection, config, server, publication, tables);
+  if (publication === null || added.length === 0) return;
   const name = quoteIdentifier(config["publication.name"]);
   await connection.query(`ALTER PUBLICATION ${name} ADD TABLE ${tableList(added)}`);
+  // `USING INDEX` would block writes once a migration drops the index.
+  for (const table of (await describeTables(connection, added)).filter(lacksIdentity)) {
+    await connection.query(`ALTER TABLE ${tableList([table])} REPLICA IDENTITY FULL`);
+  }
 }
 
 /** Returns the clause that `replica.identity.autoset.values` has for a table. Throws `ConfigError`. */

@@ -5,7 +5,7 @@ import type { ConnectRecord, Header } from "../../../../data/record.ts";
 import { STRING } from "../../../../data/schema.ts";
 import { SNAPSHOT_START } from "../../../../data/snapshot_start.ts";
 import { Struct } from "../../../../data/value.ts";
-import { SNAPSHOT_HEADER } from "../../snapshot_marker.ts";
+import { FOLLOWS_HEADER, SNAPSHOT_HEADER } from "../../snapshot_marker.ts";
 import type { Operation } from "../config/keys.ts";
 import type { SourceConfig, TableName } from "../config/source_config.ts";
 import { type BinaryFormat, binaryFormat } from "../types/type_mapping.ts";
@@ -25,6 +25,7 @@ import type { KeyAndValue, TransactionMetadata } from "./transaction_metadata.ts
 const DEBEZIUM_VERSION = "3.7.1.Final";
 const NO_TABLE: TableName = { schema: "", name: "" };
 const NO_HEADERS: readonly Header[] = [];
+const FOLLOWS: Header = { key: FOLLOWS_HEADER, schema: STRING, value: "migrations" };
 
 /** Unix time in each of Debezium's units. */
 export interface EventTime {
@@ -85,7 +86,7 @@ export class EventWriter {
   private readonly messageSchemas: ReturnType<typeof messageSchemas>;
 
   constructor(private readonly config: SourceConfig, private readonly clock: Clock) {
-    this.headers = contextHeaders(config);
+    this.headers = contextHeaders(config).concat(config["follow.migrations"] ? [FOLLOWS] : []);
     this.binary = binaryFormat(config["binary.handling.mode"]);
     this.messageSchemas = messageSchemas(this.binary.schema);
   }
@@ -142,7 +143,11 @@ export class EventWriter {
     hasRows: boolean,
   ): readonly Header[] {
     const { ms, us, ns } = this.time();
-    const headers = [...this.headers, { key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId }];
+    const headers = [...this.headersOf(table), {
+      key: SNAPSHOT_HEADER,
+      schema: STRING,
+      value: snapshotId,
+    }];
     const key = table.keySchema &&
       new Struct(table.keySchema, table.keyColumns.map(({ absent }) => absent));
     const value = new Struct(table.envelopeSchema, [null, null, source, null, "t", ms, us, ns]);
@@ -160,7 +165,7 @@ export class EventWriter {
     table: TableFormat,
     tuple: Tuple,
     source: Struct,
-    headers: readonly Header[] = this.headers,
+    headers: readonly Header[] = this.headersOf(table),
   ): void {
     const { ms, us, ns } = this.time();
     const values = [null, table.row(tuple), source, null, "r", ms, us, ns];

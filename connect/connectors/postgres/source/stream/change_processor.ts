@@ -8,6 +8,7 @@ import type { PartialTransaction, Position } from "../offset.ts";
 import type { Session } from "../session.ts";
 import { retainsRemovedRows } from "../tables/destinations.ts";
 import { TRUNCATED } from "../tables/migrations.ts";
+import { awaitsRows } from "../tables/repairs.ts";
 import type { SnapshotScope } from "../tables/snapshot_scope.ts";
 import type { Begin, LogicalMessage, Message, Relation, RowChange } from "./pgoutput.ts";
 import { StreamedTable } from "./streamed_table.ts";
@@ -225,10 +226,11 @@ export class ChangeProcessor {
    */
   private awaitsSnapshot(table: TableFormat, after: Tuple): boolean {
     const { catchUp } = this;
-    if (catchUp === null) return false;
-    const isOmitted = catchUp.isDeletesOnly ||
+    const isCompleted = awaitsRows(this.session, table.qualifiedName) ||
+      catchUp?.scope.completes(table, this.start.isSnapshotPending);
+    if (!isCompleted) return false;
+    return catchUp?.isDeletesOnly ||
       table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
-    return isOmitted && catchUp.scope.completes(table, this.start.isSnapshotPending);
   }
 
   private onTruncate(lsn: bigint, oids: readonly number[]): void {

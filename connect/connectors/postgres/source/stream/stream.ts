@@ -4,7 +4,7 @@ import type { SourceBatch } from "../../../../plugins/plugin.ts";
 import { withRoleSearchPath } from "../database/database.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
-import { TableMonitor } from "../tables/table_monitor.ts";
+import type { TableMonitor } from "../tables/table_monitor.ts";
 import { type CatchUp, ChangeProcessor } from "./change_processor.ts";
 import type { Message } from "./pgoutput.ts";
 import { ReplicationLink } from "./replication_link.ts";
@@ -43,18 +43,19 @@ function reaches(message: Message, lsn: bigint): boolean {
   return message.kind === "keepalive" && message.lsn >= lsn;
 }
 
-/** Streams up to a snapshot, or forever if `catchUp` is null. */
+/** Streams up to a snapshot, or until the monitor finds that one is due. */
 export async function* streamChanges(
   session: Session,
   start: Position,
   catchUp: CatchUp | null,
+  monitor?: TableMonitor,
 ): AsyncGenerator<SourceBatch, Position> {
   const { writer } = session;
   const untilLsn = catchUp?.untilLsn ?? null;
   const processor = new ChangeProcessor(session, start, catchUp);
   using link = await ReplicationLink.start(session, start.lsn);
   using heartbeats = new Heartbeats(session, () => link.wake());
-  using monitor = catchUp === null ? new TableMonitor(session, () => link.wake()) : null;
+  if (monitor !== undefined) monitor.onDue = () => link.wake();
   let storedLsn = start.lsn;
   const takeBatch = () => {
     const position = processor.position();
@@ -69,6 +70,7 @@ export async function* streamChanges(
         const batch = takeBatch();
         yield { ...batch, offsets: [...offsets, ...batch.offsets] };
       }
+      if (monitor.repairs.due.length > 0) return processor.position();
     }
     if (heartbeats.isDue) {
       await heartbeats.write();

@@ -23,15 +23,13 @@ function keyColumnsOf(relation: Relation, catalog: CatalogTable | undefined): re
   return relation.hasFullIdentity ? [] : identity;
 }
 
-function headersOf(
+export function generatedHeaders(
   { config }: Session,
-  relation: Relation,
   catalog: CatalogTable | undefined,
 ): Header[] {
   if (catalog === undefined || !config["generated.column.headers"]) return [];
-  const streamed = new Set(relation.columns.map(({ name }) => name));
   return includedColumns(config, catalog)
-    .filter(({ name, isGenerated }) => isGenerated && !streamed.has(name))
+    .filter(({ isGenerated }) => isGenerated)
     .map(({ name, typeSql, defaultExpression }) =>
       generatedColumnHeader(name, typeSql, defaultExpression!)
     );
@@ -81,7 +79,7 @@ export class StreamedTable {
       ...relation,
       columns,
       keyColumns: keyColumnsOf(relation, catalog),
-      headers: headersOf(session, relation, catalog),
+      headers: generatedHeaders(session, catalog),
     });
     return new StreamedTable(relation, catalog, columns, format);
   }

@@ -17,8 +17,9 @@ import {
   publicationWarnings,
 } from "../coverage.ts";
 import { type CatalogTable, describeTables, listTables } from "../database/catalog.ts";
-import { findPublication, publishNewTables } from "../database/publication.ts";
+import { findPublication, findPublishable, publishNewTables } from "../database/publication.ts";
 import type { Session } from "../session.ts";
+import { Repairs } from "./repairs.ts";
 import { readCatalog } from "./table_ledger.ts";
 
 const INTERVAL_MS = 5_000;
@@ -38,21 +39,32 @@ function isConcurrentDdl(error: unknown): error is Error {
 
 export class TableMonitor implements Disposable {
   isDue = true;
+  onDue: (() => void) | null = null;
+  readonly repairs: Repairs;
+  private publishable: readonly string[] = [];
   private timer: Timer | null = null;
   private coverage: readonly TaskProblem[] = [];
   private unreadable: ReadonlyMap<string, CatalogTable> = new Map();
-  private reported: ReadonlySet<string> | null = null;
+  private reported: readonly TaskProblem[] | null = null;
 
-  constructor(private readonly session: Session, private readonly onDue: () => void) {}
+  constructor(private readonly session: Session) {
+    this.repairs = new Repairs(session);
+  }
+
+  async publish(): Promise<void> {
+    const { catalog, config, server } = this.session;
+    if (config["publication.autocreate.mode"] !== "filtered") return;
+    await this.unlessLocked(() => publishNewTables(catalog, config, server));
+  }
 
   async check(): Promise<void> {
     const { session, session: { catalog, config, context: { clock } } } = this;
     const startMs = clock.monotonic();
-    if (config["publication.autocreate.mode"] === "filtered" && !session.server.isStandby) {
-      await this.unlessLocked(() => publishNewTables(catalog, config));
-    }
+    this.timer?.cancel();
+    await this.publish();
     await session.ledger.update(await readCatalog(session, catalog));
     await this.unlessLocked(() => this.checkCoverage());
+    await this.repairs.update(this.publishable, (table) => !this.unreadable.has(table));
     this.report();
     const intervalMs = Math.min(
       config["status.update.interval.ms"] * STATUS_UPDATES_PER_INTERVAL_MAX,
@@ -62,7 +74,7 @@ export class TableMonitor implements Disposable {
     this.isDue = false;
     this.timer = clock.schedule(intervalMs, () => {
       this.isDue = true;
-      this.onDue();
+      this.onDue?.();
     });
   }
 
@@ -72,17 +84,20 @@ export class TableMonitor implements Disposable {
     const unpublished = new Set(
       this.coverage.filter(({ code }) => code === NOT_PUBLISHED).map(({ table }) => table),
     );
-    const gaps = [...ledger.entries]
-      .flatMap(([table, { gap }]) =>
-        gap === null || unpublished.has(table)
-          ? []
-          : { ...gap, table, remedy: `Run ${snapshotCommand(context.connectorName, [table])}.` }
-      );
-    const problems = [...gaps, ...this.coverage].map((problem) => this.withGrant(problem));
-    const messages = new Set(problems.map(describeProblem));
-    if (this.reported?.symmetricDifference(messages).size === 0) return;
-    for (const message of messages) if (!this.reported?.has(message)) context.logger.warn(message);
-    this.reported = messages;
+    const gaps = ledger.problems().filter(({ id, table }) =>
+      !unpublished.has(table) && (id === undefined || this.repairs.needsOperator(table!))
+    );
+    const coverage = this.coverage.filter(({ code, table }) =>
+      code !== NOT_PUBLISHED || !this.publishable.includes(table!) ||
+      this.repairs.needsOperator(table!)
+    );
+    const problems = [...gaps, ...coverage].map((problem) => this.withGrant(problem));
+    if (JSON.stringify(problems) === JSON.stringify(this.reported)) return;
+    const logged = new Set(this.reported?.map(describeProblem));
+    for (const message of problems.map(describeProblem)) {
+      if (!logged.has(message)) context.logger.warn(message);
+    }
+    this.reported = problems;
     context.reportProblems(problems);
   }
 
@@ -122,6 +137,9 @@ export class TableMonitor implements Disposable {
       ...filterWarnings(config, tables),
       ...columnRuleWarnings(config, captured),
     ];
+    this.publishable = (await findPublishable(catalog, config, server, publication, tables)).map(
+      qualifiedName,
+    );
     const withSnapshot = (problem: TaskProblem): TaskProblem => {
       const command = snapshotCommand(context.connectorName, [problem.table!]);
       return { ...problem, remedy: `${problem.remedy.replace(/\.$/, "")}. Then run ${command}.` };
@@ -131,13 +149,15 @@ export class TableMonitor implements Disposable {
     );
     this.coverage = [
       ...findings.map(({ problem }) =>
-        problem.code === NOT_PUBLISHED ? withSnapshot(problem) : problem
+        problem.code === NOT_PUBLISHED && !config["follow.migrations"]
+          ? withSnapshot(problem)
+          : problem
       )
         .filter(({ code, table }) => code !== IN_OTHER_TOPIC || inSnapshot.has(table!)),
       ...captured.flatMap((table) => deferrableKeyProblem(config, table) ?? []).map(withSnapshot),
     ];
     this.unreadable = new Map(
-      captured.filter(({ isReadable }) => !isReadable).map((
+      captured.filter(({ isReadable, hidesRows }) => !isReadable || hidesRows).map((
         table,
       ) => [qualifiedName(table), table]),
     );
@@ -148,7 +168,7 @@ export class TableMonitor implements Disposable {
     const { config, context } = this.session;
     const table = this.unreadable.get(problem.table ?? "");
     if (
-      table === undefined ||
+      table === undefined || table.isReadable ||
       !problem.remedy.includes(snapshotCommand(context.connectorName, [problem.table!]))
     ) {
       return problem;
