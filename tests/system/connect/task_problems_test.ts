@@ -1,11 +1,12 @@
 /** A PostgreSQL source's problems reach the operator, and the commands in their remedies work. */
 import { run } from "../../../cli/testing/run.ts";
+import { deleteRecords } from "../../../client/admin/topics.ts";
 import type { TaskProblem } from "../../../connect/data/task_problem.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { CdcDatabase } from "../../support/connect/cdc/cdc_database.ts";
 import { POLL } from "../../support/connect/connect_api.ts";
-import { ConnectNode } from "../../support/connect/connect_node.ts";
+import { ConnectNode, fileSink } from "../../support/connect/connect_node.ts";
 import { postgresTest } from "../../support/connect/postgres.ts";
 
 const TOPIC = "shop.public.t";
@@ -81,6 +82,32 @@ const CASES: Record<string, (connect: ConnectNode, db: CdcDatabase) => Promise<v
     await waitUntil(isShown, "the activity", POLL);
     await db.sql("COMMIT");
     await waitUntil(async () => !await isShown(), "the end of the activity", POLL);
+  },
+
+  async "either remedy clears the deleted input of a sink"(connect) {
+    const untilProblems = (count: number): Promise<readonly TaskProblem[]> =>
+      waitFor(
+        async () => {
+          const [{ state, problems = [] }] = (await connect.api.status("s")).tasks;
+          return state === "RUNNING" && problems.length === count ? problems : null;
+        },
+        `${count} problems`,
+        POLL,
+      );
+    using client = connect.client();
+    const config = fileSink(connect.files.join("out"), TOPIC);
+    await connect.api.put("s", { ...config, "value.converter": "AvroConverter" });
+    for (const remedy of ["snapshot a --table public.t --wait", "dismiss s"]) {
+      await takhin(connect, "connector stop s --wait");
+      await takhin(connect, "connector snapshot a --table public.t --wait");
+      await deleteRecords(client, TOPIC, [{ partition: 0, offset: -1 }]);
+      await takhin(connect, "connector resume s");
+      assertStringIncludes((await untilProblems(1))[0].cause, `${TOPIC} were deleted`);
+      await takhin(connect, `connector ${remedy}`);
+      await untilProblems(0);
+    }
+    const reasons = connect.node.logger.of("stopping task").map(({ fields }) => fields.reason);
+    assertStringIncludes(reasons.join(), "the connector was stopped");
   },
 
   async "a dismissed problem is reported again if it recurs"(connect, db) {
