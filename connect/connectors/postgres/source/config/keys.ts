@@ -132,7 +132,10 @@ export const SUPPORTED_KEYS = {
     importance: "HIGH",
   }, slotName),
   "slot.failover": key.boolean(
-    replication("false", "Whether to create the slot as a failover slot (PostgreSQL 17)."),
+    replication(
+      "false",
+      "Whether the slot, new or existing, becomes a failover slot (PostgreSQL 17).",
+    ),
   ),
   "slot.stream.params": customKey(
     "STRING",

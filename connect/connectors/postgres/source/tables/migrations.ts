@@ -6,6 +6,7 @@ import type { ColumnShape, Storage, TableShape } from "./table_shape.ts";
 const STRING_TYPES: readonly number[] = [25, 1043];
 const CAUSE_LENGTH_MAX = 1_000;
 const BACKFILLED = "was added with a default or generated value";
+const REWRITTEN = "was altered as the table was rewritten";
 const NOT_CAPTURED = "was not captured before";
 
 /** A difference between a table and its topic, which a snapshot removes. */
@@ -70,16 +71,27 @@ export function mergeGaps(old: Gap | null, { code, cause, repair }: Gap): Gap {
   if (old === null) return { code, cause, repair };
   const added = old.cause.length < CAUSE_LENGTH_MAX ? cause : "Further causes are omitted.";
   return {
-    code: old.code,
+    // The code of a refill shows whether whole rows are missing.
+    code: old.repair === "refill" && repair === "refill" && code !== "column_changed"
+      ? code
+      : old.code,
     cause: old.cause.includes(added) ? old.cause : `${old.cause} ${added}`,
     repair: old.repair === repair ? repair : undefined,
   };
 }
 
-function columnGap(name: string, change: string, { storage }: TableShape): PossibleGap {
+function columnGap(
+  name: string,
+  change: string,
+  { columns, eventKey, storage }: TableShape,
+): PossibleGap {
   const cause =
     `The column ${name} ${change}, and PostgreSQL sends no events for the existing rows.`;
-  const repair = change === BACKFILLED || change === NOT_CAPTURED ? "refill" : undefined;
+  const { number } = columns.find((each) => each.name === name)!;
+  const keepsKeys = change === REWRITTEN && eventKey?.split(" ").includes(`${number}`) === false;
+  const repair = change === BACKFILLED || change === NOT_CAPTURED || keepsKeys
+    ? "refill"
+    : undefined;
   return { code: "column_changed", cause, repair, unlessEmpty: storage };
 }
 
@@ -112,7 +124,7 @@ function columnChange(
   }
   const hasRewrite = rewrites.some((each) => !each.isMaintenance && !each.hasSameToast);
   // `USING` can change the values even if the type stays.
-  if (hasRewrite && old.version !== column.version) return "was altered as the table was rewritten";
+  if (hasRewrite && old.version !== column.version) return REWRITTEN;
   if (old.isGenerated && !column.isGenerated) return "is no longer generated";
   const labels = new Set(column.labels);
   return old.labels?.some((label) => !labels.has(label)) ? "has a renamed enum label" : null;

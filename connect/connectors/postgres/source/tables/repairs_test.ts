@@ -58,21 +58,23 @@ const ADDITIVE: readonly Migration[] = [
   [PLAIN, GENERATED + WRITE],
   [PLAIN + REQUIRED, "ALTER TABLE @ ADD d serial"],
   [PARTITIONED, REQUIRED],
-  [PARTITIONED, "ALTER TABLE @ ADD c serial"],
   [PARTITIONED, "CREATE TABLE @_2 PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (7, 'c', 1)"],
   [
     PARTITIONED,
-    `CREATE TABLE @_2 (LIKE @); INSERT INTO @_2 VALUES (7, ${TOASTED}, 1);
+    `${REQUIRED} CREATE TABLE @_2 (LIKE @); INSERT INTO @_2 VALUES (7, ${TOASTED}, 1, true);
     ALTER TABLE @ ATTACH PARTITION @_2 DEFAULT; ${WRITE}`,
   ],
 ];
-const NEW_TABLES: readonly Migration[] = [
+/** These raise no alarm either. A rewritten partition may also have been truncated. */
+const REPLACING: readonly Migration[] = [
+  [PARTITIONED, "ALTER TABLE @ ADD c serial"],
   ["", PLAIN.replace("'a'", TOASTED)],
   ["", PARTITIONED],
   ["", PLAIN + GENERATED],
   ["", PLAIN.replace("PRIMARY KEY", "NOT NULL UNIQUE")],
 ];
 const OTHER: readonly Migration[] = [
+  [PLAIN, "ALTER TABLE @ ALTER id TYPE int USING id + 6"],
   [PLAIN, `ALTER TABLE @ RENAME v TO w; ${WRITE}`],
   [PLAIN, `ALTER TABLE @ ALTER v TYPE text USING upper(v); ${REQUIRED}`],
   [PLAIN + GENERATED, "ALTER TABLE @ DROP c;" + GENERATED.replace("2", "3")],
@@ -165,8 +167,8 @@ async function startPipeline(db: CdcDatabase, setup: string): Promise<Pipeline> 
   );
 }
 
-async function followsMigrations(db: CdcDatabase, isKilled: boolean): Promise<void> {
-  const migrations = [...ADDITIVE, ...NEW_TABLES, ...OTHER];
+async function followsMigrations(db: CdcDatabase): Promise<void> {
+  const migrations = [...ADDITIVE, ...REPLACING, ...OTHER];
   const tables = migrations.map((_, i) => `m${i}`);
   const forAll = (sqlOf: (migration: Migration) => string): string =>
     migrations.map((each, i) => sqlOf(each).replaceAll("@", tables[i])).join(";");
@@ -175,8 +177,7 @@ async function followsMigrations(db: CdcDatabase, isKilled: boolean): Promise<vo
   await pipeline.untilEqual(existing);
   await migrate(db, forAll(([setup]) => setup && WRITE));
   await pipeline.untilEqual(existing);
-  if (isKilled) await pipeline.restart();
-  pipeline.isKillDue = isKilled;
+  pipeline.isKillDue = true;
   await migrate(db, forAll(([, sql]) => sql));
   await pipeline.untilEqual(tables);
   await migrate(db, forAll(() => `${WRITE} DELETE FROM @ WHERE id = 2;`));
@@ -203,8 +204,11 @@ postgresTest("follow.migrations", async (t) => {
   const plain = PLAIN.replaceAll("@", "t");
   const required = REQUIRED.replaceAll("@", "t");
 
-  await db.step(t, "keeps the copy equal without an operator", () => followsMigrations(db, false));
-  await db.step(t, "repeats an interrupted snapshot", () => followsMigrations(db, true));
+  await db.step(
+    t,
+    "keeps the copy equal despite an interrupted snapshot",
+    () => followsMigrations(db),
+  );
 
   await db.step(t, "publishes a table only once it has a key", async () => {
     await using pipeline = await startPipeline(db, plain.replace("PRIMARY KEY", ""));
