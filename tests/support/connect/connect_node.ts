@@ -50,15 +50,20 @@ export function waitForLines(
   return waitFor(poll, `the lines of ${file}: ${isComplete}`, POLL);
 }
 
-/** Returns the committed records of partition 0, or none if the topic does not exist. */
-export function committedRecords(client: ClusterClient, topic: string): Promise<StoredRecord[]> {
+/** Returns the committed records of a partition, or none if the topic does not exist. */
+export function committedRecords(
+  client: ClusterClient,
+  topic: string,
+  partition = 0,
+): Promise<StoredRecord[]> {
   return client.withRetries(async () => {
     const { topics: [{ errorCode }] } = await client.metadata([topic]);
     const all: StoredRecord[] = [];
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return all;
     for (let offset = 0;;) {
       const options = { isolation: "committed", maxWaitMs: 0 } as const;
-      const fetched = (await fetchBatches(client, topic, new Map([[0, offset]]), options)).get(0)!;
+      const offsets = new Map([[partition, offset]]);
+      const fetched = (await fetchBatches(client, topic, offsets, options)).get(partition)!;
       const { records, nextOffset } = await decodeRecords(fetched, offset);
       for (const record of records) all.push(record);
       if ((offset = nextOffset) >= fetched.lastStableOffset) return all;

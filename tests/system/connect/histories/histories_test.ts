@@ -34,8 +34,8 @@ async function runOnNewServers(seeds: number[]): Promise<number[]> {
   await Promise.all(Array.from({ length: CONCURRENT_HISTORIES }, async () => {
     for (const seed of remaining) {
       try {
-        const codes = await runHistory({ node, postgres, workers }, seed);
-        console.log(`history ${seed} passed; remedies: ${codes.join(" ") || "none"}`);
+        const outcome = await runHistory({ node, postgres, workers }, seed);
+        console.log(`history ${seed} passed: ${JSON.stringify(outcome)}`);
       } catch (error) {
         console.error(`history ${seed} failed:`, error);
         failed.push(seed);
@@ -46,7 +46,7 @@ async function runOnNewServers(seeds: number[]): Promise<number[]> {
 }
 
 postgresTest(
-  "CDC pipeline: after random writes, migrations, pauses and kills, the reported remedies make the tables equal",
+  "CDC pipeline: after random writes, migrations, pauses and kills, the tables become equal with no more stops, alarms and actions than the manual allows",
   async () => {
     const seeds = seedsOf("CDC", IS_FULL_SIZE ? 10 : 2);
     const failed: number[] = [];

@@ -1,21 +1,44 @@
 /** One random history. The seed determines its steps, but not how they interleave with the tasks. */
 import { PostgresError } from "../../../../connect/connectors/postgres/connection.ts";
 import { sleep, systemClock } from "../../../../lib/async/clock.ts";
-import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { until } from "../../../../lib/testing/wait.ts";
 import type { ConnectorStatus } from "../../../../services/connect/core/statuses.ts";
 import { PRELUDE } from "./column_types.ts";
 import { type Format, readGuide, type Side } from "./guide.ts";
-import { MIGRATIONS } from "./migrations.ts";
+import { type Incidents, readIncidents } from "./incidents.ts";
+import { ACTIONS, DISRUPTIVE, type Migration, ROUTINE } from "./migrations.ts";
 import { Pipeline, type Servers, SIDES } from "./pipeline.ts";
 import { Schema } from "./schema.ts";
 import { BARRIER_SQL, settle } from "./settle.ts";
+import { acceptAllSchemas, setUpAttended, setUpUnattended } from "./setups.ts";
 
 const STEPS = 24;
 const INTERRUPTION_RATE = 0.15;
 const STEP_DELAY_MS_MAX = 120;
 /** Each kill doubles the task's restart backoff. */
 const KILLS_MAX = 2;
+
+interface Variant {
+  /** Whether it follows the guide's main path, which limits stops, alarms and operator actions. */
+  readonly isUnattended: boolean;
+  readonly format: Format;
+}
+
+/** Consecutive seeds take turns. */
+const VARIANTS: readonly Variant[] = [
+  { isUnattended: false, format: "json" },
+  { isUnattended: false, format: "avro" },
+  { isUnattended: true, format: "json" },
+  { isUnattended: true, format: "avro" },
+];
+
+export interface Outcome extends Variant {
+  readonly migrations: number;
+  readonly stops: number;
+  readonly alarms: number;
+  /** The code of each problem whose remedy was applied. */
+  readonly actions: readonly string[];
+}
 
 /** Random statements may violate a constraint, overflow a type, or deadlock with a snapshot. */
 function isRejection(error: unknown): boolean {
@@ -26,54 +49,61 @@ function isRejection(error: unknown): boolean {
 class History {
   private readonly paused = new Set<Side>();
   private kills = 0;
-  /** Without a cause, a problem is a false alarm, and its remedy could hide a lost change. */
-  private mayHaveProblems = false;
+  private migrations = 0;
 
-  constructor(private readonly pipeline: Pipeline, private readonly schema: Schema) {}
+  constructor(
+    private readonly pipeline: Pipeline,
+    private readonly schema: Schema,
+    private readonly variant: Variant,
+  ) {}
 
-  private get tableNames(): string[] {
-    return this.schema.tables.map(({ name }) => name);
-  }
-
-  async run(format: Format): Promise<void> {
-    const { schema } = this;
-    await this.start(format);
+  async run(): Promise<Outcome> {
+    const { pipeline, schema, variant } = this;
+    await this.start();
     if (schema.chance(0.7)) await this.settle();
-    const migrationRate = schema.pick([0, 0.1, 0.2, 0.2, 0.3, 0.3]);
+    const migrationRate = schema.pick([0, 0.1, 0.2, 0.3, 0.4, 0.4]);
+    // A disruptive migration would excuse the alarms of its table's routine ones.
+    const isRoutine = variant.isUnattended && schema.chance(0.5);
+    const migrations = Object.values(isRoutine ? ROUTINE : { ...ROUTINE, ...DISRUPTIVE });
     for (let step = 0; step < STEPS; step++) {
-      if (schema.chance(migrationRate)) await this.migrate();
+      if (schema.chance(migrationRate)) await this.migrate(migrations);
       else if (schema.chance(INTERRUPTION_RATE)) await this.interrupt(schema.pick(SIDES));
       else if (schema.chance(0.03)) await this.settle();
       else if (schema.chance(0.15)) await this.attempt(schema.replaceParent());
       else await this.attempt(`${schema.write()}; ${schema.write()}`);
       if (schema.chance(0.5)) await sleep(systemClock, schema.below(STEP_DELAY_MS_MAX));
     }
-    await this.settle();
+    const { stops, alarms } = await this.settle();
+    const counts = { migrations: this.migrations, stops: stops.length, alarms: alarms.length };
+    return { ...variant, ...counts, actions: pipeline.remedied };
   }
 
-  private async start(format: Format): Promise<void> {
-    const { pipeline, schema } = this;
+  private async start(): Promise<void> {
+    const { pipeline, schema, variant: { isUnattended, format } } = this;
     const guide = readGuide(pipeline.databaseNames, pipeline.servers.postgres.port, format);
     const tables = Array.from({ length: 2 + schema.below(2) }, () => schema.addTable());
     const ddl = [PRELUDE, BARRIER_SQL, ...tables].join(";\n  ");
-    this.mayHaveProblems = ddl.includes("GENERATED");
-    await pipeline.execute("source", ddl);
-    if (schema.chance(0.5)) await pipeline.execute("sink", `SET ROLE takhin; ${ddl}; RESET ROLE`);
+    if (!isUnattended && ddl.includes("GENERATED")) pipeline.allowance.allowEverything();
+    const configs = isUnattended
+      ? await setUpUnattended(pipeline, guide, ddl)
+      : await setUpAttended(pipeline, guide, ddl, schema);
     for (const table of schema.tables) await pipeline.execute("source", schema.insert(table, 5));
-    // The introductory guide lists its tables, so its publication omits added and swapped ones.
-    const listed = guide.publishSql
-      .replace("FOR TABLES IN SCHEMA public", `FOR TABLE barrier, ${this.tableNames}`);
-    await pipeline.execute("source", schema.pick([guide.publishSql, listed]));
+    await this.prepareRegistry(schema.tableNames);
     // On busy cores, the source would otherwise check its tables only every 45 seconds.
     const checks = { "status.update.interval.ms": "1000" };
-    await pipeline.call("source", "PUT", "config", { ...guide.source, ...checks });
+    await pipeline.call("source", "PUT", "config", { ...configs.source, ...checks });
     // The sink would otherwise take five seconds to find a new topic.
     const refresh = { "consumer.override.metadata.max.age.ms": "1000" };
-    await pipeline.call("sink", "PUT", "config", { ...guide.sink, ...refresh });
+    await pipeline.call("sink", "PUT", "config", { ...configs.sink, ...refresh });
     for (const side of SIDES) {
       const status = () => pipeline.call<ConnectorStatus>(side, "GET", "status");
       await until(async () => (await status()).tasks[0].state !== "UNASSIGNED");
     }
+  }
+
+  private async prepareRegistry(tables: readonly string[]): Promise<void> {
+    if (!this.variant.isUnattended || this.variant.format !== "avro") return;
+    for (const table of tables) await acceptAllSchemas(this.pipeline, table);
   }
 
   /** Returns false if the source database rejects the transaction. */
@@ -88,16 +118,32 @@ class History {
     }
   }
 
-  private async migrate(): Promise<void> {
+  private async migrate(choices: readonly Migration[]): Promise<void> {
     const { schema } = this;
     const before = structuredClone(schema.tables);
     const table = schema.pick(schema.tables);
     const earlier = schema.chance(0.2) ? [schema.write(table)] : [];
-    const sql = schema.pick(Object.values(MIGRATIONS))(schema, table, schema.pick(table.columns));
-    if (sql === null) return await this.migrate();
+    const migration = schema.pick(choices);
+    const sql = migration(schema, table, schema.pick(table.columns));
+    if (sql === null) return await this.migrate(choices);
     const later = schema.chance(0.3) ? [schema.write(table)] : [];
-    if (await this.attempt([...earlier, sql, ...later].join("; "))) this.mayHaveProblems = true;
-    else schema.tables = before;
+    await this.prepareRegistry(schema.tableNames.slice(before.length));
+    const [first, ...rest] = Array.isArray(sql) ? sql : [[...earlier, sql, ...later].join("; ")];
+    if (!await this.attempt(first)) {
+      schema.tables = before;
+      return;
+    }
+    for (const statement of rest) await this.attempt(statement);
+    this.migrations++;
+    this.extendAllowance(migration, table.name);
+  }
+
+  private extendAllowance(migration: Migration, table: string): void {
+    const { allowance } = this.pipeline;
+    if (!this.variant.isUnattended) return allowance.allowEverything();
+    if (Object.values(DISRUPTIVE).includes(migration)) allowance.allowAlarms(table);
+    const code = ACTIONS.get(migration);
+    if (code !== undefined) allowance.allowOneAction(table, code);
   }
 
   private async interrupt(side: Side): Promise<void> {
@@ -111,19 +157,19 @@ class History {
     await this.pipeline.call(side, "PUT", wasPaused ? "resume" : "pause");
   }
 
-  private async settle(): Promise<void> {
+  private async settle(): Promise<Incidents> {
     for (const side of this.paused) await this.togglePause(side);
-    await settle(this.pipeline, this.tableNames);
-    if (!this.mayHaveProblems) assertEquals(this.pipeline.remedied, [], "false problems");
+    await settle(this.pipeline, this.schema.tableNames);
+    const incidents = await readIncidents(this.pipeline);
+    this.pipeline.allowance.check(incidents);
+    return incidents;
   }
 }
 
-/** Returns the codes of the problems that it remedied. Odd seeds use Avro, and even ones JSON. */
-export async function runHistory(servers: Servers, seed: number): Promise<string[]> {
+export async function runHistory(servers: Servers, seed: number): Promise<Outcome> {
   await using pipeline = await Pipeline.create(servers, seed);
   try {
-    await new History(pipeline, new Schema(seed)).run(seed % 2 === 1 ? "avro" : "json");
-    return pipeline.remedied;
+    return await new History(pipeline, new Schema(seed), VARIANTS[seed % VARIANTS.length]).run();
   } catch (cause) {
     const steps = [...pipeline.transcript, `last trace: ${pipeline.lastTrace}`].join("\n");
     throw new Error(`CDC_SEED=${seed} CDC_RUNS=1: ${cause}\n${steps}`, { cause });

@@ -3,6 +3,7 @@ import type { PostgresConnection } from "../../../../connect/connectors/postgres
 import { until } from "../../../../lib/testing/wait.ts";
 import type { ConnectNode } from "../../../support/connect/connect_node.ts";
 import type { PostgresServer } from "../../../support/connect/postgres.ts";
+import { Allowance } from "./allowance.ts";
 import type { Side } from "./guide.ts";
 import type { InlineWorkers } from "./inline_workers.ts";
 
@@ -20,6 +21,7 @@ export class Pipeline implements AsyncDisposable {
   readonly transcript: string[] = [];
   /** The code of each problem whose remedy was applied. */
   readonly remedied: string[] = [];
+  readonly allowance = new Allowance();
 
   lastTrace?: string;
 
@@ -34,8 +36,9 @@ export class Pipeline implements AsyncDisposable {
     const names = { source: `shop${seed}`, sink: `warehouse${seed}` };
     await using admin = await postgres.connect();
     // The default strategy writes the template to the WAL, which every other slot then reads.
-    await admin.query(`CREATE DATABASE ${names.source} STRATEGY FILE_COPY`);
-    await admin.query(`CREATE DATABASE ${names.sink} OWNER takhin STRATEGY FILE_COPY`);
+    for (const side of SIDES) {
+      await admin.query(`CREATE DATABASE ${names[side]} OWNER administrator STRATEGY FILE_COPY`);
+    }
     const source = await postgres.connect(names.source);
     const sink = await postgres.connect(names.sink);
     // A paused task that retains its locks would otherwise make the history hang.

@@ -15,7 +15,7 @@ export interface Table {
   columns: Column[];
   /** The table that the column `parent_id` refers to. */
   readonly parent: string | null;
-  readonly hasCompositeKey: boolean;
+  hasCompositeKey: boolean;
   /** Partition i has the rows in which `n` is i. Zero if the table is not partitioned. */
   partitions: number;
 }
@@ -28,6 +28,10 @@ export class Schema {
   constructor(seed: number) {
     // The generator's first results are similar for consecutive seeds.
     this.random = new SeededRandom(Math.imul(seed, 0x85ebca6b));
+  }
+
+  get tableNames(): string[] {
+    return this.tables.map(({ name }) => name);
   }
 
   below(bound: number): number {

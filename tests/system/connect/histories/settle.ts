@@ -1,10 +1,11 @@
-/** The invariant: the copy becomes equal to the source, with no other help than the reported remedies. */
+/** The invariant: the copy becomes equal to the source, with no other help than the allowed remedies. */
 import { describeProblem, type TaskProblem } from "../../../../connect/data/task_problem.ts";
 import { assert } from "../../../../lib/testing/assert.ts";
 import { WaitTimeoutError, waitUntil } from "../../../../lib/testing/wait.ts";
 import type { ConnectorStatus } from "../../../../services/connect/core/statuses.ts";
 import { findDifference } from "./compare.ts";
 import type { Side } from "./guide.ts";
+import { isWait } from "./incidents.ts";
 import { type Pipeline, SIDES } from "./pipeline.ts";
 import { applyRemedy } from "./remedies.ts";
 
@@ -62,11 +63,13 @@ class Settlement {
       state !== "FAILED" || problems.length > 0,
       `the ${side} failed with no problem: ${trace}`,
     );
+    const alarms = problems.filter((problem) => !isWait(problem));
+    this.pipeline.allowance.check({ stops: state === "FAILED" ? [trace!] : [], alarms });
     const isIdle = state === "RUNNING" && await this.pendingSnapshot() === null;
     if (state === "FAILED" || isIdle) {
       if (state === "FAILED") this.pipeline.lastTrace = trace;
       let hasApplied = false;
-      for (const problem of problems) hasApplied = await this.remedy(side, problem) || hasApplied;
+      for (const problem of alarms) hasApplied = await this.remedy(side, problem) || hasApplied;
       if (hasApplied && state === "FAILED") {
         await this.pipeline.call(side, "POST", "restart?includeTasks=true&onlyFailed=true");
       }
@@ -84,6 +87,7 @@ class Settlement {
     if (!health.includes(JSON.stringify(problem.remedy).slice(1, -1))) return false;
     assert(problem.table !== null, `no table is named by the ${text}`);
     assert(count < REPEATS_MAX, `the remedy does not resolve the ${text}`);
+    if (!pipeline.allowance.takeAction(problem)) return false;
     applied.set(text, { count: count + 1, poll: polls });
     pipeline.transcript.push(text);
     pipeline.remedied.push(problem.code);
