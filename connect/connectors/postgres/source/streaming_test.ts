@@ -156,8 +156,8 @@ async function lostValues(db: CdcDatabase): Promise<void> {
   await using run = db.run({}, committed);
   await run.untilCount(1);
   assertEquals(committed.records.map(summary), ["c 1 a"]);
-  assertStringIncludes(run.warnings[0], "public.t.l is omitted");
-  assertStringIncludes(run.warnings[1], "public.t.n (numeric): NaN");
+  assertStringIncludes(run.problems![0].cause, "omit the column l,");
+  assertStringIncludes(run.warnings.at(-1)!, "public.t.n (numeric): NaN");
   await db.sql(
     "DELETE FROM t; ALTER TABLE t ALTER a SET NOT NULL; INSERT INTO t (id, a) VALUES (2, '{{1}}')",
   );
