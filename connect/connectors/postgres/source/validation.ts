@@ -126,7 +126,8 @@ function checkPublicationRights(
     !publication?.listedTables.includes(table.oid)
   );
   if (foreign === undefined) return [];
-  const message = `Only its owner can publish ${qualifiedName(foreign)}. ${advice}`;
+  const fix = config["follow.migrations"] ? "Grant the owner's role to database.user." : advice;
+  const message = `Only its owner can publish ${qualifiedName(foreign)}. ${fix}`;
   return [warning("publication.autocreate.mode", message)];
 }
 
