@@ -69,6 +69,9 @@ function decimal(precision: number, text: string): Field {
   return [{ ...decimalSchema(value.scale), parameters }, value];
 }
 
+/** The role that runs remedies. It inherits the ownership of the tables, but is not a superuser. */
+const CREATE_OPERATOR = "CREATE ROLE operator IN ROLE postgres";
+
 let lsn = 0n;
 
 /** Returns a change event with schemas, whose LSN is higher than that of all earlier ones. */
@@ -97,7 +100,7 @@ async function failure(write: Promise<unknown>): Promise<TaskProblem> {
 async function applyRemedy(db: SinkDatabase, { remedy }: TaskProblem): Promise<RawConfig> {
   const settings: string[][] = [];
   for (const [, step] of remedy.split(/Alternatively|Otherwise/)[0].matchAll(/`(.*?)`/g)) {
-    if (/^[A-Z]/.test(step)) await db.connection.query(step);
+    if (/^[A-Z]/.test(step)) await db.connection.query(`SET LOCAL ROLE operator; ${step}`);
     else if (!step.startsWith("takhin")) settings.push(step.split("="));
   }
   return Object.fromEntries(settings);
@@ -409,6 +412,13 @@ const MIGRATIONS: Cases = {
       );
     }
   },
+  async "one remedy drops all columns that later events lack"(db) {
+    await db.reset();
+    const older = change("c", 1, { v: [STRING, "a"], w: [STRING, "b"] });
+    const { problems } = await db.write(EVOLVE, [[older], [change("u", 1)]]);
+    await applyRemedy(db, problems[0]);
+    assertEquals([codesOf(await db.write(EVOLVE, [[]])), await db.rows()], [[], ["(1)"]]);
+  },
   async "a missing enum label is a problem"(db) {
     await db.reset("CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v e)");
     const v: Field = [{ ...STRING, parameters: new Map([["allowed", "a,b"]]) }, "b"];
@@ -536,7 +546,7 @@ const TARGETS: Cases = {
     assertEquals(codesOf(context), ["truncate_skipped"]);
   },
   async "policies that discard or reject changes have a remedy"(db) {
-    await db.connection.query("CREATE ROLE tenant LOGIN PASSWORD 'p'");
+    await db.connection.query("CREATE ROLE tenant LOGIN PASSWORD 'p' ROLE operator");
     const config = { ...UPSERT, "connection.username": "tenant", "connection.password": "p" };
     for (const access of ["ALTER TABLE t OWNER", "GRANT ALL ON t"]) {
       const table = `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
@@ -660,7 +670,7 @@ pgBouncerTest("PostgreSQL sink: a pooler neither loses nor leaks its settings", 
   await using server = await PostgresServer.start();
   await using connection = await server.connect();
   const db = new SinkDatabase(server, connection);
-  await db.reset(`CREATE SCHEMA copy; SET LOCAL search_path = copy; ${STAMPED};
+  await db.reset(`${CREATE_OPERATOR}; CREATE SCHEMA copy; SET LOCAL search_path = copy; ${STAMPED};
     ALTER TABLE t ADD durability text DEFAULT current_setting('synchronous_commit');
     ALTER DATABASE postgres SET synchronous_commit = off;
     ALTER DATABASE postgres SET default_transaction_isolation = serializable`);
@@ -699,6 +709,7 @@ postgresTest("PostgreSQL sink: equality", async (test) => {
   await using server = await PostgresServer.start();
   await using connection = await server.connect();
   const db = new SinkDatabase(server, connection);
+  await connection.query(CREATE_OPERATOR);
   for (
     const [name, run] of [ORDER, SNAPSHOTS, MIGRATIONS, VALUES, TARGETS].flatMap(Object.entries)
   ) {

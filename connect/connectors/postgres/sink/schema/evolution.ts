@@ -132,6 +132,7 @@ export class Evolution {
     if (change.snapshotId !== null || !this.written.has(key)) this.written.set(key, new Map());
     const written = this.written.get(key)!;
     const generated = await checkGeneratedColumns(change, table, this.session);
+    const stale: Column[] = [];
     for (const column of table.columns) {
       if (generated.includes(column.name)) continue;
       const since = written.get(column.name) ?? column.origin?.lsn;
@@ -140,15 +141,18 @@ export class Evolution {
         continue;
       }
       if (since === undefined || lsn < since || column.isGenerated || column.isKey) continue;
-      if (change.snapshotId !== null || !settings.includesField(record.topic, column.name)) {
-        continue;
+      if (change.snapshotId === null && settings.includesField(record.topic, column.name)) {
+        stale.push(column);
       }
-      const drop = `ALTER TABLE ${table.sql} DROP COLUMN IF EXISTS ${column.sql}`;
+    }
+    for (const column of stale) {
+      // One remedy covers all the columns that a migration dropped.
+      const drops = stale.map(({ sql }) => `DROP COLUMN IF EXISTS ${sql}`).join(", ");
       const problem = problemOf(record, {
         code: "stale_column",
         cause: `The column ${column.sql} of ${table.sql} is no longer updated, because the ` +
           "source has dropped, renamed or excluded it, or generates it",
-        remedy: `In the target database, run \`${drop}\`. ` +
+        remedy: `In the target database, run \`ALTER TABLE ${table.sql} ${drops}\`. ` +
           "Alternatively, if the source generates the column, drop it and add it again with the " +
           "same GENERATED ALWAYS AS expression",
       });
