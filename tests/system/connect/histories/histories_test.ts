@@ -1,5 +1,5 @@
 /** `CDC_RUNS` and `CDC_SEED` select the histories. With `CDC_WORKERS=processes`, kills are real. */
-import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { IS_FULL_SIZE, seedsOf } from "../../../../lib/testing/runs.ts";
 import { ConnectNode } from "../../../support/connect/connect_node.ts";
 import { PostgresServer, postgresTest } from "../../../support/connect/postgres.ts";
@@ -7,6 +7,7 @@ import { SMALL_INTERNAL_TOPICS } from "../../../support/connect/task_fixture.ts"
 import { ROLE_SQL } from "./guide.ts";
 import { runHistory } from "./history.ts";
 import { InlineWorkers } from "./inline_workers.ts";
+import { ACTIONS } from "./migrations.ts";
 
 const USES_PROCESSES = Deno.env.get("CDC_WORKERS") === "processes";
 
@@ -44,6 +45,15 @@ async function runOnNewServers(seeds: number[]): Promise<number[]> {
   }));
   return failed;
 }
+
+Deno.test("CDC histories: no action is allowed after a migration that the manual calls automatic", async () => {
+  const manual = new URL("../../../../docs/connect/postgres-source.md", import.meta.url);
+  const lines = (await Deno.readTextFile(manual)).split("\n");
+  for (const { row, code } of ACTIONS.values()) {
+    const line = lines.find((each) => each.startsWith(`| ${row}`)) ?? "no such row";
+    assert(line.includes(code) && !line.includes("Automatic"), `${row}: ${line}`);
+  }
+});
 
 postgresTest(
   "CDC pipeline: after random writes, migrations, pauses and kills, the tables become equal with no more stops, alarms and actions than the manual allows",

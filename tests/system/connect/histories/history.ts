@@ -142,7 +142,7 @@ class History {
     const { allowance } = this.pipeline;
     if (!this.variant.isUnattended) return allowance.allowEverything();
     if (Object.values(DISRUPTIVE).includes(migration)) allowance.allowAlarms(table);
-    const code = ACTIONS.get(migration);
+    const code = ACTIONS.get(migration)?.code;
     if (code !== undefined) allowance.allowOneAction(table, code);
   }
 

@@ -36,6 +36,14 @@ export const ROUTINE: Migrations = {
   truncateTable: (_, table) => `TRUNCATE ${table.name} CASCADE`,
   addGeneratedColumn: (schema, { name }) =>
     `ALTER TABLE ${name} ADD ${schema.newName("g")} integer GENERATED ALWAYS AS (n + 1) STORED`,
+  attachPartition(_, table) {
+    if (table.partitions === 0) return null;
+    const [{ name }, n] = [table, table.partitions++];
+    const names = ["id", ...table.columns.map(({ name }) => name)];
+    return `CREATE TABLE ${name}_${n} (LIKE ${name} INCLUDING ALL); ` +
+      `INSERT INTO ${name}_${n} (n, ${names}) SELECT ${n}, ${names} FROM ${name}_0; ` +
+      `ALTER TABLE ${name} ATTACH PARTITION ${name}_${n} FOR VALUES IN (${n})`;
+  },
   addIndex: (_, { name }) => `CREATE UNIQUE INDEX ON ${name} (n, id)`,
   addConstraint: (_, { name }) => `ALTER TABLE ${name} ADD CHECK (n >= 0)`,
   addEnumLabel(schema, table) {
@@ -103,9 +111,15 @@ export const DISRUPTIVE: Migrations = {
   },
 };
 
-/** The problem whose remedy an operator may apply once. All other migrations are automatic. */
-export const ACTIONS: ReadonlyMap<Migration, string> = new Map([
-  [DISRUPTIVE.dropColumn, "stale_column"],
-  [DISRUPTIVE.dropPartition, "partition_changed"],
-  [DISRUPTIVE.extendKey, "key_mismatch"],
+export interface Action {
+  /** The start of the row in the manual's table of migrations. */
+  readonly row: string;
+  /** The problem whose remedy an operator may apply once. */
+  readonly code: string;
+}
+
+/** All other migrations are automatic. */
+export const ACTIONS: ReadonlyMap<Migration, Action> = new Map([
+  [DISRUPTIVE.dropColumn, { row: "Drop a column", code: "stale_column" }],
+  [DISRUPTIVE.dropPartition, { row: "Detach or drop a partition", code: "partition_changed" }],
 ]);
