@@ -12,7 +12,7 @@ export async function setUpUnattended(
 ): Promise<Guide["configs"]> {
   for (const side of SIDES) await pipeline.execute(side, `SET ROLE administrator; ${grants[side]}`);
   await pipeline.execute("source", `GRANT CREATE ON SCHEMA public TO app; SET ROLE app; ${ddl}`);
-  await pipeline.execute("sink", "SET ROLE takhin");
+  await pipeline.execute("sink", "SET ROLE takhin_sink");
   return configs;
 }
 
@@ -25,7 +25,9 @@ export async function setUpAttended(
 ): Promise<Guide["configs"]> {
   await pipeline.execute("source", ddl);
   await pipeline.execute("sink", grants.sink);
-  if (schema.chance(0.5)) await pipeline.execute("sink", `SET ROLE takhin; ${ddl}; RESET ROLE`);
+  if (schema.chance(0.5)) {
+    await pipeline.execute("sink", `SET ROLE takhin_sink; ${ddl}; RESET ROLE`);
+  }
   // The introductory guide lists its tables, so its publication omits added and swapped ones.
   const tables = schema.pick(["TABLES IN SCHEMA public", `TABLE barrier, ${schema.tableNames}`]);
   await pipeline.execute(
