@@ -5,6 +5,7 @@ import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
 import { mirrorAccess } from "./mirror/access.ts";
 import { mirror } from "./mirror/mod.ts";
+import { orm } from "./orm/mod.ts";
 import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
 import { compaction } from "./parts/compaction.ts";
@@ -431,6 +432,17 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "tests/compat/connect/avro_registry.ts",
       "tests/compat/connect/debezium_",
       "tests/support/connect/cdc/",
+    ],
+  },
+  orm: {
+    run: orm,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 130, full: 360 },
+    protects: [
+      "connect/connectors/postgres/",
+      "docs/connect/copy-database.md",
+      "tests/compat/orm/",
     ],
   },
   console_api: {
