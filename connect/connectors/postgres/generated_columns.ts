@@ -13,13 +13,18 @@ export function generatedColumnHeader(name: string, type: string, expression: st
 
 const DEFINITION_CHARACTERS_MAX = 4_096;
 const PLACEHOLDER = "<its definition in the source>";
+/** NUL stands for quoted text. Any other word after the type's name could be a constraint. */
+const NAME = String.raw`(?:\w+|\0+)`;
+const WORD = "varying|precision|with(?:out)? time zone|year|month|day|hour|minute|second|to";
+const TYPE = String.raw`${NAME}(?:\.${NAME})?(?: (?:${WORD})|\([\w,-]+\)|\[\])*`;
+const DEFINITION = new RegExp(String.raw`^${TYPE} GENERATED ALWAYS AS \((.*)\) STORED$`, "s");
 
 /** Whether the SQL is only a type and one expression, which PostgreSQL requires to be immutable. */
 function isDefinition(sql: string): boolean {
-  if (sql.length > DEFINITION_CHARACTERS_MAX || /[\\`]/.test(sql)) return false;
-  const unquoted = sql.replace(/'[^']*'|"[^"]*"/g, "x");
+  if (sql.length > DEFINITION_CHARACTERS_MAX || /[\\`\0]/.test(sql)) return false;
+  const unquoted = sql.replace(/'[^']*'|"[^"]*"/g, "\0");
   if (/[;$'"]|--|\/\*/.test(unquoted)) return false;
-  const match = /^(?:[\w .[\]]|\([\w,-]+\))+? GENERATED ALWAYS AS \((.*)\) STORED$/s.exec(unquoted);
+  const match = DEFINITION.exec(unquoted);
   let depth = 0;
   for (const character of match?.[1] ?? "") {
     if (character === "(") depth++;

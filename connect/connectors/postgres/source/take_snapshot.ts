@@ -1,4 +1,5 @@
 /** Places a snapshot in the stream: it follows all changes before its LSN, and precedes all later ones. */
+import { every } from "../../../../lib/async/clock.ts";
 import { FatalError, RetriableError } from "../../../data/errors.ts";
 import type { SourceBatch } from "../../../plugins/plugin.ts";
 import { type PostgresConnection, PostgresError } from "../connection.ts";
@@ -12,6 +13,26 @@ import type { SnapshotScope } from "./tables/snapshot_scope.ts";
 import { readCatalog } from "./tables/table_ledger.ts";
 
 const NO_FREE_SLOT = "53400";
+const WAITER_CHECK_INTERVAL_MS = 250;
+const FIND_WAITER = `SELECT FROM pg_locks
+  WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN $1::int = ANY (pg_blocking_pids(pid)) END`;
+
+/** Ends the snapshot if a migration waits for it, because the application's queries queue behind that. */
+async function yieldToMigrations(
+  { catalog, context }: Session,
+  connection: PostgresConnection,
+): Promise<Disposable> {
+  const { rows: [{ pid }] } = await connection.query("SELECT pg_backend_pid() AS pid");
+  const check = async (): Promise<void> => {
+    if ((await catalog.query(FIND_WAITER, [pid])).rowCount === 0) return;
+    throw new RetriableError("another session is waiting to lock one of the snapshot's tables");
+  };
+  let running: Promise<void> | null = null;
+  const timer = every(context.clock, WAITER_CHECK_INTERVAL_MS, () => {
+    running ??= check().catch((error) => connection.destroy(error)).finally(() => running = null);
+  });
+  return { [Symbol.dispose]: () => timer.cancel() };
+}
 
 async function begin(
   session: Session,
@@ -98,11 +119,18 @@ export async function* takeSnapshot(
   } else if (slot !== null) yield* streamDeletes(session, scope, slot, point.lsn);
   let snapshot: Snapshot | null = null;
   try {
+    using _watch = scope.isAutomatic ? await yieldToMigrations(session, connection) : null;
     snapshot = await Snapshot.prepare(session, connection, point, scope, reading.shapes);
+    position = yield* snapshot.read(position);
   } catch (error) {
+    if (snapshot !== null) {
+      if (!scope.isAutomatic || !(error instanceof RetriableError)) throw error;
+      // The rows that were sent have already advanced the offset.
+      position = { ...position, lsn: point.lsn, partial: null };
+    }
+    await connection.close();
     yield failRequests(session, scope, position, error);
   }
-  if (snapshot !== null) position = yield* snapshot.read(position);
   await findIdleSlot(catalog, config, context.clock);
   return position;
 }

@@ -13,7 +13,6 @@ import {
   type CatalogTable,
   describeTables,
   type ListedTable,
-  listTables,
   queryJson,
 } from "./catalog.ts";
 import type { ServerInfo } from "./database.ts";
@@ -177,7 +176,7 @@ function createStatement(config: SourceConfig, captured: readonly ListedTable[])
 
 /**
  * Returns the statement that the config requires, or null if there is none. With `follow.migrations`,
- * only `publishNewTables` adds tables. Throws `ConfigError`.
+ * only `publishTable` adds tables. Throws `ConfigError`.
  */
 export function publicationStatement(
   config: SourceConfig,
@@ -283,19 +282,15 @@ export function findBlockingColumn(
 }
 
 /** It must run in a transaction, so that no table is ever published without a replica identity. */
-export async function publishNewTables(
+export async function publishTable(
   connection: PostgresConnection,
   config: SourceConfig,
-  server: ServerInfo,
+  table: ListedTable,
 ): Promise<void> {
-  const publication = await findPublication(connection, config);
-  const tables = await listTables(connection);
-  const added = await findPublishable(connection, config, server, publication, tables);
-  if (publication === null || added.length === 0) return;
   const name = quoteIdentifier(config["publication.name"]);
-  await connection.query(`ALTER PUBLICATION ${name} ADD TABLE ${tableList(added)}`);
+  await connection.query(`ALTER PUBLICATION ${name} ADD TABLE ${tableList([table])}`);
   // `USING INDEX` would block writes once a migration drops the index.
-  for (const table of (await describeTables(connection, added)).filter(lacksIdentity)) {
+  if ((await describeTables(connection, [table])).some(lacksIdentity)) {
     await connection.query(`ALTER TABLE ${tableList([table])} REPLICA IDENTITY FULL`);
   }
 }

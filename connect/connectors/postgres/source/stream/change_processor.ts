@@ -200,6 +200,7 @@ export class ChangeProcessor {
       for (const { index } of table.unloggedKeyColumns) before[index] = after[index];
     }
     if (this.awaitsSnapshot(table.format, after)) {
+      this.session.ledger.onUpdateOmitted(table.format.qualifiedName);
       return writer.deleteOldKey(context, before, after);
     }
     writer.update(context, before, after, change.isKeyOnly);

@@ -1,4 +1,5 @@
 /** Decides when the task closes a gap itself, and when it reports it (`follow.migrations`, ADR 50). */
+import { isInSnapshot, takesSnapshots } from "../config/source_config.ts";
 import type { Session } from "../session.ts";
 import type { Gap } from "./migrations.ts";
 
@@ -17,8 +18,10 @@ interface Repair {
 
 function repairableGap({ config, ledger }: Session, table: string): Gap | null {
   if (!config["follow.migrations"] || config.selectOverrides.has(table)) return null;
-  const gap = ledger.entries.get(table)?.gap ?? null;
-  return gap?.repair === "manual" ? null : gap;
+  const entry = ledger.entries.get(table);
+  if (!entry?.gap || entry.gap.repair === "manual") return null;
+  const isExcluded = takesSnapshots(config) && !isInSnapshot(config, entry.shape);
+  return isExcluded ? null : entry.gap;
 }
 
 /** Whether consumers may lack whole rows of the table, which an automatic snapshot will send. */

@@ -6,6 +6,7 @@ import type { SourceRun } from "../../../../../tests/support/connect/cdc/source_
 import { postgresTest } from "../../../../../tests/support/connect/postgres.ts";
 import { SinkDatabase, UPSERT } from "../../../../../tests/support/connect/postgres_sink.ts";
 import { TestSinkContext } from "../../../../../tests/support/connect/sink_context.ts";
+import type { ConnectRecord } from "../../../../data/record.ts";
 import type { SinkTask } from "../../../../plugins/plugin.ts";
 import { debeziumSink } from "../../sink/connectors.ts";
 
@@ -86,6 +87,8 @@ const OTHER: readonly Migration[] = [
 const migrate = (db: CdcDatabase, sql: string) => db.sql(`SET LOCAL ROLE app; ${sql}`);
 const codesOf = ({ problems }: SourceRun | TestSinkContext): string[] =>
   (problems ?? []).map(({ table, code }) => `${table} ${code}`);
+const opsOf = (records: readonly ConnectRecord[]): unknown[] =>
+  records.filter(({ topic }) => topic.startsWith("shop.")).map((each) => field(each, "op"));
 
 class Pipeline implements AsyncDisposable {
   source: SourceRun;
@@ -132,7 +135,7 @@ class Pipeline implements AsyncDisposable {
   /** It also waits for the end of a snapshot, whose locks would block the test's next migration. */
   async untilEqual(tables: readonly string[]): Promise<void> {
     const rows = (table: string) =>
-      `(SELECT jsonb_agg(jsonb_strip_nulls(to_jsonb(r)) ORDER BY id) FROM ${table} r)`;
+      `(SELECT jsonb_agg(jsonb_strip_nulls(to_jsonb(r)) ORDER BY id, to_jsonb(r)) FROM ${table} r)`;
     for (const table of tables) {
       await this.until(
         `an equal copy of ${table}`,
@@ -196,6 +199,87 @@ async function followsMigrations(db: CdcDatabase): Promise<void> {
   assertEquals(tables.slice(0, ADDITIVE.length).filter((table) => emptied.includes(table)), []);
 }
 
+const CASES: Record<string, (db: CdcDatabase, plain: string, required: string) => Promise<void>> = {
+  async "a snapshot yields to the next migration"(db, plain, required) {
+    const rows = "INSERT INTO t SELECT i, 'v', i FROM generate_series(3, 9) i;";
+    const both = (sql: string): string => sql + sql.replaceAll(" t ", " u ");
+    await using pipeline = await startPipeline(db, both(plain + rows));
+    await pipeline.untilEqual(["t", "u"]);
+    const { records } = pipeline.source.committed;
+    const count = records.length;
+    await migrate(db, both(required));
+    await pipeline.until("a row", () => opsOf(records.slice(count)).includes("r"));
+    await migrate(
+      db,
+      "SET LOCAL lock_timeout = '20s'; ALTER TABLE t ADD d int; DELETE FROM t WHERE id = 1",
+    );
+    await pipeline.untilEqual(["t", "u"]);
+    assertEquals([...pipeline.alarms], []);
+  },
+
+  async "a table that is being vacuumed does not delay the others"(db) {
+    const partitioned = PARTITIONED.replaceAll("@", "t");
+    await using pipeline = await startPipeline(db, partitioned + PLAIN.replaceAll("@", "u"));
+    await using other = await db.server.connect();
+    await other.query("BEGIN; LOCK ONLY t IN SHARE UPDATE EXCLUSIVE MODE");
+    await pipeline.until("a check", () => pipeline.source.problems !== null);
+    assertEquals(await db.sql("SELECT tablename FROM pg_publication_tables"), ["u"]);
+    await other.query("COMMIT");
+    await pipeline.untilEqual(["t", "u"]);
+  },
+
+  async "rows without a key are replaced, because a refill would duplicate them"(
+    db,
+    plain,
+    required,
+  ) {
+    await db.sql(`DROP TABLE t; ${plain.replace("PRIMARY KEY", "")}
+      ALTER TABLE t REPLICA IDENTITY FULL, OWNER TO app; GRANT ALL ON SCHEMA public TO app`);
+    await using source = db.run(SOURCE);
+    await source.untilStreaming();
+    await migrate(db, required);
+    await source.until(({ records }) => opsOf(records).length >= 4);
+    assertEquals(opsOf(source.committed.records).slice(0, 4), ["r", "r", "t", "r"]);
+  },
+
+  async "a table that snapshots exclude is left to the operator"(db, plain, required) {
+    await db.sql(`DROP TABLE t; GRANT ALL ON SCHEMA public TO app; SET LOCAL ROLE app; ${plain}`);
+    await using source = db.run({ ...SOURCE, "snapshot.include.collection.list": "public.u" });
+    await source.untilStreaming();
+    await migrate(db, required);
+    await source.until(({ records }) => opsOf(records).length + codesOf(source).length > 0);
+    assertEquals(codesOf(source), ["public.t column_changed"]);
+  },
+
+  async "a dismissal does not lose an update that was left to the snapshot"(db, plain) {
+    await using pipeline = await startPipeline(db, plain.replace("'a'", TOASTED));
+    await pipeline.untilEqual(["t"]);
+    await migrate(db, "REVOKE SELECT ON t FROM app; ALTER TABLE t ALTER n TYPE bigint");
+    await pipeline.until("a report", () => codesOf(pipeline.source).length > 0);
+    const { committed, problems } = pipeline.source;
+    await db.sql("UPDATE t SET n = 9; INSERT INTO t VALUES (3)");
+    await pipeline.until("the insert", () => opsOf(committed.records).includes("c"));
+    committed.dismissed = [problems![0].id!];
+    await pipeline.restart();
+    await pipeline.until("a check", () => pipeline.source.problems !== null);
+    assertEquals(pipeline.source.problems!.map(({ id }) => id), [undefined]);
+    await migrate(db, "GRANT SELECT ON t TO app");
+    await pipeline.untilEqual(["t"]);
+  },
+
+  async "one statement gets a table without a replica identity copied"(db, plain) {
+    await using pipeline = await startPipeline(
+      db,
+      `${plain} ALTER TABLE t REPLICA IDENTITY NOTHING;
+      CREATE TABLE u (id int NOT NULL, other_id int NOT NULL); INSERT INTO u VALUES (1, 1), (1, 1)`,
+    );
+    await pipeline.until("a report", () => pipeline.alarms.size > 0);
+    for (const { remedy } of pipeline.source.problems!) await migrate(db, remedy.split("`")[1]);
+    await pipeline.untilEqual(["t", "u"]);
+    assertEquals(codesOf(pipeline.source), []);
+  },
+};
+
 postgresTest("follow.migrations", async (t) => {
   await using db = await CdcDatabase.start();
   await db.sql(
@@ -209,6 +293,10 @@ postgresTest("follow.migrations", async (t) => {
     "keeps the copy equal despite an interrupted snapshot",
     () => followsMigrations(db),
   );
+
+  for (const [name, run] of Object.entries(CASES)) {
+    await db.step(t, name, () => run(db, plain, required));
+  }
 
   await db.step(t, "publishes a table only once it has a key", async () => {
     await using pipeline = await startPipeline(db, plain.replace("PRIMARY KEY", ""));

@@ -121,10 +121,10 @@ export class SnapshotScope {
     return this.isFull && isInSnapshot(config, table);
   }
 
-  /** If no row was removed, the rows alone close the gap, and a copy stays readable. */
+  /** If no row was removed, rows with keys close the gap, and a copy stays readable. */
   private isRefill(table: TableShape): boolean {
     const entry = this.session.ledger.entries.get(qualifiedName(table));
-    if (!this.isAutomatic || entry?.gap?.repair !== "refill") return false;
+    if (!this.isAutomatic || entry?.gap?.repair !== "refill" || !table.eventKey) return false;
     // A lock may have kept the ledger from examining a rewrite.
     const examined = new Set(entry.shape.storage.map(({ file }) => file));
     return table.storage.every(({ file }) => examined.has(file));

@@ -42,6 +42,7 @@ import { includedColumns, isEmpty, readShapes, type TableShape } from "./table_s
 
 /** Beyond this, the oldest name is evicted, and a table that reuses it counts as new. */
 const FORMER_TABLES_MAX = 1_000;
+export const COLUMN_OMITTED = "column_omitted";
 
 interface LedgerSession {
   readonly config: SourceConfig;
@@ -53,6 +54,8 @@ interface LedgerSession {
 interface LedgerEntry {
   shape: TableShape;
   gap: Gap | null;
+  /** The stream left an update to the snapshot, so the gap cannot be dismissed. */
+  lacksUpdates?: true;
   formerColumns: readonly string[];
 }
 
@@ -135,7 +138,7 @@ export class TableLedger {
     this.lastSnapshotMs = stored?.lastSnapshotMs ?? 0;
     this.horizon = this.store.horizon;
     for (const entry of this.entries.values()) {
-      if (entry.gap === null) continue;
+      if (entry.gap === null || entry.lacksUpdates) continue;
       const { id = crypto.randomUUID() } = entry.gap;
       entry.gap = session.context.dismissed?.includes(id) ? null : { ...entry.gap, id };
     }
@@ -143,9 +146,9 @@ export class TableLedger {
 
   problems(): TaskProblem[] {
     const { config, context: { connectorName } } = this.session;
-    return [...this.entries].flatMap(([table, { gap, shape }]) => {
+    return [...this.entries].flatMap(([table, { gap, shape, lacksUpdates }]) => {
       const omitted = shape.columns.filter((each) => each.isOmitted).map(({ name }) => ({
-        code: "column_omitted",
+        code: COLUMN_OMITTED,
         table,
         cause: `Events omit the column ${name}, because its type is not supported.`,
         remedy: "Set include.unknown.datatypes=true, or add the column to column.exclude.list.",
@@ -154,10 +157,12 @@ export class TableLedger {
       const fix = gap.code === STALE_ROWS.code && config.selectOverrides.has(table)
         ? "Delete those rows from the copy, because a snapshot with a select override cannot."
         : `Run ${snapshotCommand(connectorName, [table])}.`;
+      const problem = { code: gap.code, table, cause: gap.cause, remedy: fix };
+      if (lacksUpdates) return [problem, ...omitted];
       const remedy = `${fix} Otherwise, if the copy is correct, run ${
         dismissCommand(connectorName, table)
       }.`;
-      return [{ id: gap.id, code: gap.code, table, cause: gap.cause, remedy }, ...omitted];
+      return [{ ...problem, id: gap.id, remedy }, ...omitted];
     });
   }
 
@@ -189,6 +194,11 @@ export class TableLedger {
     if (entry === undefined) return;
     entry.gap = { ...mergeGaps(entry.gap, gap), id: crypto.randomUUID() };
     this.mayHaveChanged = true;
+  }
+
+  onUpdateOmitted(table: string): void {
+    const entry = this.entries.get(table);
+    if (entry?.gap && !entry.lacksUpdates) this.mayHaveChanged = entry.lacksUpdates = true;
   }
 
   addGapToAll(gap: Gap): void {

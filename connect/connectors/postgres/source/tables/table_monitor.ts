@@ -16,11 +16,17 @@ import {
   NOT_PUBLISHED,
   publicationWarnings,
 } from "../coverage.ts";
-import { type CatalogTable, describeTables, listTables } from "../database/catalog.ts";
-import { findPublication, findPublishable, publishNewTables } from "../database/publication.ts";
+import {
+  type CatalogTable,
+  describeTables,
+  type ListedTable,
+  listTables,
+} from "../database/catalog.ts";
+import { findPublication, findPublishable, publishTable } from "../database/publication.ts";
+import { TableTree } from "../database/table_tree.ts";
 import type { Session } from "../session.ts";
 import { Repairs } from "./repairs.ts";
-import { readCatalog } from "./table_ledger.ts";
+import { COLUMN_OMITTED, readCatalog } from "./table_ledger.ts";
 
 const INTERVAL_MS = 5_000;
 const INTERVAL_MS_MAX = 45_000;
@@ -54,7 +60,20 @@ export class TableMonitor implements Disposable {
   async publish(): Promise<void> {
     const { catalog, config, server } = this.session;
     if (config["publication.autocreate.mode"] !== "filtered") return;
-    await this.unlessLocked(() => publishNewTables(catalog, config, server));
+    let tables: readonly ListedTable[] = [];
+    await this.unlessLocked(async () => {
+      const publication = await findPublication(catalog, config);
+      if (publication === null) return;
+      const all = await listTables(catalog);
+      const found = await findPublishable(catalog, config, server, publication, all);
+      // A partition that is published before its parent would get its own topic.
+      const tree = new TableTree(all);
+      tables = found.filter((table) =>
+        !tree.partitionAncestors(table).some((each) => found.includes(each))
+      );
+    });
+    // Each has its own transaction, because a vacuum can lock one of them for hours.
+    for (const table of tables) await this.unlessLocked(() => publishTable(catalog, config, table));
   }
 
   async check(): Promise<void> {
@@ -84,8 +103,8 @@ export class TableMonitor implements Disposable {
     const unpublished = new Set(
       this.coverage.filter(({ code }) => code === NOT_PUBLISHED).map(({ table }) => table),
     );
-    const gaps = ledger.problems().filter(({ id, table }) =>
-      !unpublished.has(table) && (id === undefined || this.repairs.needsOperator(table!))
+    const gaps = ledger.problems().filter(({ code, table }) =>
+      !unpublished.has(table) && (code === COLUMN_OMITTED || this.repairs.needsOperator(table!))
     );
     const coverage = this.coverage.filter(({ code, table }) =>
       code !== NOT_PUBLISHED || !this.publishable.includes(table!) ||
