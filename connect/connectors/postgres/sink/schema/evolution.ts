@@ -145,6 +145,9 @@ export class Evolution {
         stale.push(column);
       }
     }
+    // The source may still generate such a column, and a later snapshot may already have filled it.
+    const mayExist = !isFollowed(change) ||
+      stale.some(({ origin }) => origin?.type === "generated");
     for (const column of stale) {
       // One remedy covers all the columns that a migration dropped.
       const drops = stale.map(({ sql }) => `DROP COLUMN IF EXISTS ${sql}`).join(", ");
@@ -152,7 +155,9 @@ export class Evolution {
         code: "stale_column",
         cause: `The column ${column.sql} of ${table.sql} is no longer updated, because the ` +
           "source has dropped, renamed or excluded it, or generates it",
-        remedy: `In the target database, run \`ALTER TABLE ${table.sql} ${drops}\`. ` +
+        remedy: "Check that the source has not added the column again. " +
+          `In the target database, run \`ALTER TABLE ${table.sql} ${drops}\`. ` +
+          (mayExist ? `Then run ${snapshotAdvice(record)}. ` : "") +
           "Alternatively, if the source generates the column, drop it and add it again with the " +
           "same GENERATED ALWAYS AS expression",
       });
