@@ -9,6 +9,9 @@ export const SNAPSHOT_START: Header = {
   value: "true",
 };
 
+/** It takes the place of `SNAPSHOT_START` if rows of another table precede the row in its topic. */
+export const NEXT_TABLE_START: Header = { ...SNAPSHOT_START, value: "next" };
+
 export function hasSnapshotStart({ headers }: ConnectRecord): boolean {
   return headers.some(({ key }) => key === SNAPSHOT_START.key);
 }

@@ -13,7 +13,7 @@ export interface TaskProblem {
   readonly cause: string;
   /** Has the exact SQL statements or commands in backticks, in the order in which to run them. */
   readonly remedy: string;
-  /** Set if an operator can dismiss the problem. Each occurrence has a new one. */
+  /** Set if an operator can dismiss the problem. It has a new one if it recurs after that. */
   readonly id?: string;
 }
 

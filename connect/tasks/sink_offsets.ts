@@ -9,7 +9,7 @@ import { RetriableError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition } from "../plugins/plugin.ts";
 import { BadRecord, type Slot } from "./error_policy.ts";
-import { formatGap, type InputGap, repairScope, splitMetadata, tableOf } from "./input_gaps.ts";
+import { type InputGap, joinMetadata, repairScope, splitMetadata, tableOf } from "./input_gaps.ts";
 
 const NO_OFFSET = -1;
 
@@ -138,8 +138,8 @@ export class SinkOffsets {
 
   /** The ID keeps the position of a deleted topic from being committed for a new topic of the same name. */
   toStored(position: SinkPosition): OffsetAndMetadata {
-    const { topicId, gap = null } = this.states.get(nameOf(position)) ?? {};
-    const metadata = formatGap(gap) + (position.metadata ?? "");
+    const { topicId, gap } = this.states.get(nameOf(position)) ?? {};
+    const metadata = gap ? joinMetadata(position.metadata ?? "", gap) : position.metadata;
     return { ...position, metadata, topicId: topicId ?? undefined };
   }
 

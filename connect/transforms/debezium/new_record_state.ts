@@ -155,7 +155,8 @@ class RowExtractor {
 
   /** A truncate event has no row. A snapshot without rows becomes a tombstone, so that sinks still see it. */
   #truncate(record: ConnectRecord): ConnectRecord | null {
-    if (!hasSnapshotStart(record)) return null;
+    // The pipeline of a table without a key may reject tombstones, as `ValueToKey` and the S3 sink do.
+    if (record.key === null || !hasSnapshotStart(record)) return null;
     return this.#hasTombstones ? { ...record, valueSchema: null, value: null } : null;
   }
 

@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import type { ConnectorDetails } from "../../../services/console/api/connectors.ts";
+import type { Problem } from "../../../services/host.ts";
 import { ConnectApi, POLL } from "../../support/connect/connect_api.ts";
 import {
   appendLines,
@@ -54,6 +55,17 @@ async function waitForCounters(node: NodeProcess, recordsWritten: number): Promi
   await waitUntil(isReported, "the source's counters", POLL);
 }
 
+async function waitForHealth(nodes: Iterable<NodeProcess>, hasFailedTask: boolean): Promise<void> {
+  for (const node of nodes) {
+    const api = new ConnectApi(await httpUrlOf(node), ADMIN);
+    const isCurrent = async () => {
+      const { body } = await api.send<{ problems: Problem[] }>("GET", "/health");
+      return body.problems.some(({ code }) => code === "connectTaskFailed") === hasFailedTask;
+    };
+    await waitUntil(isCurrent, `connectTaskFailed to be ${hasFailedTask}`, POLL);
+  }
+}
+
 Deno.test("connect failover: a source writes each line once although its broker is killed", async () => {
   await using directory = await TemporaryDirectory.create();
   await using cleanup = new AsyncDisposableStack();
@@ -89,6 +101,13 @@ Deno.test("connect failover: a source writes each line once although its broker 
   assert(owner !== await workerNode(nodes, "sink"), "the tasks spread over the brokers");
   const before = await first.waitForTask("source", "RUNNING");
   await waitForCounters(nodes.get(owner % nodes.size + 1)!, written.length);
+
+  // The lines are not JSON, so this task fails, which every node must report.
+  const failing = fileSink(directory.join("unused"), "lines");
+  await first.put("failing", { ...failing, "value.converter": "JsonConverter" });
+  await waitForHealth(nodes.values(), true);
+  await first.delete("failing");
+  await waitForHealth(nodes.values(), false);
 
   // The broker is killed as soon as the first lines of this backlog have arrived.
   await write(50_000);

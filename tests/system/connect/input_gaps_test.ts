@@ -1,13 +1,16 @@
 /** A sink reports the records that were deleted before it read them, and no others. */
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { deleteRecords } from "../../../client/admin/topics.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import type { RawConfig } from "../../../connect/config/config_def.ts";
+import { parsePlan } from "../../../connect/connectors/s3/upload_plan.ts";
 import { SNAPSHOT_START } from "../../../connect/data/snapshot_start.ts";
 import type { StoredProblem } from "../../../connect/data/task_problem.ts";
 import type { SinkConnector } from "../../../connect/plugins/plugin.ts";
-import type { TaskOptions } from "../../../connect/tasks/task.ts";
+import { sinkGroupId, type TaskOptions } from "../../../connect/tasks/task.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 import { produceValues } from "../../support/client/topic_contents.ts";
 import {
   runTaskCases,
@@ -36,6 +39,15 @@ async function expire(
 ): Promise<void> {
   await produceValues(f.cluster, f.name, values, partition);
   await deleteRecords(f.cluster, f.name, [{ partition, offset }]);
+}
+
+/** Appends a table's first row of an unwrapped snapshot. */
+async function startTable(f: TaskFixture, header: string, timestamp: number): Promise<void> {
+  const headers = [[encode(SNAPSHOT_START.key), encode(header)]] as const;
+  await using producer = new Producer(f.cluster, { topic: f.name });
+  await producer.start();
+  await producer.send({ value: encode("1"), headers, timestamp });
+  await producer.flush();
 }
 
 /** Runs a task until it has no lag. By default it inherits no status, as if its partitions had moved. */
@@ -101,13 +113,62 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     await createTopicIfMissing(f.cluster, f.name, { partitions: 2 });
     for (const partition of [0, 1]) await expire(f, ["1"], 1, partition);
     assertEquals((await drain(f)).length, 1);
-    const headers = [[encode(SNAPSHOT_START.key), encode("true")]] as const;
-    const timestamp = Date.now() + 1_000;
+    await startTable(f, "true", Date.now() + 1_000);
+    assertEquals(await drain(f), []);
+  },
+
+  async "the later tables of an unwrapped snapshot do not repair a shared topic"(f) {
+    await expire(f, ["1"], 1);
+    await startTable(f, "next", 1_000);
+    assertEquals((await drain(f)).length, 1);
+    await startTable(f, "true", 1_000);
+    assertEquals(await drain(f), []);
+  },
+
+  async "compaction is not a gap, for a new sink or one that resumes"(f) {
+    const configs = {
+      "cleanup.policy": "compact",
+      "segment.ms": "1",
+      "min.cleanable.dirty.ratio": "0",
+    };
+    await createTopicIfMissing(f.cluster, f.name, { configs });
     await using producer = new Producer(f.cluster, { topic: f.name });
     await producer.start();
-    await producer.send({ value: encode("1"), headers, timestamp });
-    await producer.flush();
-    assertEquals(await drain(f), []);
+    for (const values of [[1, 2, 3, 4], [5, 6, 7, 8]]) {
+      for (const value of values) {
+        await producer.send({
+          key: encode("k"),
+          value: encode(`${value}`),
+          timestamp: value * 1_000,
+        });
+        await producer.flush();
+      }
+      await waitUntil(async () => (await f.values()).length <= 2, "compaction");
+      assertEquals(await drain(f), []);
+    }
+  },
+
+  async "records that an operator skips are not a gap"(f) {
+    await expire(f, ["1", "2", "3", "4"], 1);
+    for (const offset of [1, 3, 4, 99]) {
+      const offsets = [{ topic: f.name, partition: 0, offset }];
+      assertEquals(await commitOffsets(f.cluster, sinkGroupId(f.name), offsets), []);
+      assertEquals(await drain(f), []);
+    }
+  },
+
+  async "a release that knows no gaps can read a sink's metadata"(f) {
+    await expire(f, [INSERT, INSERT], 1);
+    const s3Upload = { end: 3, records: 1, wallclockMs: 0, firstOffsets: {} };
+    const metadata = JSON.stringify({ s3Upload });
+    const problems = await drain(f, {}, {}, (_, context) =>
+      Promise.resolve({
+        ...IDLE,
+        put: ([{ origin }]) => context.commit({ ...origin, offset: 2, metadata }),
+      }));
+    const [stored] = (await committedOffsets(f.cluster, sinkGroupId(f.name))).values();
+    assertEquals([parsePlan(stored.metadata), problems.length], [s3Upload, 1]);
+    assertEquals(await drain(f), problems);
   },
 
   async "a sink that starts at the end reports only later gaps"(f) {
@@ -134,6 +195,11 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
 };
 
 Deno.test("sink input gaps", async (t) => {
-  await using nodes = await TestCluster.start(1, () => SMALL_INTERNAL_TOPICS);
+  const config = {
+    ...SMALL_INTERNAL_TOPICS,
+    "log.cleaner.backoff.ms": "50",
+    "log.retention.ms": "-1",
+  };
+  await using nodes = await TestCluster.start(1, () => config);
   await runTaskCases(t, nodes.clientOptions, CASES);
 });

@@ -105,9 +105,15 @@ export class CommitNotes {
     const { rows: [{ xid, server }] } = await this.database.query(
       `SELECT txid_current() AS xid, ${SERVER_ID} AS server`,
     );
-    await this.auxiliary.query(COMMIT_HIGHER_ID);
-    // Through a pooler, the other connection can outlive the server that assigned the ID.
-    await this.database.query("SELECT");
+    try {
+      await this.auxiliary.query(COMMIT_HIGHER_ID);
+      // Through a pooler, the other connection can outlive the server that assigned the ID.
+      await this.database.query("SELECT");
+    } catch (error) {
+      if (!(error instanceof RetriableError)) throw error;
+      const advice = "If the sink uses a pooler, allow two server connections per task";
+      throw new RetriableError(`${error.message}. ${advice}`, { cause: error.cause });
+    }
     const restoreId = this.context.restore?.id;
     const runs = [...Map.groupBy(records, ({ origin }) => nameOf(origin)).values()];
     await this.context.commit(...runs.map((run) => {

@@ -5,6 +5,7 @@ import {
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
+import { PgBouncer, pgBouncerTest } from "../../../../tests/support/connect/pgbouncer.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import {
   keyChange,
@@ -22,6 +23,7 @@ import {
 import type { RawConfig } from "../../../config/config_def.ts";
 import { DataError, FatalError, RetriableError } from "../../../data/errors.ts";
 import { debeziumSink } from "./connectors.ts";
+import { beginShared } from "./transaction.ts";
 
 type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
 
@@ -269,17 +271,19 @@ const RESTARTS: Cases = {
   },
   async "a task that froze within a statement is disconnected if it blocks another"(db) {
     await db.reset(toasted());
-    const freeze = async (application: string, mode: string) => {
+    const freeze = async (client: "sink" | "other", mode: string) => {
       const session = await db.server.connect();
-      await session.query(`SET application_name = '${application}'; BEGIN;
+      await (client === "sink" ? beginShared(session, "frozen") : session.query("BEGIN"));
+      // Behind PgBouncer, a client without an application name inherits the sink's.
+      await session.query(`SET application_name = 'Takhin sink';
         SET idle_in_transaction_session_timeout = '10s'; LOCK t IN ${mode} MODE`);
       // A Parse message for an empty statement, without the Bind, Execute and Sync that follow it.
       session["stream"].write("P\0\0\0\x08\0\0\0\0");
       return session;
     };
-    await using foreign = await freeze("psql", "SHARE");
-    await using harmless = await freeze("Takhin sink", "ACCESS SHARE");
-    await using blocking = await freeze("Takhin sink", "SHARE");
+    await using foreign = await freeze("other", "SHARE");
+    await using harmless = await freeze("sink", "ACCESS SHARE");
+    await using blocking = await freeze("sink", "SHARE");
     const lost = new Promise((resolve) => blocking.onLost = resolve);
     const written = db.write(UPSERT, [[row(1, { n: 2, big: "newer" })]]);
     await lost;
@@ -288,6 +292,22 @@ const RESTARTS: Cases = {
     assertEquals(await db.rows(), ["(1,2,newer)"]);
   },
 };
+
+pgBouncerTest("PostgreSQL sink: a pool that is too small is named in the error", async () => {
+  await using server = await PostgresServer.start();
+  await using connection = await server.connect();
+  await using pooler = await PgBouncer.start(server, { settings: { default_pool_size: "1" } });
+  const db = new SinkDatabase(server, connection);
+  await db.reset(LOG);
+  const config = { "connection.url": `jdbc:postgresql://${server.host}:${pooler.port}/postgres` };
+  // This does what the idle timeout would do later.
+  const expire = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+    WHERE state = 'idle in transaction' AND wait_event = 'ClientRead' AND query ~ 'txid_current'`;
+  await Promise.all([
+    assertRejects(() => db.write(config, [[row(1, {})]]), RetriableError, "two server connections"),
+    waitUntil(async () => (await connection.query(expire)).rowCount > 0, "the sink to wait"),
+  ]);
+});
 
 postgresTest("PostgreSQL sink: delivery", async (test) => {
   // Only commits write the WAL, so a crash loses the IDs of other transactions.

@@ -578,6 +578,16 @@ const TARGETS: Cases = {
       assertEquals([codesOf(context), await db.rows()], [[], ["(1,3)"]]);
     }
   },
+  async "the source's header ends the report of a generated column that it publishes"(db) {
+    await db.reset(
+      "CREATE TABLE t (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id * 2) STORED)",
+    );
+    const record = change("u", 1, { g: [INT, 2] });
+    const { problems: [{ remedy }] } = await db.write(UPSERT, [[record]]);
+    assertStringIncludes(remedy, "generated.column.headers=true");
+    const { headers } = generating("(id * 2)");
+    assertEquals(codesOf(await db.write(UPSERT, [[{ ...record, headers }]])), []);
+  },
   async "expressions are equal regardless of their columns' types, and otherwise differ"(db) {
     const expressions = [
       "lower(s) || 'A'",
@@ -617,7 +627,7 @@ const TARGETS: Cases = {
     await db.write(UPSERT, [inSnapshot(1, change("t", 0), record)], { context });
     assertEquals(await db.rows(), ['(1,1.255,"1970-01-01 00:00:00.000000001")']);
   },
-  async "an unwrapped snapshot of an empty table without a key removes its rows"(db) {
+  async "an unwrapped snapshot of an empty table removes its rows, if it has a key"(db) {
     await db.reset("CREATE TABLE t (id int); INSERT INTO t VALUES (1)");
     const [{ headers }] = inSnapshot(1, change("t", 0));
     const none: Field = [{ ...struct({}).schema!, optional: true }, null];
@@ -626,7 +636,9 @@ const TARGETS: Cases = {
       "t.Envelope",
     );
     const marker = sinkRecord(0, { value, headers: [...headers!, SNAPSHOT_START] });
-    const unwrapped = await extractNewRecordState.create({}, tolerant()).apply(marker);
+    const unwrap = extractNewRecordState.create({}, tolerant());
+    assertEquals(await unwrap.apply(marker), null);
+    const unwrapped = await unwrap.apply({ ...marker, key: 0 });
     const config = { "truncate.enabled": "true", "snapshot.replace.rows": "true" };
     await db.write(config, [[{
       value: schemaless(unwrapped!.value),

@@ -9,7 +9,10 @@ import { IDLE_SECONDS_MAX } from "./connect.ts";
 
 const CHECK_INTERVAL_MS = 2_000;
 
-/** A pooler hides which session is this task's, so it is enough that any sink's session is blocked. */
+/**
+ * A pooler hides which session is this task's, so it is enough that any sink's session is blocked. It also
+ * passes the application name on to clients that set none, so only the advisory lock identifies a sink.
+ */
 const TERMINATE = `WITH sinks AS (
     SELECT * FROM pg_stat_activity WHERE datname = current_database() AND usename = session_user
       AND application_name = current_setting('application_name')
@@ -17,6 +20,7 @@ const TERMINATE = `WITH sinks AS (
   SELECT pid, pg_terminate_backend(pid) FROM sinks
   WHERE state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite')
     AND state_change < now() - interval '${IDLE_SECONDS_MAX} s'
+    AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = hashtext('takhin')::oid)
     AND pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM sinks WHERE wait_event_type = 'Lock')`;
 
 /** Checks for frozen sessions until it is disposed. `auxiliary` must not be the connection that can be blocked. */

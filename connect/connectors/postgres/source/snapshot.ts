@@ -1,7 +1,7 @@
 /** Reads the existing rows of the captured tables in one transaction. */
 import { FatalError, RetriableError } from "../../../data/errors.ts";
 import type { Header } from "../../../data/record.ts";
-import { SNAPSHOT_START } from "../../../data/snapshot_start.ts";
+import { NEXT_TABLE_START, SNAPSHOT_START } from "../../../data/snapshot_start.ts";
 import type { Struct } from "../../../data/value.ts";
 import type { SourceBatch } from "../../../plugins/plugin.ts";
 import {
@@ -195,6 +195,7 @@ export class Snapshot {
   /** The headers of the rows of each replaced table. */
   private readonly headers = new Map<TableFormat, readonly Header[]>();
   private id: string | undefined;
+  private startHeader = SNAPSHOT_START;
 
   private constructor(
     private readonly session: Session,
@@ -287,7 +288,10 @@ export class Snapshot {
       const probe = `SELECT FROM (${select}) AS r LIMIT 1`;
       hasRows ||= (await this.connection.query(probe)).rowCount > 0;
     }
-    if (hasRows) this.endTable(origin);
+    if (hasRows) {
+      this.endTable(origin);
+      this.startHeader = SNAPSHOT_START;
+    }
     this.id ??= snapshotId(ledger.nextSnapshotMs());
     for (const { format } of group) {
       const source = writer.source(format, origin, this.lsn, "true");
@@ -297,21 +301,18 @@ export class Snapshot {
   }
 
   private hold(table: TableFormat, tuple: Tuple, origin: EventOrigin): void {
-    const { held } = this;
+    const { held, session: { writer } } = this;
     if (held === null || held.table !== table) {
       this.endTable(origin);
       this.held = { table, tuple, isFirstInTable: true };
-      this.commonSource = this.session.writer.source(table, origin, this.lsn, "true");
+      this.commonSource = writer.source(table, origin, this.lsn, "true");
       return;
     }
     if (held.isFirstInTable) {
       this.release(this.isFirstRow() ? "first" : "first_in_data_collection", origin);
-    } else {this.session.writer.snapshotRow(
-        table,
-        held.tuple,
-        this.commonSource!,
-        this.headers.get(table),
-      );}
+    } else {
+      writer.snapshotRow(table, held.tuple, this.commonSource!, this.headers.get(table));
+    }
     held.tuple = tuple;
     held.isFirstInTable = false;
   }
@@ -331,13 +332,12 @@ export class Snapshot {
   private release(marker: SnapshotMarker, origin: EventOrigin): void {
     if (this.held === null) return;
     const { table, tuple, isFirstInTable } = this.held;
-    const headers = this.headers.get(table);
     const { writer } = this.session;
-    writer.snapshotRow(
-      table,
-      tuple,
-      writer.source(table, origin, this.lsn, marker),
-      headers && isFirstInTable ? [...headers, SNAPSHOT_START] : headers,
-    );
+    let headers = this.headers.get(table);
+    if (headers && isFirstInTable) {
+      headers = [...headers, this.startHeader];
+      this.startHeader = NEXT_TABLE_START;
+    }
+    writer.snapshotRow(table, tuple, writer.source(table, origin, this.lsn, marker), headers);
   }
 }

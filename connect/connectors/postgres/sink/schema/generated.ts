@@ -50,7 +50,8 @@ export async function checkExpression(
     const isStreamed = lsnOf(record) !== null && memberOf(record.value, "op") !== "r";
     if (!isStreamed || !fields.some(({ name }) => isColumn(name))) return;
     remedy = `In the target database, run \`ALTER TABLE ${table.sql} ALTER COLUMN ${column.sql} ` +
-      `DROP EXPRESSION\`. Then run ${snapshotAdvice(record)}`;
+      `DROP EXPRESSION\`. Then run ${snapshotAdvice(record)}. Alternatively, if the source ` +
+      "publishes generated columns, set `generated.column.headers=true` in its connector";
   } else if (hasOtherExpression(column, definition)) {
     remedy = redefinition(table, column.sql, definition);
   }

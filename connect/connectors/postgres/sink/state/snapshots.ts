@@ -154,7 +154,9 @@ export class Snapshots {
     throw problemError(record, {
       code: "state_table_missing",
       cause: "The sink needs a table to track the snapshot, but its role cannot create one",
-      remedy: sqlRemedy(`CREATE SCHEMA ${schema} AUTHORIZATION ${quoteIdentifier(user)}`),
+      remedy: sqlRemedy(
+        `CREATE SCHEMA ${schema}; GRANT ALL ON SCHEMA ${schema} TO ${quoteIdentifier(user)}`,
+      ),
     });
   }
 

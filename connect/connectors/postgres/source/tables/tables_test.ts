@@ -386,6 +386,8 @@ async function sharedTopic(db: CdcDatabase): Promise<void> {
   committed.requests = [{ id: "1", tables: ["public.s_1", "public.none"] }];
   await catchUp(db, config, committed);
   assertEquals(committed.records.slice(6).map((record) => field(record, "op")).join(""), "ttrrrr");
+  const starts = committed.records.filter(hasSnapshotStart);
+  assertEquals(starts.map(({ headers }) => headers.at(-1)!.value), ["true", "next"]);
   assertStringIncludes(committed.results[0].error!, "public.none does not exist");
   await db.sql("DROP TABLE s_2, u");
   assertEquals(problemsOf(await catchUp(db, config, committed)), ["public.s_1 table_removed"]);
