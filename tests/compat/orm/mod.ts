@@ -67,7 +67,7 @@ async function requireOneActionAtMost(
   return actions[0] ?? "no action";
 }
 
-export async function checkApplication(
+async function checkApplication(
   report: Report,
   application: Application,
   format: Format,
