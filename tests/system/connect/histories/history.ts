@@ -57,15 +57,19 @@ class History {
     private readonly variant: Variant,
   ) {}
 
-  async run(): Promise<Outcome> {
+  /** If the steps race with the initial snapshot, it may include all of their changes. */
+  async run(racesWithSnapshot: boolean): Promise<Outcome> {
     const { pipeline, schema, variant } = this;
     await this.start();
-    if (schema.chance(0.7)) await this.settle();
+    if (!racesWithSnapshot) await this.settle();
     const migrationRate = schema.pick([0, 0.1, 0.2, 0.3, 0.4, 0.4]);
     // A disruptive migration would excuse the alarms of its table's routine ones.
     const isRoutine = variant.isUnattended && schema.chance(0.5);
     const migrations = Object.values(isRoutine ? ROUTINE : { ...ROUTINE, ...DISRUPTIVE });
+    // Many migrations need no repair, so the few seeds of a quick run could otherwise have none.
+    const needingRepair = variant.isUnattended ? [ROUTINE.addTable] : Object.values(DISRUPTIVE);
     for (let step = 0; step < STEPS; step++) {
+      if (step === STEPS / 2 && migrationRate > 0) await this.migrate(needingRepair);
       if (schema.chance(migrationRate)) await this.migrate(migrations);
       else if (schema.chance(INTERRUPTION_RATE)) await this.interrupt(schema.pick(SIDES));
       else if (schema.chance(0.03)) await this.settle();
@@ -169,7 +173,8 @@ class History {
 export async function runHistory(servers: Servers, seed: number): Promise<Outcome> {
   await using pipeline = await Pipeline.create(servers, seed);
   try {
-    return await new History(pipeline, new Schema(seed), VARIANTS[seed % VARIANTS.length]).run();
+    const history = new History(pipeline, new Schema(seed), VARIANTS[seed % VARIANTS.length]);
+    return await history.run(seed % 3 === 0);
   } catch (cause) {
     const steps = [...pipeline.transcript, `last trace: ${pipeline.lastTrace}`].join("\n");
     throw new Error(`CDC_SEED=${seed} CDC_RUNS=1: ${cause}\n${steps}`, { cause });
