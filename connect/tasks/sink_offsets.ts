@@ -84,21 +84,16 @@ export class SinkOffsets {
     throw new RetriableError(`topic ${fetched.topic} was deleted and created again`);
   }
 
-  /** Returns whether records before the response were deleted unread. Compaction never moves a fetch position. */
-  setFetched(response: FetchedPartition, nextOffset: number, startsAtEnd: boolean): boolean {
+  /** Adds a gap if records before the response were deleted unread. Compaction never moves a fetch position. */
+  setFetched(response: FetchedPartition, next: number, startsAtEnd: boolean, nowMs: number): void {
     const state = this.states.get(nameOf(response))!;
     const expected = state.fetched;
-    state.fetched = nextOffset;
-    if (expected === NO_OFFSET) return !startsAtEnd && response.offset > 0;
-    return response.offset > expected;
-  }
-
-  addGap(position: SinkPosition, detectedMs: number): void {
-    const state = this.states.get(nameOf(position))!;
+    state.fetched = next;
+    if (response.offset <= Math.max(expected, 0) || (expected === NO_OFFSET && startsAtEnd)) return;
     // The gap is committed even if no record follows it.
-    state.processed = position.offset;
-    state.gap = { id: crypto.randomUUID(), detectedMs, table: null };
-    this.replaceGaps(position.topic, state.gap);
+    state.processed = response.offset;
+    state.gap = { id: crypto.randomUUID(), detectedMs: Math.floor(nowMs), table: null };
+    this.replaceGaps(state.topic, state.gap);
   }
 
   /** The records after a gap may name its table, or repair it. */

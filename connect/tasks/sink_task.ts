@@ -195,19 +195,13 @@ class SinkRunner {
       const { topic, partition, batches, offset } = response;
       const { records, nextOffset } = await decodeRecords(batches, offset, budget).catch(
         (error) => {
-          throw new Error(
-            `failed to read ${partitionName(topic, partition)}: ${messageOf(error)}`,
-            {
-              cause: error,
-            },
-          );
+          const name = partitionName(topic, partition);
+          throw new Error(`failed to read ${name}: ${messageOf(error)}`, { cause: error });
         },
       );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       offsets.checkTopicId(response);
-      if (offsets.setFetched(response, nextOffset, this.startsAtEnd)) {
-        offsets.addGap(response, Math.floor(control.clock.now()));
-      }
+      offsets.setFetched(response, nextOffset, this.startsAtEnd, control.clock.now());
       this.pending.add(response, records, nextOffset);
       this.updateLag(response, offset);
     }
