@@ -6,8 +6,9 @@ import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { CdcDatabase } from "../../support/connect/cdc/cdc_database.ts";
 import { POLL } from "../../support/connect/connect_api.ts";
-import { ConnectNode, fileSink } from "../../support/connect/connect_node.ts";
+import { ConnectNode, fileSink, waitForLines } from "../../support/connect/connect_node.ts";
 import { postgresTest } from "../../support/connect/postgres.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "shop.public.t";
 const SOURCE = {
@@ -136,9 +137,17 @@ const CASES: Record<string, (connect: ConnectNode, db: CdcDatabase) => Promise<v
 
 postgresTest("connect problems", async (t) => {
   await using db = await CdcDatabase.start();
-  await using connect = await ConnectNode.start();
+  await using logs = await TemporaryDirectory.create();
+  await using connect = await ConnectNode.start({ "takhin.audit.log": logs.join("audit") });
   await db.sql("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1)");
   await connect.api.put("a", db.config(SOURCE));
   await connect.waitForValues(TOPIC, 1);
   for (const [name, check] of Object.entries(CASES)) await t.step(name, () => check(connect, db));
+  await t.step("dismissals are audited", async () => {
+    const events = [/"dismiss".*"s".*records_skipped/, /"dismiss".*"a".*public\.t.*column_changed/];
+    await waitForLines(
+      logs.join("audit"),
+      (lines) => events.every((each) => each.test(lines.join("\n"))),
+    );
+  });
 });
