@@ -62,7 +62,7 @@ function failRequests(
   if (!(lacksSlot || isPostponed || error instanceof FatalError)) throw error;
   const message = error.message +
     (lacksSlot ? ". A snapshot needs a temporary slot; raise max_replication_slots" : "");
-  session.context.logger.warn("failed to take the requested snapshot", { error: message });
+  session.context.logger.warn("failed to take a snapshot", { error: message });
   return { ...session.takeBatch(position), completedSnapshots: scope.results(message) };
 }
 
