@@ -64,20 +64,22 @@ async function confirmsOnlyCommitted(db: CdcDatabase): Promise<void> {
 
 async function serverCrash(db: CdcDatabase): Promise<void> {
   const committed = await db.initialize();
-  {
+  let count = 0;
+  // The server occasionally saves the slot just before the crash, and then it does not move back.
+  do {
+    assert(++count <= 5, "the slot stayed");
     await using run = db.run({}, committed);
-    await db.sql("INSERT INTO t VALUES (1)");
-    await run.until(({ records, offset }) => records.length === 1 && "lsn_commit" in offset!);
+    await db.sql(`INSERT INTO t VALUES (${count})`);
+    await run.until(({ records, offset }) => records.length >= count && "lsn_commit" in offset!);
     await db.until(`SELECT (${CONFIRMED}) = ${committed.offset!.lsn}`);
     await db.server.crash();
-    await assertRejects(() => run.untilCount(2), RetriableError);
-  }
-  await db.restart();
-  assert(Number(await db.sql(CONFIRMED)) < Number(committed.offset!.lsn), "the slot stayed");
-  await db.sql("INSERT INTO t VALUES (2)");
+    await assertRejects(() => run.untilCount(count + 1), RetriableError);
+    await db.restart();
+  } while (Number(await db.sql(CONFIRMED)) >= Number(committed.offset!.lsn));
+  await db.sql(`INSERT INTO t VALUES (${++count})`);
   await using run = db.run({}, committed);
-  await run.untilCount(2);
-  assertEquals(committed.records.map(summary), ["c 1", "c 2"]);
+  await run.untilCount(count);
+  assertEquals(committed.records.map(summary), range(1, count).map((id) => `c ${id}`));
 }
 
 async function serverShutdown(db: CdcDatabase): Promise<void> {
