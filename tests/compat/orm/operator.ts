@@ -5,7 +5,7 @@ import { requireTrue } from "../report.ts";
 import type { Deployment } from "./deployment.ts";
 
 export const POLL_INTERVAL_MS = 500;
-/** A problem can end by itself with the source's next snapshot, and can outlast its remedy briefly. */
+/** A problem can end by itself with the source's next snapshot. */
 const POLLS_BEFORE_ACTION = 30;
 const DATABASES = { "shop-source": "shop", "shop-sink": "warehouse" };
 
@@ -29,10 +29,12 @@ export class Operator {
       const alarm = `${connector} is ${state}: ${problems.map(describeProblem).join(" ") || trace}`;
       this.alarms.add(alarm);
       requireTrue(state !== "FAILED" || problems.length > 0, alarm);
-      if (problems.length > 0 && ++this.pollsWithProblem >= POLLS_BEFORE_ACTION) {
+      // A remedy takes time. If it has no effect, the caller times out.
+      const problem = problems.find((each) => !this.actions.includes(describeProblem(each)));
+      if (problem !== undefined && ++this.pollsWithProblem >= POLLS_BEFORE_ACTION) {
         this.pollsWithProblem = 0;
-        this.actions.push(`${problems[0].code}: ${describeProblem(problems[0])}`);
-        await this.follow(problems[0].remedy, database);
+        this.actions.push(describeProblem(problem));
+        await this.follow(problem.remedy, database);
       }
       return alarm;
     }
