@@ -161,19 +161,24 @@ export class NodeEncryption {
     if (cluster === null) return;
     const id = keys.currentId!;
     const fingerprint = keyFingerprint([id, keys.byId.get(id)!]);
+    const unverified: number[] = [];
     for (const broker of cluster.image().brokers.values()) {
       if (broker.fenced || broker.id === config.number("node.id")) continue;
-      const problem = await hasKey(cluster.brokers, broker.id, fingerprint).then(
-        (has) =>
-          has ? null : "it has no such key, or another value; give all brokers the same file",
-        String,
-      );
+      const problem = await keyReportOf(cluster.brokers, broker.id).then((report) => {
+        if (report === "") unverified.push(broker.id);
+        if (report === "" || report.includes(fingerprint)) return null;
+        return "it has no such key, or another value; give all brokers the same file";
+      }, String);
       // A later reload supersedes this one.
       if (timer !== this.timer || this.cluster === null) return;
       if (problem === null) continue;
       this.reloadAfter(PENDING_INTERVAL_MS);
       if (!this.used.has(id)) this.replaceable.add(id);
       return this.report(`key ${id} is waiting for broker ${broker.id}: ${problem}`);
+    }
+    if (unverified.length > 0) {
+      const message = "brokers of an earlier release cannot confirm the new encryption key";
+      this.environment.logger.warn(message, { key: id, brokers: unverified });
     }
     this.use(keys);
     this.failures.clear(CREDENTIAL);
@@ -194,14 +199,13 @@ export class NodeEncryption {
 }
 
 /** An earlier release returns no report, and must not block the rotation. */
-async function hasKey(brokers: PeerConnections, id: number, fingerprint: string): Promise<boolean> {
+async function keyReportOf(brokers: PeerConnections, id: number): Promise<string> {
   const { DescribeConfigs } = await import("../protocol/messages/32_describe_configs.ts");
   const resource = { resourceType: ConfigResourceType.BROKER, resourceName: String(id) };
   const resources = [{ ...resource, configurationKeys: [reportKey("keys")] }];
   const { results: [result] } = await brokers.request(id, DescribeConfigs, { resources });
   if (result.errorCode !== ErrorCode.NONE) throw new Error(errorMessage(result.errorCode));
-  const report = result.configs.map(({ value }) => value).join("");
-  return report === "" || report.includes(fingerprint);
+  return result.configs.map(({ value }) => value).join("");
 }
 
 function throwConfigError(key: string, problem: string): never {
