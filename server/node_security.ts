@@ -8,6 +8,7 @@ import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { superUsers } from "../config/super_users.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
+import { SerialQueue } from "../lib/async/serial_queue.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
@@ -28,7 +29,11 @@ import { AuthenticationLog } from "../broker/authentication/authentication_log.t
 import { NodeUsers } from "../broker/authentication/node_users.ts";
 import { RevokedConnections } from "../broker/authentication/revoked_connections.ts";
 import { MetadataScramUsers } from "../broker/authentication/scram_users.ts";
-import { isMultiNode, PeerSecurity } from "../broker/authentication/peer_security.ts";
+import {
+  isMultiNode,
+  PeerSecurity,
+  securePeersModule,
+} from "../broker/authentication/peer_security.ts";
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
 import { hasTls, type ListenerSpec, peerListeners } from "../broker/network/listeners.ts";
@@ -48,6 +53,8 @@ export const gateModule = new LazyModule(() =>
 
 /** How often key and certificate files are checked for changes. */
 const RELOAD_INTERVAL_MS = 60_000;
+/** How often other nodes are asked again whether they accept a new inter-node password. */
+const PROBE_INTERVAL_MS = 3_000;
 
 /** The class name of Kafka's authorizer, which selects Takhin's built-in equivalent. */
 const AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -84,6 +91,9 @@ export class NodeSecurity {
   /** Null unless the node uses TLS. */
   tls: NodeTls | null = null;
   private readonly timers: Timer[] = [];
+  private readonly probes = new SerialQueue();
+  private nextProbe: Timer | null = null;
+  private isStopped = false;
   /** Verifies the passwords and tokens of HTTP clients. */
   readonly httpCredentials: DirectAuthenticator;
 
@@ -174,10 +184,7 @@ export class NodeSecurity {
    */
   follow(loader: MetadataLoader): void {
     this.image = () => loader.image;
-    loader.onImage((image) => {
-      // The password that was rejected may have become the only valid one.
-      if (this.users.onImage(image) && this.nodeUsers.retained.size > 0) void this.reconfigure();
-    });
+    loader.onImage((image) => this.users.onImage(image));
     this.config.onChange(() => void this.reconfigure());
     const { authorizer } = this.authorization;
     if (authorizer === null) return;
@@ -205,6 +212,29 @@ export class NodeSecurity {
     this.mechanisms.reconfigure(this.environment.logger);
     await this.tls?.reload();
     await this.peers.invalidate();
+    await this.probes.run(() => this.verifyNodeUsers());
+  }
+
+  private async verifyNodeUsers(): Promise<void> {
+    const { config, environment, nodeUsers, reloadFailures, environment: { clock, logger } } = this;
+    const credential = "the inter-node password";
+    this.nextProbe?.cancel();
+    if (this.isStopped || nodeUsers.changes.size === 0) return reloadFailures.clear(credential);
+    const { rejectingPeer } = await securePeersModule.load();
+    const reason = await nodeUsers.verify((change) => {
+      const tls = this.tls?.inUse.get(change.old.listener)?.client ?? null;
+      return rejectingPeer(change, tls, { ...environment, config, image: this.image! });
+    });
+    if (this.isStopped) return;
+    if (reason === null) {
+      reloadFailures.clear(credential);
+      return void this.reconfigure(); // Makes the listeners drop the old password.
+    }
+    if (reloadFailures.report(credential, reason)) {
+      logger.warn("keeping the old inter-node password", { reason });
+    }
+    const retry = () => void this.probes.run(() => this.verifyNodeUsers());
+    this.nextProbe = clock.schedule(PROBE_INTERVAL_MS, retry);
   }
 
   private sweepTokens(controller: Controller): void {
@@ -216,6 +246,8 @@ export class NodeSecurity {
   }
 
   stop(): void {
+    this.isStopped = true;
+    this.nextProbe?.cancel();
     for (const timer of this.timers.splice(0)) timer.cancel();
     this.revoked.close();
     this.authorization.audit.close();

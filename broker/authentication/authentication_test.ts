@@ -142,7 +142,7 @@ Deno.test("SASL: creating or deleting a SCRAM user takes effect immediately", as
     async () => authenticate(await node.connect(), alice),
     SaslAuthenticationError,
   );
-  assertEquals((await requestMetadata(client)).brokers.length, 1);
+  assertEquals(await client.isClosed(), true);
 });
 
 Deno.test("SASL: initial.users applies only to a new cluster", async () => {

@@ -40,16 +40,7 @@ class SaslListener {
     const plain = enabled.includes("PLAIN")
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
-    const users = plain && parseUserPasswords(plain.options);
-    if (retained?.isListed) users?.set(retained.name, retained.password);
-    if (users !== null) this.plainUsers.update(users);
-    if (retained) {
-      const source = retained.isListed ? "a user_ option" : "a SCRAM user";
-      config.forMechanism(retained.mechanism).reject(
-        "sasl.jaas.config",
-        `nodes could not authenticate to each other; username and password must match ${source}`,
-      );
-    }
+    if (plain !== null) this.plainUsers.update(parseUserPasswords(plain.options), retained);
     // The entry is optional, so an emptied file would silently lift its restrictions.
     const oauth = enabled.includes("OAUTHBEARER") &&
       jaasModule(config.forMechanism("OAUTHBEARER"), "OAUTHBEARER", this.sources.files);
@@ -161,7 +152,7 @@ export class ListenerMechanisms implements HttpMechanisms {
       listener.mechanisms.get("OAUTHBEARER")?.jwks?.refresh();
       try {
         const previous = listener.mechanisms;
-        listener.configure(this.config, this.nodeUsers.retained.get(listener.spec.name));
+        listener.configure(this.config, this.nodeUsers.retainedOn(listener.spec.name));
         this.failures.clear(credential);
         const { logMechanismWarnings } = saslModule.get();
         logMechanismWarnings(listener.spec.name, listener.mechanisms, logger, previous);

@@ -1,5 +1,4 @@
 /** The users as which this node authenticates to other nodes with a password. */
-import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
@@ -7,29 +6,35 @@ import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
-import { saltPasswordSync, SCRAM_MECHANISMS, serverKeyOf } from "../../security/sasl/scram_keys.ts";
 import { hasSasl, peerListeners } from "../network/listeners.ts";
+import { MECHANISM_KEYS, type PeerKind } from "./peer_security.ts";
 
 export interface NodeUser {
+  readonly listener: string;
   readonly name: string;
   readonly mechanism: string;
   readonly password: string;
-  /** Whether its own JAAS entry accepts it as a PLAIN user. Other nodes are assumed to have the same. */
+  /** Whether its own JAAS entry accepts it as a PLAIN user. */
   readonly isListed: boolean;
 }
 
-const MECHANISM_KEYS = {
-  brokers: "sasl.mechanism.inter.broker.protocol",
-  controllers: "sasl.mechanism.controller.protocol",
-} as const;
+/** Until all nodes accept `next`, this node accepts both logins and falls back to `old` (ADR 18). */
+export interface UserChange {
+  readonly old: NodeUser;
+  readonly next: NodeUser | null;
+  /** The IDs of the nodes that have accepted only `old`. */
+  readonly rejectedBy: Set<number>;
+}
+
+const isSame = (a?: NodeUser | null, b?: NodeUser | null) =>
+  JSON.stringify(a) === JSON.stringify(b);
 
 export class NodeUsers {
   /** For the inter-broker listener. */
   brokers: NodeUser | null = null;
   /** For the controller listener. */
   controllers: NodeUser | null = null;
-  /** By listener, the user that stays in use because the new JAAS entry would lock the nodes out. */
-  readonly retained = new Map<string, NodeUser>();
+  readonly changes = new Map<PeerKind, UserChange>();
 
   constructor(
     private readonly config: BrokerConfig,
@@ -40,16 +45,13 @@ export class NodeUsers {
   }
 
   reconfigure(): void {
-    this.retained.clear();
     for (const kind of ["brokers", "controllers"] as const) {
       try {
-        const [previous, next] = [this[kind], this.read(kind)];
-        if (JSON.stringify(previous) === JSON.stringify(next)) continue;
-        const hasListener = this.config.list("process.roles").some((role) => kind.startsWith(role));
-        const locksOut = hasListener && this.isAccepted(previous) && !this.isAccepted(next);
-        if (locksOut && this.hasOtherNodes()) {
-          this.retained.set(peerListeners(this.config)[kind]!.name.toUpperCase(), previous!);
-        } else this[kind] = next;
+        const [old, next] = [this[kind], this.read(kind)];
+        if (old === null || isSame(old, next) || !this.hasOtherNodes()) this.adopt(kind, next);
+        else if (!isSame(this.changes.get(kind)?.next, next)) {
+          this.changes.set(kind, { old, next, rejectedBy: new Set() });
+        }
       } catch (error) {
         // `PeerSecurity` reports the error, and keeps using the previous credential too.
         if (!(error instanceof ConfigError)) throw error;
@@ -57,16 +59,37 @@ export class NodeUsers {
     }
   }
 
-  private isAccepted(user: NodeUser | null): boolean {
-    const scram = SCRAM_MECHANISMS.find(({ name }) => name === user?.mechanism);
-    const stored = user && scram &&
-      this.image().scramCredentials.get(scramKey(scram.code, user.name));
-    if (!stored) return user?.isListed ?? false;
-    const salted = saltPasswordSync(scram, user.password, stored.salt, stored.iterations);
-    return serverKeyOf(scram, salted).toHex() === stored.serverKey.toHex();
+  /**
+   * Completes all changes, or returns why they must wait. They complete together, so that a dedicated
+   * controller with one JAAS entry also waits for the brokers.
+   */
+  async verify(probe: (change: UserChange) => Promise<string | null>): Promise<string | null> {
+    const changes = [...this.changes];
+    for (const [kind, change] of changes) {
+      const hasListener = this.config.list("process.roles").some((role) => kind.startsWith(role));
+      const problem = hasListener && change.old.isListed && !change.next?.isListed
+        ? "username and password must match a user_ option"
+        : await probe(change);
+      if (problem !== null) return `the JAAS entry of listener ${change.old.listener}: ${problem}`;
+    }
+    for (const [kind, change] of changes) {
+      // A reload during the probes may have superseded it.
+      if (this.changes.get(kind) === change) this.adopt(kind, change.next);
+    }
+    return null;
   }
 
-  private read(kind: keyof typeof MECHANISM_KEYS): NodeUser | null {
+  private adopt(kind: PeerKind, user: NodeUser | null): void {
+    this[kind] = user;
+    this.changes.delete(kind);
+  }
+
+  /** The PLAIN user that the listener must accept, even if its JAAS entry no longer does. */
+  retainedOn(listener: string): NodeUser | undefined {
+    return this.changes.values().find(({ old }) => old.listener === listener && old.isListed)?.old;
+  }
+
+  private read(kind: PeerKind): NodeUser | null {
     const { config, files } = this;
     const listener = peerListeners(config)[kind];
     const mechanism = config.string(MECHANISM_KEYS[kind]);
@@ -77,12 +100,15 @@ export class NodeUsers {
     const [name, password = ""] = [options?.get("username"), options?.get("password")];
     const isListed = mechanism === "PLAIN" && options?.get(`user_${name}`) === password &&
       password.trim() !== "";
-    return name === undefined ? null : { name, mechanism, password, isListed };
+    if (name === undefined) return null;
+    return { listener: listener.name.toUpperCase(), name, mechanism, password, isListed };
   }
 
   /** False on a single node, whose JAAS entry often names the administrator although no node uses it. */
   isUsedBetweenNodes(user: string): boolean {
-    return (user === this.brokers?.name || user === this.controllers?.name) && this.hasOtherNodes();
+    const pending = this.changes.values().map(({ next }) => next);
+    const users = [this.brokers, this.controllers, ...pending];
+    return users.some((each) => each?.name === user) && this.hasOtherNodes();
   }
 
   private hasOtherNodes(): boolean {

@@ -14,6 +14,7 @@ import type { Connect } from "../../lib/net/sockets.ts";
 import type { Random } from "../../lib/random.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { ReloadFailures } from "../../security/reload_failures.ts";
+import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import type { LastToken } from "../../security/sasl/token_source.ts";
 import type { ClientSecurity, SecurityFailure } from "../../security/secure_connect.ts";
 import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
@@ -34,7 +35,7 @@ const WARNINGS_MAX = 256;
 /** The role in which another node is contacted. */
 export type PeerKind = "brokers" | "controllers";
 
-const MECHANISMS: Readonly<Record<PeerKind, BrokerTextName>> = {
+export const MECHANISM_KEYS: Readonly<Record<PeerKind, BrokerTextName>> = {
   brokers: "sasl.mechanism.inter.broker.protocol",
   controllers: "sasl.mechanism.controller.protocol",
 };
@@ -102,9 +103,9 @@ export class PeerSecurity {
     const listener = peerListeners(config)[kind];
     if (listener === null || isPlaintext(config, kind)) return { tls: null, credentials: null };
     const { name, securityProtocol } = listener;
-    const mechanism = hasSasl(securityProtocol) ? config.text(MECHANISMS[kind]) : null;
+    const mechanism = hasSasl(securityProtocol) ? config.text(MECHANISM_KEYS[kind]) : null;
     if (kind === "controllers" && mechanism?.startsWith("SCRAM")) {
-      const key = MECHANISMS.controllers;
+      const key = MECHANISM_KEYS.controllers;
       throw new ConfigError(
         key,
         `${key}: controllers cannot use ${mechanism}, because its credentials are stored in ` +
@@ -122,8 +123,6 @@ export class PeerSecurity {
     const tls = this.tlsOf?.(name);
     const security = await readClientSecurity(source, hasTls(securityProtocol) && !tls, mechanism);
     let { credentials } = security;
-    const retained = this.nodeUsers?.retained.get(name.toUpperCase());
-    if (retained) credentials = () => ({ ...retained, user: retained.name });
     if (mechanism === "OAUTHBEARER") {
       const token = this.tokens[kind] ??= new LastToken(clock);
       token.setSource(async () => (await security.credentials!()).password);
@@ -155,8 +154,14 @@ export class PeerSecurity {
         report({ step: "authentication", error });
         throw error;
       });
-      const { secureConnect } = await securePeersModule.load();
-      return await secureConnect(connect, security, this.environment.random, report)(options);
+      const { loginAs, secureConnect } = await securePeersModule.load();
+      const connectWith = (settings: ClientSecurity) =>
+        secureConnect(connect, settings, this.environment.random, report)(options);
+      return await connectWith(security).catch((error) => {
+        const old = this.nodeUsers?.changes.get(kind)?.old;
+        if (old === undefined || !(error instanceof SaslAuthenticationError)) throw error;
+        return connectWith(loginAs(old, security.tls));
+      });
     };
   }
 }

@@ -1,6 +1,6 @@
 import { type BrokerImage, EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
@@ -182,7 +182,8 @@ for (const user of ["node", "renamed"]) {
     const person = await authenticate(cluster.connect(first), "PLAIN", "node");
     await replicate(person);
 
-    await setUsers(first, plainJaas({ [user]: "new" }, user));
+    for (const node of cluster.nodes) await setUsers(node, plainJaas({ [user]: "new" }, user));
+    await first.broker!["security"].reconfigure();
     await assertCloses("a person who uses the nodes' account", person);
     assertEquals(revocations(first, "connection closed").length, 1);
     assertEquals(revocations(first, "keeping").length > 0, true);
@@ -233,7 +234,7 @@ Deno.test("revoked connections: a JAAS entry that locks the nodes out removes on
   const alice = await authenticate(cluster.connect(first), "PLAIN", "alice");
   for (const options of ['password="p" user_bob="p"', 'password="typo" user_node="p"']) {
     await setUsers(first, `PlainLoginModule required username="node" ${options};`);
-    await waitUntil(() => reloadFailures.list().length === 2);
+    await waitUntil(() => reloadFailures.list().length === 1);
     await authenticate(cluster.connect(first), "PLAIN", "node");
     const connect = peers.connectTo("brokers", cluster.clientOptions.connect);
     (await connect({ hostname: "10.0.0.1", port: cluster.clientPort(2) })).close();
@@ -263,14 +264,14 @@ Deno.test("node users: a SCRAM password is adopted only once the cluster accepts
   const asPlain = () => authenticate(cluster.connect(first), "PLAIN", "carol");
   await assertRejects(asPlain, SaslAuthenticationError);
   await credentials.setScram("carol", "new");
-  await waitUntil(() => security.reloadFailures.list().length === 0);
   await assertConnects();
+  await waitUntil(() => security.reloadFailures.list().length === 0);
 });
 
 Deno.test("node users: only a node that has the listener needs a user_ option for itself", async () => {
   const path = await Deno.makeTempFile();
   await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
-  for (const [role, retained] of [["broker", []], ["controller", ["CONTROLLER"]]] as const) {
+  for (const [role, inUse] of [["broker", "node2"], ["controller", "node"]]) {
     const config = new BrokerConfig(
       new Map(Object.entries({
         "process.roles": role,
@@ -285,6 +286,55 @@ Deno.test("node users: only a node that has the listener needs a user_ option fo
     const login = 'PlainLoginModule required username="node2" password="new";';
     await Deno.writeTextFile(path, `KafkaServer { ${login} };`);
     users.reconfigure();
-    assertEquals([...users.retained.keys()], [...retained]);
+    await users.verify(() => Promise.resolve(null));
+    assertEquals(users.controllers?.name, inUse);
   }
+});
+
+async function assertAllConnect(cluster: TestCluster): Promise<void> {
+  for (const { broker } of cluster.nodes) {
+    const connect = broker!["security"].peers.connectTo("brokers", cluster.clientOptions.connect);
+    for (const { id } of cluster.nodes) {
+      (await connect({ hostname: "10.0.0.1", port: cluster.clientPort(id) })).close();
+    }
+  }
+}
+
+async function reloadProblems({ broker }: TestNode): Promise<string> {
+  await broker!["security"].reconfigure();
+  return broker!["security"].reloadFailures.list().map(({ reason }) => reason).join();
+}
+
+Deno.test("node users: a PLAIN login changes in any order, and is reported until all nodes have it", async () => {
+  await using cluster = await startCluster({ "connection.failed.authentication.delay.ms": "0" });
+  let old = { user: "node", password: "p" };
+  for (const [i, order] of ["012", "021", "102", "120", "201", "210"].entries()) {
+    const next = { user: i % 2 === 0 ? old.user : `node${i}`, password: order };
+    const nodes = Array.from(order, (index) => cluster.nodes[Number(index)]);
+    for (const node of nodes) {
+      await setUsers(node, plainJaas({ [next.user]: next.password }, next.user));
+      assertMatch(await reloadProblems(node), node === nodes[2] ? /^$/ : /Invalid username/);
+      await assertAllConnect(cluster);
+    }
+    for (const node of nodes) {
+      assertEquals(await reloadProblems(node), "");
+      await assertAllConnect(cluster);
+      for (const client of [cluster.connect(node), cluster.connectController(node)]) {
+        const withOld = () => authenticate(client, "PLAIN", old.user, old.password);
+        await assertRejects(withOld, SaslAuthenticationError);
+      }
+    }
+    old = next;
+  }
+});
+
+Deno.test("node users: a rejected password is not adopted when the other nodes become unreachable", async () => {
+  await using cluster = await startCluster();
+  const [first, ...others] = cluster.nodes;
+  await setUsers(first, plainJaas({ node: "new" }, "node"));
+  assertMatch(await reloadProblems(first), /Invalid username/);
+  for (const { broker } of others) broker!.abandon();
+  assertMatch(await reloadProblems(first), /cannot connect/);
+  await authenticate(cluster.connectController(first), "PLAIN", "node");
+  first.broker!.abandon();
 });

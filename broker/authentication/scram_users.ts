@@ -52,9 +52,9 @@ export class MetadataScramUsers implements ScramUsers {
 
   constructor(private readonly sources: Sources) {}
 
-  /** Returns whether users changed. Call it for every image, so that a re-added user keeps no old sessions. */
-  onImage({ scramCredentials }: MetadataImage): boolean {
-    if (scramCredentials === this.lastCheckedCredentials) return false;
+  /** Call it for every image, so that a re-added user keeps no old sessions. */
+  onImage({ scramCredentials }: MetadataImage): void {
+    if (scramCredentials === this.lastCheckedCredentials) return;
     this.lastCheckedCredentials = scramCredentials;
     for (const [key, used] of this.trackedCredentials) {
       // Values are compared because loading a snapshot replaces every object.
@@ -63,7 +63,6 @@ export class MetadataScramUsers implements ScramUsers {
       used.revocationReason = `the SCRAM credential was ${current ? "replaced" : "removed"}`;
       this.trackedCredentials.delete(key);
     }
-    return true;
   }
 
   credentialOf({ code }: ScramMechanism, user: string): RevocableCredential | null {

@@ -14,7 +14,7 @@ import { GRPC_LISTENER, HTTP_LISTENER } from "../network/https_listeners.ts";
 import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
 import { type ListenerTls, readClientAuth, readPrincipalMapper } from "./listener_tls.ts";
 import { isMultiNode } from "./peer_security.ts";
-import { lostPeer, type ProbeOptions } from "./tls_probes.ts";
+import { lostPeer, type ProbeOptions } from "./peer_probes.ts";
 
 export interface VerifierOptions extends ProbeOptions {
   readonly authorizer: Authorizer | null;

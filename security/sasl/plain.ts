@@ -20,8 +20,8 @@ function isSameSecret(a: string, b: string): boolean {
 
 /** `passwords` is keyed by user name. */
 export function plainExchange(
-  passwords: Pick<ReadonlyMap<string, string>, "get">,
-  revocationOf?: (user: string) => RevocationCheck,
+  passwords: { get(user: string, offered: string): string | undefined },
+  revocationOf?: (user: string, password: string) => RevocationCheck,
 ): SaslExchange {
   return {
     next(message) {
@@ -33,7 +33,7 @@ export function plainExchange(
       const [authorizationId, user, password] = parts;
       if (user === "") reject("Authentication failed: username not specified");
       if (password.trim() === "") reject("Authentication failed: password not specified");
-      const expected = passwords.get(user);
+      const expected = passwords.get(user, password);
       if (!isSameSecret(password, expected ?? "") || expected === undefined) {
         reject("Authentication failed: Invalid username or password");
       }
@@ -42,7 +42,7 @@ export function plainExchange(
           "Authentication failed: Client requested an authorization id that is different from username",
         );
       }
-      const revocation = revocationOf?.(user);
+      const revocation = revocationOf?.(user, password);
       return {
         bytes: EMPTY_TOKEN,
         identity: { principal: userNamed(user), expiresMs: null, revocation },
@@ -52,6 +52,7 @@ export function plainExchange(
 }
 
 interface PlainUser {
+  readonly name: string;
   readonly password: string;
   readonly revocation: RevocationCheck;
 }
@@ -60,19 +61,32 @@ interface PlainUser {
 export class PlainUsers {
   /** An entry lasts as long as its password, so a user who is removed and added again gets a new one. */
   private users: ReadonlyMap<string, PlainUser> = new Map();
+  private retained: PlainUser | undefined;
 
-  update(passwords: ReadonlyMap<string, string>): void {
-    this.users = new Map(Array.from(passwords, ([user, password]) => {
-      const existing = this.users.get(user);
-      return [user, existing?.password === password ? existing : this.create(user, password)];
-    }));
+  /** `retained` is also accepted, even if `passwords` has another password for that user. */
+  update(passwords: ReadonlyMap<string, string>, retained?: Omit<PlainUser, "revocation">): void {
+    const users = Array.from(passwords, ([name, password]) => this.entryFor(name, password));
+    this.retained = retained && this.entryFor(retained.name, retained.password);
+    this.users = new Map(users.map((user) => [user.name, user]));
   }
 
-  private create(user: string, password: string): PlainUser {
+  private entryFor(name: string, password: string): PlainUser {
+    const existing = this.find(name, password);
+    if (existing?.password === password) return existing;
     const revocation = () =>
-      this.users.get(user) === entry ? null : "the PLAIN user was removed or has a new password";
-    const entry: PlainUser = { password, revocation };
+      this.users.get(name) === entry || this.retained === entry
+        ? null
+        : "the PLAIN user was removed or has a new password";
+    const entry: PlainUser = { name, password, revocation };
     return entry;
+  }
+
+  /** Returns the entry with which the caller must compare `password`. */
+  private find(name: string, password: string): PlainUser | undefined {
+    const { retained } = this;
+    const isRetained = retained && isSameSecret(password, retained.password) &&
+      retained.name === name;
+    return isRetained ? retained : this.users.get(name);
   }
 
   has(user: string): boolean {
@@ -85,8 +99,8 @@ export class PlainUsers {
 
   exchange(): SaslExchange {
     return plainExchange(
-      { get: (user) => this.passwordOf(user) },
-      (user) => this.users.get(user)!.revocation,
+      { get: (user, password) => this.find(user, password)?.password },
+      (user, password) => this.find(user, password)!.revocation,
     );
   }
 }

@@ -65,7 +65,7 @@ export async function saltPassword(
   return plainBytes(await derive(password, salt, iterations, hashBytes, hash));
 }
 
-/** A blocking `saltPassword`, for startup and for a change of the node's own password. */
+/** A blocking `saltPassword`, for use during startup. */
 export const saltPasswordSync = (
   { hash, hashBytes }: ScramMechanism,
   password: string,

@@ -117,6 +117,7 @@ import "node:path";
 import "node:timers";
 import "node:url";
 import "../../../security/reload_failures.ts";
+import "../../../security/sasl/exchange.ts";
 import "../../../server/default_store.ts";
 import "../../../server/local_cluster/internal_listeners.ts";
 import "../../../server/local_cluster/node_configs.ts";

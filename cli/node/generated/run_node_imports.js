@@ -555,7 +555,6 @@ import "../../../security/principal.ts";
 import "../../../security/redact.ts";
 import "../../../security/revocations.ts";
 import "../../../security/sasl/client_exchange.ts";
-import "../../../security/sasl/exchange.ts";
 import "../../../security/sasl/hash_queue.ts";
 import "../../../security/sasl/jaas_modules.ts";
 import "../../../security/sasl/oauth/active_validators.ts";

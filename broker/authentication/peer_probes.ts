@@ -1,4 +1,4 @@
-/** Tries new TLS settings against the running nodes, whose truststores this node cannot read. */
+/** Tries new credentials against the running nodes, whose truststores and users this node cannot read. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { ServerAddress } from "../../config/parse.ts";
@@ -8,8 +8,9 @@ import type { TlsClientSettings } from "../../lib/tls/tls_settings.ts";
 import { toAnyAddress } from "../../peers/any_address.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
-import { secureConnect } from "../../security/secure_connect.ts";
+import { type ClientSecurity, secureConnect } from "../../security/secure_connect.ts";
 import { peerListeners } from "../network/listeners.ts";
+import type { NodeUser, UserChange } from "./node_users.ts";
 import type { PeerEnvironment } from "./peer_security.ts";
 
 const PROBED_PEERS_MAX = 16;
@@ -22,23 +23,26 @@ export interface ProbeOptions extends PeerEnvironment {
   readonly image: () => MetadataImage | undefined;
 }
 
-/** The addresses at which the other nodes have the listener. */
-function addressesOf(name: string, { config, image }: ProbeOptions): ServerAddress[] {
-  const isOther = ({ id }: { readonly id: number }) => id !== config.number("node.id");
+type NodeAddress = ServerAddress & { readonly id: number };
+
+/** The addresses at which the nodes, including this one, have the listener. */
+function addressesOf(name: string, { config, image }: ProbeOptions): readonly NodeAddress[] {
   const isQuorum = name === peerListeners(config).controllers?.name.toUpperCase();
-  if (isQuorum && quorumVoters(config).length > 0) return quorumVoters(config).filter(isOther);
-  return [...image()?.[isQuorum ? "controllers" : "brokers"].values() ?? []].filter(isOther)
-    .flatMap(({ endpoints }) => endpoints.filter((endpoint) => endpoint.name === name));
+  if (isQuorum && quorumVoters(config).length > 0) return quorumVoters(config);
+  const nodes = [...image()?.[isQuorum ? "controllers" : "brokers"].values() ?? []];
+  return nodes.flatMap(({ id, endpoints }) =>
+    endpoints.filter((each) => each.name === name).map(({ host, port }) => ({ id, host, port }))
+  );
 }
 
 /** Returns the error, or null. In TLS 1.3, only a request shows whether the peer accepts this node. */
 async function probe(
   { host, port }: ServerAddress,
-  tls: TlsClientSettings | null,
+  security: ClientSecurity,
   options: ProbeOptions,
 ): Promise<string | null> {
   const { clock, random, connect: plain = Deno.connect } = options;
-  const connect = secureConnect(toAnyAddress(plain), { tls, credentials: null }, random);
+  const connect = secureConnect(toAnyAddress(plain), security, random);
   const timeouts = { connectTimeoutMs: PROBE_TIMEOUT_MS, requestTimeoutMs: PROBE_TIMEOUT_MS };
   try {
     const peer = await ClientConnection.connect({ host, port, clock, connect, ...timeouts });
@@ -56,15 +60,39 @@ export async function lostPeer(
   next: TlsClientSettings | null,
   options: ProbeOptions,
 ): Promise<string | null> {
-  const addresses = addressesOf(listener, options).slice(0, PROBED_PEERS_MAX);
+  const addresses = addressesOf(listener, options)
+    .filter(({ id }) => id !== options.config.number("node.id")).slice(0, PROBED_PEERS_MAX);
   const problems = await Promise.all(addresses.map(async (address) => {
+    const errorWith = (tls: TlsClientSettings | null) =>
+      probe(address, { tls, credentials: null }, options);
     // A peer that is down, starting or stopping cannot fail, succeed and fail again.
-    if (await probe(address, next, options) === null) return null;
-    if (await probe(address, old, options) !== null) return null;
-    const error = await probe(address, next, options);
+    if (await errorWith(next) === null || await errorWith(old) !== null) return null;
+    const error = await errorWith(next);
     if (error === null) return null;
     return `only the old files can connect to ${address.host}:${address.port} (${error}); ` +
       "every node must trust both the old and the new CA until all certificates are replaced";
   }));
   return problems.find((problem) => problem !== null) ?? null;
+}
+
+export function loginAs(user: NodeUser, tls: TlsClientSettings | null): ClientSecurity {
+  return { tls, credentials: () => ({ ...user, user: user.name }) };
+}
+
+/** Describes a node that accepts only the old login, or did when it was last reachable. */
+export async function rejectingPeer(
+  { old, next, rejectedBy }: UserChange,
+  tls: TlsClientSettings | null,
+  options: ProbeOptions,
+): Promise<string | null> {
+  if (next === null) return null; // `PeerSecurity` reports a missing login.
+  for (const node of addressesOf(old.listener, options)) {
+    const error = await probe(node, loginAs(next, tls), options);
+    if (error === null) continue;
+    if (await probe(node, loginAs(old, tls), options) === null) rejectedBy.add(node.id);
+    if (!rejectedBy.has(node.id)) continue;
+    return `node ${node.id} has not accepted the new login of user ${next.name} (${error}); ` +
+      "the old one stays in use until you set the new one for all nodes";
+  }
+  return null;
 }
