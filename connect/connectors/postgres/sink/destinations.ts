@@ -74,12 +74,13 @@ export class Destinations {
     await evolution.reportIncomplete(change, table, incomplete);
     await evolution.checkStaleColumns(change, table);
     if (statements.length > 0) {
-      table = await this.define(
-        change,
-        async (current) =>
-          current === null ? [] : (await evolution.plan(change, current)).statements,
-      );
+      table = await this.define(change, async (current) => {
+        if (current === null) return [];
+        await evolution.checkDroppedColumns(change, current);
+        return (await evolution.plan(change, current)).statements;
+      });
     }
+    await evolution.storeFields(change, table);
     if (await evolution.generateColumns(change, table)) table = await this.read(change) ?? table;
     checkKey(change, table, this.session.settings);
     this.prepared.set(change.tableName, change);

@@ -46,7 +46,7 @@ import type { Value } from "../../../data/value.ts";
 import { convertToString } from "../../../data/value_text.ts";
 import { extractNewRecordState } from "../../../transforms/debezium/new_record_state.ts";
 import { generatedColumnHeader } from "../generated_columns.ts";
-import { SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
+import { FOLLOWS_HEADER, SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 
 type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
@@ -90,6 +90,13 @@ function change(op: string, id: number | Fields, fields: Fields = {}, table = "t
 function inSnapshot(id: number, ...records: RecordParts[]): RecordParts[] {
   const headers = [{ key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId(id) }];
   return records.map((record) => ({ ...record, headers }));
+}
+
+/** Writes records of a source with `follow.migrations` in a new task. */
+function writeFollowed(db: SinkDatabase, ...records: RecordParts[]): Promise<TestSinkContext> {
+  const header = { key: FOLLOWS_HEADER, schema: STRING, value: "true" };
+  const batch = records.map((each) => ({ ...each, headers: [...each.headers ?? [], header] }));
+  return db.write({ ...EVOLVE, "create.generated.columns": "true" }, [batch]);
 }
 
 async function failure(write: Promise<unknown>): Promise<TaskProblem> {
@@ -418,6 +425,42 @@ const MIGRATIONS: Cases = {
     const { problems } = await db.write(EVOLVE, [[older], [change("u", 1)]]);
     await applyRemedy(db, problems[0]);
     assertEquals([codesOf(await db.write(EVOLVE, [[]])), await db.rows()], [[], ["(1)"]]);
+  },
+  async "the remedy for a stale column includes a snapshot only if it was generated"(db) {
+    for (const isGenerated of [true, false]) {
+      await db.reset();
+      const first = isGenerated ? generating("id::text") : change("c", 1, { g: [STRING, "a"] });
+      await writeFollowed(db, first, change("u", 1));
+      // This batch drops the expression.
+      await writeFollowed(db, change("u", 1));
+      const { problems: [{ code, remedy }] } = await writeFollowed(db, change("u", 1));
+      assertEquals([code, remedy.includes("connector snapshot")], ["stale_column", isGenerated]);
+    }
+  },
+  async "a remedy that drops a refilled column is reported, during or after the snapshot"(db) {
+    const v: Field = [OPTIONAL_STRING, "a"];
+    const snapshot = (id: number) => inSnapshot(id, change("t", 0), change("r", 1, { v }));
+    for (const isDuring of [true, false]) {
+      await db.reset();
+      const { problems } = await writeFollowed(db, change("c", 1, { v }), change("u", 1));
+      assertEquals(codesOf(await writeFollowed(db, ...snapshot(1))), []);
+      await applyRemedy(db, problems[0]);
+      const next = isDuring ? inSnapshot(1, change("r", 2, { v })) : [change("c", 2, { v })];
+      assertEquals(codesOf(await writeFollowed(db, ...next)), ["column_incomplete"]);
+      await applyRemedy(db, problems[0]);
+      assertEquals(codesOf(await writeFollowed(db, ...snapshot(2))), []);
+      assertEquals(await db.rows(), ["(1,a)"]);
+    }
+  },
+  async "a column that only the target dropped is reported until both have dropped it"(db) {
+    await db.reset();
+    const v: Field = [OPTIONAL_STRING, "a"];
+    await writeFollowed(db, change("c", 1));
+    assertEquals(codesOf(await writeFollowed(db, change("u", 1, { v }))), []);
+    await db.connection.query("ALTER TABLE t DROP v");
+    assertEquals(codesOf(await writeFollowed(db, change("c", 2, { v }))), ["column_incomplete"]);
+    await db.connection.query("ALTER TABLE t DROP v");
+    assertEquals(codesOf(await writeFollowed(db, change("c", 3, { w: v }))), []);
   },
   async "a missing enum label is a problem"(db) {
     await db.reset("CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v e)");

@@ -33,6 +33,9 @@ export interface Migration {
 const isFollowed = ({ record }: Change): boolean =>
   record.headers.some(({ key }) => key === FOLLOWS_HEADER);
 
+/** The state entry that lists the fields of a topic's last row. */
+const fieldsEntry = ({ record }: Change): string => `fields ${record.origin.topic}`;
+
 export class Evolution {
   /** For each table and topic, the columns that this task has seen in events, with the highest such LSN. */
   private readonly written = new Map<string, Map<string, bigint>>();
@@ -68,7 +71,7 @@ export class Evolution {
 
   /** Returns whether it altered the table. A column that PostgreSQL rejects stays a reported problem. */
   async generateColumns({ record, fields }: Change, table: Table): Promise<boolean> {
-    const { context, database, settings } = this.session;
+    const { context, database, differences, settings } = this.session;
     if (!settings.createsGeneratedColumns) return false;
     const inputs = table.columns.filter((each) => !each.isGenerated).map(({ sql, type }) =>
       sql + typeSql(type)
@@ -81,14 +84,17 @@ export class Evolution {
       ) continue;
       const isDue = column?.isGenerated
         ? hasOtherExpression(column, definition)
-        : !fields.some(({ name }) => name === field);
-      const sql = column?.sql ?? quoteIdentifier(storedName(field, settings));
+        : !fields.some((each) => each.name === field);
+      const name = column?.name ?? storedName(field, settings);
+      const sql = quoteIdentifier(name);
       if (!isDue || this.attempted.get(table.oid + sql) === definition + inputs) continue;
       const statements =
         `ALTER TABLE ${table.sql} DROP COLUMN IF EXISTS ${sql}, ADD COLUMN ${sql} ${definition}; ` +
         originStatement(table.sql, sql, { type: "generated", lsn: lsnOf(record) ?? 0n });
       try {
         await withLock(database, table.target, () => database.query(statements));
+        // A stored problem would reappear if the source drops the column.
+        await differences.remove((old, target) => target === table.target && old.column === name);
         isAltered = true;
       } catch (error) {
         if (!(error instanceof PostgresError)) throw error;
@@ -179,6 +185,34 @@ export class Evolution {
       remedy: `Run ${snapshotAdvice(change.record)}`,
     });
     await differences.add(table, problem);
+  }
+
+  /** The table must have the change's columns. The catalog does not retain a dropped column's name. */
+  async storeFields(change: Change, { target }: Table): Promise<void> {
+    const { settings, state } = this.session;
+    if (!change.isCaptured || change.kind !== "write" || settings.insertMode === "insert") return;
+    const name = fieldsEntry(change);
+    const value = JSON.stringify(change.fields.map((field) => field.name));
+    if (!settings.addsColumns || state.get(target, name) === value) return;
+    if (isFollowed(change)) await state.create();
+    if (state.exists) await state.set({ target, name, value });
+  }
+
+  /** Reports the columns that only the target has dropped. It needs the lock, as other tasks add columns. */
+  async checkDroppedColumns(change: Change, table: Table): Promise<void> {
+    const { database, differences, settings, state } = this.session;
+    const stored: string[] = JSON.parse(state.get(table.target, fieldsEntry(change)) ?? "[]");
+    for (const field of this.match(change, table).missing) {
+      if (!stored.includes(field.name) || !await hasRows(database, table)) continue;
+      const column = { name: storedName(field.name, settings), sql: columnName(field, settings) };
+      const problem = problemOf(change.record, {
+        code: "column_incomplete",
+        cause:
+          `Older rows of ${table.sql} lack ${column.sql}, because it was dropped in the target`,
+        remedy: `Run ${snapshotAdvice(change.record)}`,
+      });
+      await differences.add(table, problem, column);
+    }
   }
 
   private match({ key, fields }: Change, table: Table) {
