@@ -8,7 +8,6 @@ import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { superUsers } from "../config/super_users.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
-import { SerialQueue } from "../lib/async/serial_queue.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
@@ -27,6 +26,7 @@ import type { NodeTls } from "../broker/authentication/node_tls.ts";
 import type { RejectRequest } from "../broker/authentication/authentication_gate.ts";
 import { AuthenticationLog } from "../broker/authentication/authentication_log.ts";
 import { NodeUsers } from "../broker/authentication/node_users.ts";
+import type { PasswordVerifier } from "../broker/authentication/peer_probes.ts";
 import { RevokedConnections } from "../broker/authentication/revoked_connections.ts";
 import { MetadataScramUsers } from "../broker/authentication/scram_users.ts";
 import {
@@ -36,7 +36,7 @@ import {
 } from "../broker/authentication/peer_security.ts";
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
-import { hasTls, type ListenerSpec, peerListeners } from "../broker/network/listeners.ts";
+import { hasSasl, hasTls, type ListenerSpec, peerListeners } from "../broker/network/listeners.ts";
 import { ClusterPeers } from "../broker/authentication/cluster_peers.ts";
 import { AuditLog } from "../broker/audit/audit_log.ts";
 import { DenialLog } from "../broker/authorization/denial_log.ts";
@@ -53,8 +53,6 @@ export const gateModule = new LazyModule(() =>
 
 /** How often key and certificate files are checked for changes. */
 const RELOAD_INTERVAL_MS = 60_000;
-/** How often other nodes are asked again whether they accept a new inter-node password. */
-const PROBE_INTERVAL_MS = 3_000;
 
 /** The class name of Kafka's authorizer, which selects Takhin's built-in equivalent. */
 const AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -90,10 +88,9 @@ export class NodeSecurity {
   private readonly revoked: RevokedConnections;
   /** Null unless the node uses TLS. */
   tls: NodeTls | null = null;
+  private readonly tlsOf = (name: string) => this.tls?.inUse.get(name.toUpperCase())?.client;
   private readonly timers: Timer[] = [];
-  private readonly probes = new SerialQueue();
-  private nextProbe: Timer | null = null;
-  private isStopped = false;
+  private passwords: PasswordVerifier | null = null;
   /** Verifies the passwords and tokens of HTTP clients. */
   readonly httpCredentials: DirectAuthenticator;
 
@@ -137,8 +134,7 @@ export class NodeSecurity {
     const denialLog = new DenialLog(audit.output, clock);
     const hasUser = (name: string) => this.httpCredentials.hasUser(name);
     this.authorization = { authorizer: createAuthorizer(config), denialLog, audit, hasUser };
-    const tlsOf = (listener: string) => this.tls?.inUse.get(listener.toUpperCase())?.client;
-    this.peers = new PeerSecurity(config, environment, this.reloadFailures, tlsOf, nodeUsers);
+    this.peers = new PeerSecurity(config, environment, this.reloadFailures, this.tlsOf, nodeUsers);
     const { authorizer } = this.authorization;
     this.peerIdentity = new ClusterPeers(config, authorizer, image);
     this.revoked = new RevokedConnections({
@@ -166,11 +162,16 @@ export class NodeSecurity {
       : Object.values(peerListeners(config));
     const usesTls = [...specs, ...peers]
       .some((each) => each !== null && hasTls(each.securityProtocol));
+    const { authorization: { authorizer }, reloadFailures: failures, nodeUsers, tlsOf } = security;
+    const options = { ...environment, config, failures, image: () => security.image?.() };
+    if ([...specs, ...peers].some((each) => each !== null && hasSasl(each.securityProtocol))) {
+      const { PasswordVerifier } = await securePeersModule.load();
+      const onAdopted = () => void security.reconfigure();
+      security.passwords = new PasswordVerifier(nodeUsers, { ...options, tlsOf, onAdopted });
+    }
     if (usesTls || httpsListeners(config).length > 0) {
       const { NodeTls } = await tlsModule.load();
-      const { authorization: { authorizer }, reloadFailures: failures } = security;
-      const image = () => security.image?.();
-      security.tls = new NodeTls({ ...environment, config, authorizer, failures, image });
+      security.tls = new NodeTls({ ...options, authorizer });
       await security.tls.open(specs, security.authenticationLog);
     }
     await security.mechanisms.prepare(environment.logger);
@@ -212,29 +213,7 @@ export class NodeSecurity {
     this.mechanisms.reconfigure(this.environment.logger);
     await this.tls?.reload();
     await this.peers.invalidate();
-    await this.probes.run(() => this.verifyNodeUsers());
-  }
-
-  private async verifyNodeUsers(): Promise<void> {
-    const { config, environment, nodeUsers, reloadFailures, environment: { clock, logger } } = this;
-    const credential = "the inter-node password";
-    this.nextProbe?.cancel();
-    if (this.isStopped || nodeUsers.changes.size === 0) return reloadFailures.clear(credential);
-    const { rejectingPeer } = await securePeersModule.load();
-    const reason = await nodeUsers.verify((change) => {
-      const tls = this.tls?.inUse.get(change.old.listener)?.client ?? null;
-      return rejectingPeer(change, tls, { ...environment, config, image: this.image! });
-    });
-    if (this.isStopped) return;
-    if (reason === null) {
-      reloadFailures.clear(credential);
-      return void this.reconfigure(); // Makes the listeners drop the old password.
-    }
-    if (reloadFailures.report(credential, reason)) {
-      logger.warn("keeping the old inter-node password", { reason });
-    }
-    const retry = () => void this.probes.run(() => this.verifyNodeUsers());
-    this.nextProbe = clock.schedule(PROBE_INTERVAL_MS, retry);
+    await this.passwords?.verify();
   }
 
   private sweepTokens(controller: Controller): void {
@@ -246,8 +225,7 @@ export class NodeSecurity {
   }
 
   stop(): void {
-    this.isStopped = true;
-    this.nextProbe?.cancel();
+    this.passwords?.close();
     for (const timer of this.timers.splice(0)) timer.cancel();
     this.revoked.close();
     this.authorization.audit.close();

@@ -59,27 +59,7 @@ export class NodeUsers {
     }
   }
 
-  /**
-   * Completes all changes, or returns why they must wait. They complete together, so that a dedicated
-   * controller with one JAAS entry also waits for the brokers.
-   */
-  async verify(probe: (change: UserChange) => Promise<string | null>): Promise<string | null> {
-    const changes = [...this.changes];
-    for (const [kind, change] of changes) {
-      const hasListener = this.config.list("process.roles").some((role) => kind.startsWith(role));
-      const problem = hasListener && change.old.isListed && !change.next?.isListed
-        ? "username and password must match a user_ option"
-        : await probe(change);
-      if (problem !== null) return `the JAAS entry of listener ${change.old.listener}: ${problem}`;
-    }
-    for (const [kind, change] of changes) {
-      // A reload during the probes may have superseded it.
-      if (this.changes.get(kind) === change) this.adopt(kind, change.next);
-    }
-    return null;
-  }
-
-  private adopt(kind: PeerKind, user: NodeUser | null): void {
+  adopt(kind: PeerKind, user: NodeUser | null): void {
     this[kind] = user;
     this.changes.delete(kind);
   }

@@ -3,18 +3,23 @@ import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { ServerAddress } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
+import type { Timer } from "../../lib/async/clock.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import type { TlsClientSettings } from "../../lib/tls/tls_settings.ts";
 import { toAnyAddress } from "../../peers/any_address.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import type { ReloadFailures } from "../../security/reload_failures.ts";
 import { type ClientSecurity, secureConnect } from "../../security/secure_connect.ts";
 import { peerListeners } from "../network/listeners.ts";
-import type { NodeUser, UserChange } from "./node_users.ts";
+import type { NodeUser, NodeUsers, UserChange } from "./node_users.ts";
 import type { PeerEnvironment } from "./peer_security.ts";
 
 const PROBED_PEERS_MAX = 16;
 const PROBE_TIMEOUT_MS = 3000;
+const PROBE_INTERVAL_MS = 3000;
+const CREDENTIAL = "the inter-node password";
 
 export interface ProbeOptions extends PeerEnvironment {
   readonly config: BrokerConfig;
@@ -80,7 +85,7 @@ export function loginAs(user: NodeUser, tls: TlsClientSettings | null): ClientSe
 }
 
 /** Describes a node that accepts only the old login, or did when it was last reachable. */
-export async function rejectingPeer(
+async function rejectingPeer(
   { old, next, rejectedBy }: UserChange,
   tls: TlsClientSettings | null,
   options: ProbeOptions,
@@ -95,4 +100,59 @@ export async function rejectingPeer(
       "the old one stays in use until you set the new one for all nodes";
   }
   return null;
+}
+
+interface PasswordVerifierOptions extends ProbeOptions {
+  readonly failures: ReloadFailures;
+  readonly tlsOf: (listener: string) => TlsClientSettings | null | undefined;
+  /** Must make the listeners drop the old password. */
+  readonly onAdopted: () => void;
+}
+
+/** Reports changes of the node's own login until all nodes accept them, and then adopts them. */
+export class PasswordVerifier {
+  private readonly rounds = new SerialQueue();
+  private retry: Timer | null = null;
+  private isClosed = false;
+
+  constructor(
+    private readonly users: NodeUsers,
+    private readonly options: PasswordVerifierOptions,
+  ) {}
+
+  verify(): Promise<void> {
+    return this.rounds.run(async () => {
+      const { users, options: { config, failures, tlsOf, onAdopted } } = this;
+      this.retry?.cancel();
+      // They are adopted together, so that a dedicated controller with one JAAS entry waits for the brokers.
+      const changes = [...users.changes];
+      for (const [kind, change] of changes) {
+        const { old, next } = change;
+        const hasListener = config.list("process.roles").some((role) => kind.startsWith(role));
+        const problem = hasListener && old.isListed && !next?.isListed
+          ? "username and password must match a user_ option"
+          : await rejectingPeer(change, tlsOf(old.listener) ?? null, this.options);
+        if (this.isClosed) return;
+        if (problem) return this.postpone(`the JAAS entry of listener ${old.listener}: ${problem}`);
+      }
+      for (const [kind, change] of changes) {
+        // A reload during the probes may have superseded it.
+        if (users.changes.get(kind) === change) users.adopt(kind, change.next);
+      }
+      failures.clear(CREDENTIAL);
+      if (changes.length > 0) onAdopted();
+    });
+  }
+
+  private postpone(reason: string): void {
+    const { clock, failures, logger } = this.options;
+    const isNew = failures.report(CREDENTIAL, reason);
+    if (isNew) logger.warn("keeping the old inter-node password", { reason });
+    this.retry = clock.schedule(PROBE_INTERVAL_MS, () => void this.verify());
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.retry?.cancel();
+  }
 }

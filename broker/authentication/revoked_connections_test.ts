@@ -14,6 +14,7 @@ import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegat
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { userNamed } from "../../security/principal.ts";
+import { ReloadFailures } from "../../security/reload_failures.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { Client } from "../network/client.ts";
@@ -23,6 +24,7 @@ import { type Configs, createTopic, TestBroker } from "../../tests/support/test_
 import { TestCluster, type TestNode } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { NodeUsers } from "./node_users.ts";
+import { PasswordVerifier } from "./peer_probes.ts";
 import { RevokedConnections } from "./revoked_connections.ts";
 
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
@@ -286,7 +288,17 @@ Deno.test("node users: only a node that has the listener needs a user_ option fo
     const login = 'PlainLoginModule required username="node2" password="new";';
     await Deno.writeTextFile(path, `KafkaServer { ${login} };`);
     users.reconfigure();
-    await users.verify(() => Promise.resolve(null));
+    await new PasswordVerifier(users, {
+      config,
+      files: systemFiles,
+      clock: new ManualClock(),
+      random: systemRandom,
+      logger: silentLog,
+      failures: new ReloadFailures(),
+      image: () => EMPTY_IMAGE,
+      tlsOf: () => null,
+      onAdopted: () => {},
+    }).verify();
     assertEquals(users.controllers?.name, inUse);
   }
 });

@@ -2,4 +2,4 @@
 export { readClientSecurity } from "../../security/client_security.ts";
 export { secureConnect } from "../../security/secure_connect.ts";
 export { LastToken } from "../../security/sasl/token_source.ts";
-export { loginAs, rejectingPeer } from "./peer_probes.ts";
+export { loginAs, PasswordVerifier } from "./peer_probes.ts";
