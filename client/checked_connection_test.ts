@@ -6,6 +6,7 @@ import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
 import { JoinGroup } from "../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../protocol/messages/12_heartbeat.ts";
+import { LeaveGroup } from "../protocol/messages/13_leave_group.ts";
 import { ShareFetch } from "../protocol/messages/78_share_fetch.ts";
 import type { Api, Fields } from "../protocol/schema/schema.ts";
 import { connectionChecker } from "./checked_connection.ts";
@@ -95,4 +96,27 @@ Deno.test("checked connection: an idle share session keeps its connection", asyn
   test.freeze(600_000);
   await test.send(ShareFetch);
   assertEquals(test.brokers[0].connectionCount, 1);
+});
+
+Deno.test("checked connection: silence counts only from the end of a quota's throttle time", async () => {
+  const throttleTimeMs = 3 * TIMEOUT_MS;
+  for (const next of ["pipelined", "immediate", "probed"]) {
+    await using test = setUp();
+    const unmuted = Promise.withResolvers<Record<string, never>>();
+    test.brokers[0].on(Heartbeat, () => ({ throttleTimeMs })).on(LeaveGroup, () => unmuted.promise);
+    const throttled = test.send(Heartbeat);
+    if (next !== "pipelined") await throttled.then(test.drop);
+    if (next === "probed") test.freeze(2_000);
+    let hasFailed = false;
+    const failed = assertRejects(() => test.send(LeaveGroup), ConnectionError, "no data")
+      .then(() => hasFailed = true);
+    await throttled;
+    await test.elapse(throttleTimeMs);
+    await test.elapse(0);
+    const failedWhileMuted = hasFailed;
+    await test.elapse(TIMEOUT_MS + 100);
+    unmuted.resolve({});
+    assertEquals(failedWhileMuted, false, next);
+    await failed;
+  }
 });

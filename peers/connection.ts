@@ -68,6 +68,8 @@ export class ClientConnection {
   private failure: Error | null = null;
   /** When data last arrived, on the monotonic clock. */
   lastReceivedMs = -Infinity;
+  /** Until then, a quota keeps the broker from reading requests (KIP-219), so silence is no read timeout. */
+  private mutedUntilMs = -Infinity;
   /** Null unless the connection has a SASL session that expires. */
   private readonly session: SaslSession | null = null;
 
@@ -150,7 +152,10 @@ export class ClientConnection {
     readTimeoutMs = Infinity,
   ): Promise<Decoded<Message<S>>> {
     const request = this.encodeRequest(api, version, body);
-    return decodeFrame(api, version, await this.exchange(request, readTimeoutMs));
+    const response = decodeFrame(api, version, await this.exchange(request, readTimeoutMs));
+    const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number };
+    this.mutedUntilMs = Math.max(this.mutedUntilMs, this.lastReceivedMs + throttleTimeMs);
+    return response;
   }
 
   /** Sends a request that has no response (Produce with acks=0). */
@@ -211,8 +216,9 @@ export class ClientConnection {
     let isInGracePeriod = false;
     const check = () => {
       const nowMs = clock.monotonic();
-      if (this.lastReceivedMs > sinceMs) {
-        sinceMs = this.lastReceivedMs;
+      const silentSinceMs = Math.max(this.lastReceivedMs, this.mutedUntilMs);
+      if (silentSinceMs > sinceMs) {
+        sinceMs = silentSinceMs;
         isInGracePeriod = false;
       }
       if (nowMs >= deadlineMs) {
