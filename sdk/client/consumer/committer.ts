@@ -140,13 +140,28 @@ export class Committer implements RecordOwner {
   /** It takes a transaction, because a delayed plain commit could overwrite the offset of a later one. */
   async commitGaps(): Promise<void> {
     const { transact, consumption: { scheduler, context } } = this;
-    if (transact === null) return;
-    const quiet = [...scheduler.partitions.values()].filter((each) => this.endsWithGap(each));
-    if (quiet.length === 0) return;
-    const lastOffsets = new Map(quiet.map(({ progress }) => [progress, progress.processed - 1]));
+    const findGaps = () =>
+      [...scheduler.partitions.values()].filter((each) => this.endsWithGap(each));
+    const [first] = findGaps();
+    if (transact === null || first === undefined) return;
+    // Partitions are held only once it starts, because a transaction ahead of it may wait for this consumer.
+    const start = (): TransactionLink => {
+      const quiet = findGaps();
+      if (quiet.length === 0 || scheduler.isStopped) throw staleRecordsError(first.name);
+      void scheduler.hold(quiet, () => Promise.allSettled([committing]));
+      const lastOffsets = new Map(quiet.map(({ progress }) => [progress, progress.processed - 1]));
+      return this.linkOffsets(lastOffsets, "gaps");
+    };
+    let link: TransactionLink | undefined;
+    const committing = transact({
+      prepare: () => (link ??= start()).prepare(),
+      committed: (next) => link?.committed(next),
+      failed: (error) => link?.failed(error),
+    });
     try {
-      await scheduler.hold(quiet, () => transact(this.linkOffsets(lastOffsets, "gaps")));
+      await committing;
     } catch (error) {
+      this.noteFailure(error);
       // The application may have closed its producer, which must not end consumption.
       if (!this.isTransient(error) && (error as ClientError).outcome !== "unknown") {
         this.transact = null;

@@ -20,7 +20,7 @@ const FETCH_BYTES_MAX = 4 * 1024 * 1024;
 const PARTITION_FETCH_BYTES_MAX = 1024 * 1024;
 const POLL_MS = 500;
 const RETRY_BACKOFF_MS = 250;
-const AUTO_COMMIT_MS = 1_000;
+export const AUTO_COMMIT_MS = 1_000;
 
 /** The time to commit and leave the group after handlers have used up the timeout of `close`. */
 const CLOSE_GRACE_MS = 1_000;

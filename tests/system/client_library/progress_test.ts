@@ -1,7 +1,10 @@
+import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
+import { sleep, systemClock } from "../../../lib/async/clock.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { replace } from "../../../lib/testing/patches.ts";
+import { patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { until } from "../../../lib/testing/wait.ts";
 import type { ConsumerOptions } from "../../../sdk/client/api.d.ts";
+import { AUTO_COMMIT_MS } from "../../../sdk/client/consumer/consumption.ts";
 import { Admin, codec, Consumer, Producer, RecordError } from "../../../sdk/client/mod.ts";
 import { portableClock } from "../../../sdk/runtime/clock.ts";
 import { STUCK_AFTER_MS } from "../../../sdk/runtime/progress.ts";
@@ -214,6 +217,51 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
     await abortOne(f);
     await until(async () => await f.committed() === 4);
     assertEquals(await f.committed(behind), 1);
+  },
+
+  async "a gap that waits for the application's transaction blocks neither records nor close()"(f) {
+    const producer = f.transactional();
+    const consumer = f.consumer({ autoCommit: false });
+    let hasLaterRecord = false;
+    const running = consumer.runBatches(async (consumed) => {
+      if (consumed[0].offset < 2) await producer.transaction(() => {}, { consumed });
+      else hasLaterRecord = true;
+    });
+    await until(async () => await f.committed() === 2);
+    await producer.transaction(async () => {
+      await abortOne(f);
+      await sleep(systemClock, 1.5 * AUTO_COMMIT_MS);
+      await f.transactional().transaction(({ send }) => send(f.name, { value: "later" }));
+      await until(() => hasLaterRecord, "the record after the gap");
+      await Promise.all([consumer.close(), running]);
+    });
+    await Promise.all([producer.transaction(() => {}), producer.close()]);
+    assertEquals(await f.committed(), 2);
+  },
+
+  async "a gap that fails does not fail the transaction or close() behind it"(f) {
+    const producer = f.transactional();
+    const consumer = f.consumer({ autoCommit: false });
+    void consumer.runBatches((consumed) => producer.transaction(() => {}, { consumed }));
+    await until(async () => await f.committed() === 2);
+    const behind = Promise.withResolvers<unknown>();
+    const fenceGap = patchMethod(
+      TransactionalProducer,
+      "sendOffsets",
+      (original) =>
+        function (...[offsets, group]: Parameters<typeof original>) {
+          if (offsets[0].topic !== f.name) return original.call(this, offsets, group);
+          const own = producer.transaction(({ send }) => send(`${f.name}-out`, { value: "own" }));
+          behind.resolve(Promise.all([own, producer.close(), consumer.close()]));
+          return original.call(this, offsets, {
+            ...group,
+            member: { ...group.member!, memberId: "unknown" },
+          });
+        },
+    );
+    f.defer(fenceGap());
+    await Promise.all([abortOne(f), behind.promise]);
+    assertEquals(await f.committed(), 2);
   },
 
   async "a pattern continues with a re-created topic"(f) {
