@@ -3,16 +3,25 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { IS_FULL_SIZE, seedsOf } from "../../lib/testing/runs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
 import type { EventCounts } from "./core/simulation.ts";
-import { QUEUE_FAULTS, simulateQueue } from "./workloads/queue/history.ts";
+import { NETWORK_FAULTS, QUEUE_FAULTS, simulateQueue } from "./workloads/queue/history.ts";
 
+const SAMPLE_RUNS = 3;
 const FULL_RUNS = 2 * QUEUE_FAULTS.length;
-const SEEDS = seedsOf("QUEUE", IS_FULL_SIZE ? FULL_RUNS : 3);
+const SEEDS = seedsOf("QUEUE", IS_FULL_SIZE ? FULL_RUNS : SAMPLE_RUNS);
 
-const REQUIRED_EVENTS = [
-  ...QUEUE_FAULTS,
+const SAMPLE_EVENTS = [
+  ...NETWORK_FAULTS,
+  "leader changes",
+  "delayed job",
+  "reported all network faults",
+  "reported hung handler",
+];
+
+const FULL_EVENTS = [
+  ...SAMPLE_EVENTS,
+  "no fault",
   "backoff across a fault",
   "slow job",
-  "reported hung handler",
   "reported refused leader",
   "reported unreachable leader",
 ];
@@ -21,6 +30,8 @@ Deno.test("queue simulation: jobs make progress or are reported, and never start
   const cluster = await prepareCluster();
   const counts: EventCounts = new Map();
   for (const seed of SEEDS) await simulateQueue(seed, cluster, counts);
-  const required = SEEDS.length >= FULL_RUNS ? REQUIRED_EVENTS : ["delayed job"];
+  const hasSample = SEEDS[0] === 1 && SEEDS.length >= SAMPLE_RUNS;
+  if (!hasSample && SEEDS.length < FULL_RUNS) return;
+  const required = SEEDS.length >= FULL_RUNS ? FULL_EVENTS : SAMPLE_EVENTS;
   assertEquals(required.filter((event) => !counts.has(event)), [], "these events never occurred");
 });

@@ -14,15 +14,23 @@ import { DELIVERY_LIMIT, JOB_KINDS, Jobs, type ModelJob, mustFail } from "./jobs
 /** The cause that a problem must give for each fault. Null means that any problem is a false alarm. */
 const CAUSES = {
   "leader changes": null,
+  "all network faults": /UNAVAILABLE .*10\.0\.0\.\d/,
+  "hung handler": /HANDLER_STUCK/,
   "unreachable leader": /UNAVAILABLE .*10\.0\.0\.\d/,
   "no fault": null,
-  "hung handler": /HANDLER_STUCK/,
   "dropped connections": /UNAVAILABLE/,
   "refused leader": /UNAVAILABLE .*10\.0\.0\.\d/,
 } as const;
 
 type Fault = keyof typeof CAUSES;
 export const QUEUE_FAULTS = Object.keys(CAUSES) as Fault[];
+
+/** Waiting for a report causes most of the cost, so the first three seeds cover these in one history. */
+export const NETWORK_FAULTS = [
+  "dropped connections",
+  "refused leader",
+  "unreachable leader",
+] as const;
 
 const TOPIC = "jobs";
 const [PRODUCER_MACHINE, WORKER_MACHINE] = [200, 201];
@@ -67,6 +75,10 @@ class History {
     );
   }
 
+  private get hasOutage(): boolean {
+    return this.fault !== "no fault" && this.fault !== "hung handler";
+  }
+
   async run(): Promise<void> {
     const { cluster, sim, jobs, producer, fault } = this;
     await cluster.untilHealthy();
@@ -88,8 +100,11 @@ class History {
       await sim.sleep(sim.between(1000, 4000));
     }
     const outage = { startMs: sim.nowMs, endMs: Infinity };
-    if (fault !== "no fault" && fault !== "hung handler") jobs.outages.push(outage);
-    await this.startFault();
+    if (this.hasOutage) jobs.outages.push(outage);
+    // Every node leads some partition of the queue or of its delayed jobs.
+    const nodes = sim.shuffled(NODE_IDS);
+    const faults = fault === "all network faults" ? NETWORK_FAULTS : [fault];
+    for (const [i, each] of faults.entries()) await this.startFault(each, nodes[i]);
     if (startsLate) this.startWorkers();
     await this.probe();
     sim.log("the fault ends");
@@ -115,7 +130,9 @@ class History {
       sim.log(`a worker reports: ${message}`);
       const isAlarm = message.includes("no progress");
       this.hasWarned ||= isAlarm;
-      if (fault === "no fault" || (isAlarm && CAUSES[fault] === null)) {
+      const hung = jobs.all.find(({ kind }) => kind === "hung");
+      if (hung && message.startsWith(`A handler of ${TOPIC}-${hung.partition} `)) return;
+      if (!this.hasOutage || (isAlarm && CAUSES[fault] === null)) {
         sim.fail(`false alarm: ${message}`);
       }
     };
@@ -133,10 +150,8 @@ class History {
     });
   }
 
-  private async startFault(): Promise<void> {
-    const { sim, cluster, fault, requestFaults } = this;
-    // Every node leads some partition of the queue or of its delayed jobs.
-    const node = sim.pick(NODE_IDS);
+  private async startFault(fault: Fault, node: number): Promise<void> {
+    const { sim, cluster, requestFaults } = this;
     sim.count(fault);
     sim.log(`the fault starts: ${fault}, node ${node}`);
     if (fault === "dropped connections") requestFaults.dropConnections();
@@ -185,7 +200,7 @@ class History {
   }
 
   private async checkOutcomes(): Promise<void> {
-    const { sim, producer, fault, jobs: { all } } = this;
+    const { sim, producer, jobs: { all } } = this;
     await this.until(
       "the healthy jobs succeed",
       () => all.every((job) => job.hasSucceeded || mustFail(job)),
@@ -203,7 +218,7 @@ class History {
         sim.fail(`${kind} job ${id}: dead letter is ${dead.has(id)}`);
       }
       const expected = kind === "failing" ? DELIVERY_LIMIT : kind === "flaky" ? 2 : 1;
-      if (fault === "no fault" && starts !== expected) {
+      if (!this.hasOutage && starts !== expected) {
         sim.fail(`${kind} job ${id} ran ${starts} times`);
       }
     }
