@@ -30,6 +30,9 @@ export function encodeFailure(wasReleased: boolean, timestamp: number): RawTagge
 /** A ShareFetch response describes failures only if its request has these fields. */
 export const REQUEST_FAILURES = [{ tag: FAILURE_TAG, data: new Uint8Array(0) }];
 
+/** Marks a partition of such a response whose waiting retries keep new records from being delivered. */
+export const BLOCKED_BY_RETRIES = REQUEST_FAILURES;
+
 export function failureOf({ unknownTaggedFields }: Tagged): Uint8Array | undefined {
   return unknownTaggedFields?.find(({ tag }) => tag === FAILURE_TAG)?.data;
 }

@@ -7,7 +7,8 @@ import {
   type ShareFetchRequest,
   type ShareFetchResponse,
 } from "../../protocol/messages/78_share_fetch.ts";
-import type { RecordsSource } from "../../protocol/schema/schema.ts";
+import type { RawTaggedField, RecordsSource } from "../../protocol/schema/schema.ts";
+import { BLOCKED_BY_RETRIES } from "../../protocol/share_exemption.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSharedSteps } from "../dispatch/incremental.ts";
 import { NO_RECORDS } from "../fetch/partition_data.ts";
@@ -30,6 +31,7 @@ class PartitionData {
   currentLeader?: { leaderId: number; leaderEpoch: number } = undefined;
   records: Uint8Array | RecordsSource = NO_RECORDS;
   acquiredRecords = NOTHING_ACQUIRED;
+  unknownTaggedFields?: RawTaggedField[] = undefined;
 
   constructor(readonly partitionIndex: number) {}
 }
@@ -62,7 +64,7 @@ function rejectSessionLater(
 
 function* addFetched(
   response: ShareResponse<PartitionData>,
-  { deliveries, errors }: ShareFetchOperation,
+  { deliveries, errors, blockedByRetries }: ShareFetchOperation,
   session: ShareSession,
   { client }: RequestContext,
 ): Steps<void> {
@@ -91,6 +93,11 @@ function* addFetched(
     const source = partition.source?.partition;
     source?.traffic.recordBytesOut(records.byteLength, false);
     if (source !== undefined) client.activity.fetched.add(source.topic, records.byteLength);
+    yield;
+  }
+  for (const partition of blockedByRetries) {
+    response.at(partition.topicId, partition.index).unknownTaggedFields = BLOCKED_BY_RETRIES;
+    if (!partition.isForgotten) session.unreported.add(partition);
     yield;
   }
 }

@@ -7,7 +7,7 @@ import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { REQUEST_FAILURES, wasReleased } from "../../protocol/share_exemption.ts";
+import { failureOf, REQUEST_FAILURES, wasReleased } from "../../protocol/share_exemption.ts";
 import { type ClusterClient, isRetriableError, type Node, requireNoError } from "../cluster.ts";
 import { readAcquired } from "./acquired_batches.ts";
 import { partitionKey, type SharePartition } from "./acquired_record.ts";
@@ -45,6 +45,9 @@ const LOCKS_LOST_ERRORS: readonly string[] = [
   "UNKNOWN_TOPIC_OR_PARTITION",
   "UNKNOWN_TOPIC_ID",
 ];
+
+const BLOCKED =
+  "so many records wait for a retry that no new ones are delivered; fix the cause of their failures";
 
 /** What the application is waiting for. */
 export interface Demand {
@@ -296,7 +299,7 @@ export class ShareSession {
 
   private async acquire(partition: SharePartition, data: FetchedPartition): Promise<Lock[]> {
     const failure = errorOf(data.errorCode, data.errorMessage, partition);
-    this.options.onResult(partition, failure);
+    this.options.onResult(partition, failure ?? (failureOf(data) ? new Error(BLOCKED) : null));
     if (failure !== null) {
       this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
       this.onPartitionError(partition, failure);

@@ -61,6 +61,7 @@ Deno.test("Queue rejects the options that it would otherwise ignore", async () =
   assertThrows(() => queue.work(() => {}, { limiter: {} } as never), TypeError, '"limiter"');
   const calls: [() => Promise<unknown>, string][] = [
     [() => queue.add("welcome", { to: "ada" } as never), 'Unknown option "to"'],
+    [() => queue.add(1, { delay: 5 } as never), "use delayMs"],
     [() => queue.add("text"), "must return a Uint8Array"],
     [() => queue.add(1, { key: {} as never }), "key"],
     [() => queue.add(1, { headers: { trace: {} as never } }), "trace"],

@@ -11,7 +11,8 @@ export function requireKnownOptions<T extends object>(
   }
   const unknown = Object.keys(options).find((name) => !names.includes(name as keyof T & string));
   if (unknown === undefined) return;
-  throw new TypeError(`Unknown option "${unknown}" of ${subject}: use ${names.join(", ")}`);
+  const advice = names.find((name) => name === `${unknown}Ms`) ?? names.join(", ");
+  throw new TypeError(`Unknown option "${unknown}" of ${subject}: use ${advice}`);
 }
 
 /** Returns `value`. Throws `TypeError` for a blank string, which usually comes from an unset variable. */

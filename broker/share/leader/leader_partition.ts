@@ -260,6 +260,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     return partition.imported !== null || offset < partition.upperOffset(this.config.isolation);
   }
 
+  get isBlockedByRetries(): boolean {
+    const states = this.loaded?.states;
+    return states !== undefined && states.trackingCapacity <= 0 &&
+      states.endOffset < this.partition.upperOffset(this.config.isolation);
+  }
+
   /** Whether earlier fetches are about to be served, so that a new one must not overtake them. */
   get isServing(): boolean {
     return this.waiting.size > 0 && this.environment.queue.has(this);

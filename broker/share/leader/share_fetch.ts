@@ -29,6 +29,7 @@ const SKIPPING_READS_MAX = 16;
 export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation {
   readonly deliveries = new Map<SessionPartition, Delivery>();
   readonly errors = new Map<SessionPartition, PartitionError>();
+  readonly blockedByRetries: SessionPartition[] = [];
   /** The size of the delivered batches. */
   bytes = 0;
   private recordCount = 0;
@@ -119,6 +120,9 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       if (source !== null) {
         source.stats.fetches++;
         const wasIdle = source.markUsed(nowMs);
+        if (source.isBlockedByRetries && failureOf(this.request)) {
+          this.blockedByRetries.push(partition);
+        }
         if (source.hasRecords) {
           this.addCandidate(partition, source);
           if (mayWait && wasIdle) (this.verifying ??= []).push(source);

@@ -107,8 +107,14 @@ export class RecordStates {
    */
   capacity({ recordLocksMax, retryBackoffMs }: ShareSettings): number {
     if (retryBackoffMs === 0) return recordLocksMax - (this.endOffset - this.startOffset);
-    const untracked = TRACKED_MAX - this.unfinishedCount - this.finalRunCount;
-    return Math.min(untracked, recordLocksMax - this.acquiredCount - this.archivingCount);
+    return Math.min(
+      this.trackingCapacity,
+      recordLocksMax - this.acquiredCount - this.archivingCount,
+    );
+  }
+
+  get trackingCapacity(): number {
+    return TRACKED_MAX - this.unfinishedCount - this.finalRunCount;
   }
 
   /** Returns the lowest offset that can be acquired, or null if the window is full. */

@@ -1,4 +1,4 @@
-/** Delayed jobs in `takhin/queue`, and the start offsets that `setup()` stores. */
+/** Jobs that wait in `takhin/queue`: for their due time, for a retry, or for the first worker. */
 import { fileURLToPath } from "node:url";
 import {
   configValues,
@@ -9,13 +9,21 @@ import {
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import { deleteGroup } from "../../../client/admin/groups.ts";
 import { shareOffsets } from "../../../client/admin/share_groups.ts";
-import { deleteTopics } from "../../../client/admin/topics.ts";
+import { deleteRecords, deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
+import { Consumer } from "../../../client/consumer/consumer.ts";
+import { EARLIEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { RecordStates } from "../../../coordinator/share/partition/record_states.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { Forwarder } from "../../../sdk/queue/delayed/forwarder.ts";
 import { hasOverdueJobs } from "../../../sdk/queue/delayed/topic.ts";
 import { type Job, Queue, type QueueOptions, RejectError } from "../../../sdk/queue/mod.ts";
+import { portableClock } from "../../../sdk/runtime/clock.ts";
+import { STUCK_AFTER_MS } from "../../../sdk/runtime/progress.ts";
 import type { AclDraft } from "../../../security/testing/acls.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { spawn } from "../../support/processes/spawn.ts";
@@ -35,6 +43,9 @@ const CONFIGS = {
 const addressOf = (node: TestBroker) => ({ bootstrapServers: `127.0.0.1:${node.port}` });
 const until = (condition: () => boolean | Promise<boolean>) =>
   waitUntil(condition, String(condition), { intervalMs: 50, timeoutMs: 90_000 });
+
+const skipTime = (ms: number) =>
+  replace(portableClock, "monotonic", { value: () => performance.now() + ms });
 
 function queueOn(node: TestBroker, options: QueueOptions<string> = {}) {
   const queue = new Queue<string>("jobs", { ...addressOf(node), timeoutMs: 60_000, ...options });
@@ -174,6 +185,90 @@ Deno.test("delayed jobs: none is lost or early if a worker with a fast clock and
   await until(() => new Set(started()).isSupersetOf(new Set(added.map(({ id }) => id))));
   await until(async () => (await queue.counts()).delayed === 1);
   assertEquals(started().includes(future.id), false);
+});
+
+Deno.test("delayed jobs: a job waits for its commit, and a blocked event loop does not repeat it", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using patches = new DisposableStack();
+  await using queue = queueOn(node);
+  await queue.setup();
+  await queue.add("job", { delayMs: 1 });
+  const { jobs, worker } = observe(queue);
+  let [awaitsCommit, hasBlocked] = [false, false];
+  const noteWait = patchMethod(Forwarder, "awaitRound", (original) =>
+    function () {
+      awaitsCommit ||= jobs.length === 0;
+      return original.call(this);
+    });
+  const loseSession = patchMethod(
+    Consumer,
+    "commit",
+    (original) =>
+      async function (...args: Parameters<typeof original>) {
+        if (hasBlocked || !args[0]?.some(({ partition }) => partition === 0)) {
+          return original.apply(this, args);
+        }
+        hasBlocked = true;
+        await until(() => awaitsCommit || jobs.length > 0);
+        patches.defer(skipTime(12_000));
+        this.checkSession();
+        throw new KafkaError("UNKNOWN_MEMBER_ID");
+      },
+  );
+  for (const patch of [noteWait, loseSession]) patches.defer(patch());
+  await until(async () => (await queue.counts()).delayed === 0);
+  await worker.stop();
+  assertEquals([awaitsCommit, hasBlocked, (await queue.add("next")).offset], [true, true, 1]);
+});
+
+Deno.test("queue: status() reports a partition whose retries block new jobs, until they end", async () => {
+  await using node = await TestBroker.start(CONFIGS);
+  using cluster = new ClusterClient(addressOf(node));
+  using patches = new DisposableStack();
+  await using queue = queueOn(node);
+  await queue.setup({ backoffMs: HOUR_MS, backoffMaxMs: HOUR_MS });
+  const trackedMax = 10;
+  const lowerLimit = patchAccessor(RecordStates, "trackingCapacity", function () {
+    return trackedMax - this.unfinishedCount;
+  });
+  patches.defer(lowerLimit());
+  await Promise.all(Array.from({ length: trackedMax }, () => queue.add("failing")));
+  await queue.add("healthy");
+  const error = new Error("no database");
+  const worker = queue.work(({ data }) => data === "healthy" || Promise.reject(error), {
+    onError() {},
+  });
+  const isReported = () => {
+    // An outage ends a minute after the last response that confirmed it.
+    const restore = skipTime(STUCK_AFTER_MS - 1000);
+    const { problems } = worker.status();
+    restore();
+    return problems.some(({ message }) => /jobs-0 .* for a retry/.test(message));
+  };
+  await until(isReported);
+  await deleteRecords(cluster, "jobs", [{ partition: 0, offset: trackedMax }]);
+  await until(async () => (await queue.counts()).unfinished === 0);
+  assertEquals(isReported(), false);
+});
+
+Deno.test("queue: the broker reports the jobs that expired before the first worker", async () => {
+  await using node = await TestBroker.start({
+    ...CONFIGS,
+    "log.initial.task.delay.ms": "0",
+    "log.retention.check.interval.ms": "20",
+  });
+  using cluster = new ClusterClient(addressOf(node));
+  await using queue = queueOn(node);
+  await until(async () => {
+    await queue.setup({ topicConfigs: { "retention.ms": 100 } });
+    return (await shareOffsets(cluster, "jobs")).length > 0;
+  });
+  await Promise.all(Array.from({ length: 100 }, () => queue.add("job")));
+  await until(async () => (await listOffsets(cluster, "jobs", [0], EARLIEST)).get(0) === 100);
+  observe(queue);
+  const warning = () => node.logger.lines.find(({ message }) => message.includes("deleted before"));
+  await until(() => warning() !== undefined);
+  assertEquals([warning()!.fields.group, warning()!.fields.records], ["jobs", 100]);
 });
 
 Deno.test("queue: setup() stores the start offsets once, so the broker knows of jobs without a worker", async () => {
