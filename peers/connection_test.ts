@@ -136,7 +136,7 @@ Deno.test("ClientConnection: the read timeout closes an unresponsive connection,
   const requestWithReadTimeout = (client: ClientConnection) =>
     client.request(Heartbeat, 4, { groupId: "g" }, 1000);
   const slow = requestWithReadTimeout(peer.client);
-  const response = responseTo(await peer.receive(), 1);
+  const response = responseTo(await peer.receive(), 0);
   for (const byte of response.subarray(0, -1)) {
     clock.advance(900);
     const before = peer.client.lastReceivedMs;
