@@ -5,7 +5,7 @@ import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { portableClock } from "../runtime/clock.ts";
 import { parseCompression } from "../runtime/compression.ts";
-import { logOf } from "../runtime/logger.ts";
+import { type Log, logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
 import { dueOf } from "./delayed/levels.ts";
@@ -36,8 +36,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #sender: JobSender;
   readonly #delayedSender: DelayedSender;
   readonly #compression: CompressionId | undefined;
-  readonly #logger: api.Logger | undefined;
-  readonly #warn: (message: string) => void;
+  readonly #log: Log;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
   #retention: RetentionWatch | null = null;
@@ -63,10 +62,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
     this.#openCluster = clientFactory(options, "takhin-queue");
-    this.#logger = options.logger;
-    this.#warn = options.logger === undefined
-      ? (message) => console.warn(message)
-      : logOf(options.logger).warn;
+    this.#log = logOf(options.logger);
     this.#timeoutMs = requireTimeout(options.timeoutMs);
     this.#cluster = this.#openCluster({ callTimeoutMs: this.#timeoutMs ?? ADD_TIMEOUT_MS });
     const compression = this.#compression = parseCompression(options.compression);
@@ -75,30 +71,29 @@ export class Queue<T = unknown> implements api.Queue<T> {
       this.#cluster,
       this.#calls,
       topic,
-      this.#warn,
+      this.#log.warn,
       compression,
     );
     this.#admin = new QueueAdmin(this, this.#openCluster, this.#administer.bind(this));
   }
 
   async setup(options: api.SetupOptions = {}): Promise<void> {
-    await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options, this.#warn));
+    const { warn } = this.#log;
+    await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options, warn));
     this.#sender.invalidate();
     if ((options.groupConfigs?.[OFFSET_RESET] ?? "earliest") !== "earliest") return;
     const timeoutMs = Math.min(this.#timeoutMs ?? Infinity, START_OFFSETS_MS_MAX);
     // This fails without Read permission, a coordinator or an empty group, none of which setup() requires.
     await this.#administer("setup()", (cluster) => storeStartOffsets(cluster, this), timeoutMs)
       .catch((error) =>
-        logOf(this.#logger).info(
-          `The first worker of ${this.topic} will store its start offsets: ${error}`,
-        )
+        this.#log.info(`The first worker of ${this.topic} will store its start offsets: ${error}`)
       );
   }
 
   async add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
     this.#requireOpen();
     const record = recordOf(this.#codec.encode(data), options);
-    this.#retention ??= new RetentionWatch(this.#cluster, this, "producer", this.#warn);
+    this.#retention ??= new RetentionWatch(this.#cluster, this, "producer", this.#log.warn);
     const due = dueOf(options, record.timestamp);
     if (due !== null) return await this.#delayedSender.send(record, due, this.#timeoutMs);
     const { partition, offset } = await this.#sender.send(record, this.#timeoutMs);
@@ -128,7 +123,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
       group: this.group,
       codec: this.#codec,
       handler,
-      logger: this.#logger,
+      log: this.#log,
       startForwarder: (monitor, report) =>
         new ForwarderSupervisor({ ...forwarding, report }, monitor),
       onStopped: () => this.#workers.delete(worker),

@@ -8,9 +8,9 @@ import type {
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { Wakeup } from "../../client/share/wakeup.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import type { Logger, Status } from "../connection.d.ts";
+import type { Status } from "../connection.d.ts";
 import { keepingAlive, portableClock as clock } from "../runtime/clock.ts";
-import { logOf } from "../runtime/logger.ts";
+import type { Log } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import { ProgressMonitor, type Wait } from "../runtime/progress.ts";
 import type { Codec, Handler, Job, JobInfo, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
@@ -63,7 +63,7 @@ export interface QueueWorkerOptions<T> extends WorkerOptions<T> {
   readonly group: string;
   readonly codec: Codec<T>;
   readonly handler: Handler<T>;
-  readonly logger?: Logger;
+  readonly log: Log;
   /** Starts moving delayed jobs to the queue. */
   readonly startForwarder: (monitor: ProgressMonitor, report: (error: Error) => void) => Forwarder;
   readonly onStopped: () => void;
@@ -120,12 +120,10 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
         `Invalid jobTimeoutMs ${jobTimeoutMs}: use a positive number, or Infinity`,
       );
     }
-    const log = logOf(options.logger);
-    const { warn } = options.logger === undefined ? console : log;
-    this.monitor = new ProgressMonitor(clock, log);
+    this.monitor = new ProgressMonitor(clock, options.log);
     this.errors = new ErrorReports(clock, onError);
     this.cluster = openCluster();
-    this.failures = new Failures(this.cluster, { topic, group }, this.errors, warn);
+    this.failures = new Failures(this.cluster, { topic, group }, this.errors, options.log.warn);
     this.consumer = new ShareConsumer({
       openCluster,
       groupId: group,
