@@ -236,13 +236,15 @@ type NameOf<T> = T extends Topic<infer _K, infer _V, infer Name extends Record<s
 type AnyRecordOf<T> = T extends unknown ? ConsumerRecord<KeyOf<T>, ValueOf<T>> : never;
 type NamedRecordOf<T> = T extends unknown ? AnyRecordOf<T> & { readonly topic: NameOf<T> } : never;
 
+/** Keeps `record.topic` a `string`, which can be compared with any name. */
+type NoRecord = Omit<ConsumerRecord, "key" | "value"> & Readonly<Record<"key" | "value", never>>;
+
 /**
  * If the topics differ in format, comparing `record.topic` with a string literal narrows the key and the value.
- * A pattern or a computed name may match any literal. No record has the topic `""`: that case
- * lets a `default` branch still use the record.
+ * A pattern or a computed name may match any literal. An `else` branch is not narrowed.
  */
 type RecordOf<T> = [T] extends [Topic<infer _K, infer _V>] | [string | RegExp] ? AnyRecordOf<T>
-  : NamedRecordOf<T> | (ConsumerRecord<never, never> & { readonly topic: "" });
+  : NamedRecordOf<T> | NoRecord;
 
 export interface RunOptions {
   /** How many partitions are handled concurrently (default: 1). Each partition stays in order. */

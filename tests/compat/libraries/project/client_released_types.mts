@@ -40,6 +40,8 @@ export const generalMixed: Consumer<Topic<string, Order> | Topic<string, number>
 mixed.run((record: ConsumerRecord<string, Order> | ConsumerRecord<string, number>) =>
   mixed.commit(record)
 );
+mixed.run((record) => record.topic === "refunds" && (record.value as Order).cents);
+mixed.run(({ topic }) => new Set([topic]).has("refunds"));
 mixed.run((record) => {
   switch (record.topic) {
     case "orders":

@@ -50,11 +50,13 @@ export const mixedRecords = mixed.records();
 mixed.run((record) => {
   // @ts-expect-error The record may be from any of the topics.
   record.value?.cents;
-  // @ts-expect-error The consumer does not read this topic.
-  if (record.topic === "order") return;
   if (record.topic === "orders" || record.topic === "refunds") return record.value?.cents;
-  if (record.topic === "totals") return record.value?.toFixed();
-  return record.value?.toUpperCase();
+  switch (record.topic) {
+    case "totals":
+      return record.value?.toFixed();
+    case "log":
+      return record.value?.toUpperCase();
+  }
 });
 mixed.run(({ topic, value }) => topic === "totals" && value?.toFixed());
 mixed.runBatches(([record]) => record.topic === "log" && record.value?.toUpperCase());

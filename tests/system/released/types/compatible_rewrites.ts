@@ -1,0 +1,27 @@
+/**
+ * The rewrites that `breakingChanges` reports because it cannot evaluate types. Each one is exact, so a further change
+ * is reported again. Before you add one, cover it in `tests/compat/libraries/project/client_released_types.mts`,
+ * which the real compiler checks.
+ */
+const INTERFACES = "implements AsyncIterable<RecordOf<T>>, AsyncDisposable";
+
+export const COMPATIBLE_REWRITES: ReadonlySet<string> = new Set([
+  // The name is an optional type parameter, and does not affect assignability.
+  "topic > parameter 1: changed from string to N",
+  "topic > result: changed from Topic<K, V> to Topic<K, V, {[Key in N | 0]?: unknown}>",
+
+  // The union is assignable to and from `string`.
+  "ClientError > code: no longer includes string",
+  "ClientError > code: widened by ClientErrorCode",
+  "ClientError > code: widened by string & Record<never, never>",
+
+  // The constraint accepts more types.
+  "ConsumerOptions > type parameter 1: changed from T extends TopicLike = string " +
+  "to T extends TopicLike | Pattern = string",
+  `Consumer > class heading: changed from class Consumer<T extends TopicLike = string> ${INTERFACES} ` +
+  `to class Consumer<T extends TopicLike | Pattern = string> ${INTERFACES}`,
+
+  // The fields keep their types until a comparison of `topic` narrows the record.
+  "RecordOf: changed from T extends unknown ? ConsumerRecord<KeyOf<T>, ValueOf<T>> : never " +
+  "to [T] extends [Topic<infer _K, infer _V>] | [string | RegExp] ? AnyRecordOf<T> : NamedRecordOf<T> | NoRecord",
+]);
