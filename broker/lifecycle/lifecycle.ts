@@ -6,7 +6,7 @@ import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
 import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
-import { ENCRYPT_NEW_TOPICS } from "../../config/broker/encryption.ts";
+import { ENCRYPT_NEW_TOPICS } from "../../cluster/controller/topic_encryption.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";

@@ -1,5 +1,4 @@
 /** The default and the validation of the topic config that enables encryption at rest. */
-import { ENCRYPT_NEW_TOPICS } from "../../config/broker/encryption.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { hasEncryptionKeys } from "../../config/internal_topics.ts";
 import { canonicalValue, ConfigError } from "../../config/parse.ts";
@@ -8,6 +7,7 @@ import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { ControllerContext } from "./operation.ts";
 
 export const ENCRYPTION = "takhin.encryption";
+export const ENCRYPT_NEW_TOPICS = "takhin.encryption.new.topics";
 const KEYS_FILE = "takhin.encryption.keys.file";
 
 /** One node with the setting is enough, so that the result does not depend on which controller is active. */

@@ -1,11 +1,10 @@
-import { ENCRYPT_NEW_TOPICS } from "../../config/broker/encryption.ts";
 import { internalTopicNames } from "../../config/internal_topics.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { FEATURES, idOf, TestController } from "../testing/test_controller.ts";
 import { incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
-import { ENCRYPTION, isEncryptedByDefault } from "./topic_encryption.ts";
+import { ENCRYPT_NEW_TOPICS, ENCRYPTION, isEncryptedByDefault } from "./topic_encryption.ts";
 
 const { TOPIC } = ConfigResourceType;
 const KEYS = { "takhin.encryption.keys.file": "keys" };

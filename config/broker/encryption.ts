@@ -1,8 +1,6 @@
 /** Takhin-specific broker configs for encryption at rest. */
 import { boolean, type ConfigKeys, password, string } from "../define.ts";
 
-export const ENCRYPT_NEW_TOPICS = "takhin.encryption.new.topics";
-
 export const ENCRYPTION_CONFIGS = {
   "takhin.encryption.keys.file": string(null, {
     doc: "File with the encryption keys for topics with takhin.encryption=true. Each line is " +
@@ -16,7 +14,7 @@ export const ENCRYPTION_CONFIGS = {
       "Intended for the TAKHIN_ENCRYPTION_KEYS environment variable.",
     internal: true,
   }),
-  [ENCRYPT_NEW_TOPICS]: boolean(false, {
+  "takhin.encryption.new.topics": boolean(false, {
     doc: "Whether new topics get takhin.encryption=true unless they set it. It applies to the " +
       "whole cluster if any node sets it. The coordinators' internal topics are not affected.",
     internal: true,

@@ -151,11 +151,6 @@ export const SECURITY_OAUTH_CONFIGS = {
   "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3_600_000, {
     doc: "Interval between JWKS refreshes, in milliseconds.",
   }),
-  "takhin.sasl.jwks.grace.ms": int(3_600_000, {
-    doc: "How long the cached JWKS stays in use if a refresh is due and fails, in milliseconds.",
-    min: 0,
-    internal: true,
-  }),
   "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {
     doc: "Initial backoff before retrying a failed JWKS request, in milliseconds. It doubles " +
       "after each failure.",
