@@ -2,7 +2,10 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Queue } from "takhin/queue";
+
+/** The package resolves only where the benchmark installs it, so a static import would fail the type check. */
+const PACKAGE = "takhin/queue";
+const { Queue } = await import(PACKAGE);
 
 const JOBS = 1_000;
 const INTERVAL_MS = 10;

@@ -26,11 +26,14 @@ function assertProtected({ node }: SecuredBroker, topic: string): void {
 async function checkQueues(secured: SecuredBroker): Promise<void> {
   using client = secured.node.broker.serviceHost.internalClient("test");
   await createTopic(secured.admin, "dlq.old");
+  const warnings: string[] = [];
+  const warn = (message: string) => void warnings.push(message);
   await setUpQueue(client, { topic: "pay", group: "a" }, {
     deadLetterTopic: "dlq.new",
     topicConfigs: PROTECTED,
-  });
-  await setUpQueue(client, { topic: "pay", group: "b" }, { deadLetterTopic: "dlq.old" });
+  }, warn);
+  await setUpQueue(client, { topic: "pay", group: "b" }, { deadLetterTopic: "dlq.old" }, warn);
+  assertEquals(warnings, []);
   for (const topic of ["dlq.new", "dlq.old"]) assertProtected(secured, topic);
 }
 
