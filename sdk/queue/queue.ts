@@ -14,13 +14,11 @@ import { ForwarderSupervisor } from "./delayed/supervisor.ts";
 import { ADD_TIMEOUT_MS, JobSender } from "./job_sender.ts";
 import { positionOf, recordOf } from "./jobs.ts";
 import { jsonCodec } from "./json_codec.ts";
-import { OFFSET_RESET } from "./policy.ts";
 import { QueueAdmin } from "./queue_admin.ts";
 import { RetentionWatch } from "./retention_watch.ts";
-import { setUpQueue, storeStartOffsets } from "./setup.ts";
+import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
-const START_OFFSETS_MS_MAX = 5_000;
 const CLOSE_TIMEOUT_MS = 30_000;
 
 /** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
@@ -81,13 +79,6 @@ export class Queue<T = unknown> implements api.Queue<T> {
     const { warn } = this.#log;
     await this.#administer("setup()", (cluster) => setUpQueue(cluster, this, options, warn));
     this.#sender.invalidate();
-    if ((options.groupConfigs?.[OFFSET_RESET] ?? "earliest") !== "earliest") return;
-    const timeoutMs = Math.min(this.#timeoutMs ?? Infinity, START_OFFSETS_MS_MAX);
-    // This fails without Read permission, a coordinator or an empty group, none of which setup() requires.
-    await this.#administer("setup()", (cluster) => storeStartOffsets(cluster, this), timeoutMs)
-      .catch((error) =>
-        this.#log.info(`The first worker of ${this.topic} will store its start offsets: ${error}`)
-      );
   }
 
   async add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {

@@ -18,10 +18,7 @@ import {
   inheritConfigs,
   withSupportedConfigs,
 } from "../../client/admin/derived_topics.ts";
-import { alterShareOffsets, shareOffsets } from "../../client/admin/share_groups.ts";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
-import { EARLIEST, listOffsets } from "../../client/consumer/reader.ts";
-import { partitionsOf } from "../../client/consumer/start_offsets.ts";
 import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
@@ -238,20 +235,6 @@ export async function applyDefaults(
   if (error === null) return null;
   return `Queue ${topic} lacks its default backoff or dead-letter topic, so failed jobs can block it. Call ` +
     `setup() with a deadLetterTopic, or with Create and Write permission on topic ${name}. ${error.message}`;
-}
-
-/** The broker reports the lag and the expired jobs of a group only from its start offsets on. */
-export async function storeStartOffsets(
-  cluster: ClusterClient,
-  { topic, group }: QueueName,
-): Promise<void> {
-  const isStarted = async () =>
-    (await shareOffsets(cluster, group)).some((each) => each.topic === topic);
-  if (await isStarted()) return;
-  const starts = await listOffsets(cluster, topic, await partitionsOf(cluster, topic), EARLIEST);
-  const offsets = Array.from(starts, ([partition, offset]) => ({ topic, partition, offset }));
-  // The lookup can wait for a leader, and a reset would repeat the jobs of a worker that ran meanwhile.
-  if (!await isStarted()) await alterShareOffsets(cluster, group, offsets);
 }
 
 /** The topic is created last, so that a running worker cannot fetch from it with the old configs. */

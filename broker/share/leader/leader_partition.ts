@@ -167,6 +167,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
         if (this.waiting.size > 0 || this.sessionCount === 0 || !this.isOpen) this.schedule();
       },
     });
+    if (stored.startOffset < 0 && startOffset > 0 && this.config.offsetReset === "earliest") {
+      logger.warn(
+        "records were deleted before a share group's first fetch; raise the topic's retention if it needs them",
+        { group: key.groupId, partition: log.name, records: startOffset },
+      );
+    }
     const { endOffset } = this.loaded.states;
     if (imported !== null || endOffset <= log.logEndOffset) return;
     logger.warn(

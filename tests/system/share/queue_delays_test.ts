@@ -8,7 +8,6 @@ import {
 } from "../../../client/admin/configs.ts";
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import { deleteGroup } from "../../../client/admin/groups.ts";
-import { shareOffsets } from "../../../client/admin/share_groups.ts";
 import { deleteRecords, deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { Consumer } from "../../../client/consumer/consumer.ts";
@@ -259,10 +258,7 @@ Deno.test("queue: the broker reports the jobs that expired before the first work
   });
   using cluster = new ClusterClient(addressOf(node));
   await using queue = queueOn(node);
-  await until(async () => {
-    await queue.setup({ topicConfigs: { "retention.ms": 100 } });
-    return (await shareOffsets(cluster, "jobs")).length > 0;
-  });
+  await queue.setup({ topicConfigs: { "retention.ms": 100 } });
   await Promise.all(Array.from({ length: 100 }, () => queue.add("job")));
   await until(async () => (await listOffsets(cluster, "jobs", [0], EARLIEST)).get(0) === 100);
   observe(queue);
@@ -271,17 +267,10 @@ Deno.test("queue: the broker reports the jobs that expired before the first work
   assertEquals([warning()!.fields.group, warning()!.fields.records], ["jobs", 100]);
 });
 
-Deno.test("queue: setup() stores the start offsets once, so the broker knows of jobs without a worker", async () => {
+Deno.test("queue: setup() creates no group, because a consumer group may use the same name", async () => {
   await using node = await TestBroker.start(CONFIGS);
   using cluster = new ClusterClient(addressOf(node));
   await using queue = queueOn(node);
-  const lags = async () => (await shareOffsets(cluster, "jobs")).map(({ lag }) => lag);
   await queue.setup();
-  await queue.add("job");
-  await until(async () => (await queue.setup(), (await lags())[0] === 1));
-  const { worker, jobs } = observe(queue);
-  await until(() => jobs.length === 1);
-  await worker.stop();
-  await queue.setup();
-  assertEquals(await lags(), [0]);
+  await assertRejects(() => deleteGroup(cluster, "jobs"), KafkaError);
 });
