@@ -225,6 +225,8 @@ export class PostgresConnection implements AsyncDisposable {
       const { rows, rowCount } = [await this.client.query(sql, parameters)].flat().at(-1)!;
       return { rows: rows as R[], rowCount: rowCount ?? 0 };
     } catch (error) {
+      // The driver rejects before the server has reported that the transaction ended.
+      if (sql === "COMMIT") this.isInTransaction = false;
       throw this.failure ?? classify(error, this.settings);
     } finally {
       timer?.cancel();

@@ -27,6 +27,19 @@ type Open = (
   signal?: AbortSignal,
 ) => Promise<PostgresConnection>;
 
+async function transactionSteps(t: Deno.TestContext, open: Open): Promise<void> {
+  await t.step("the transaction after a failed commit has the setup too", async () => {
+    await using connection = await open({ transactionSetup: "SET LOCAL work_mem = '7MB'" });
+    await connection.query("CREATE TEMP TABLE deferred (n int UNIQUE INITIALLY DEFERRED)");
+    // The error and the transaction status are separate messages, which only sometimes arrive apart.
+    for (let i = 0; i < 200; i++) {
+      await connection.query("BEGIN; INSERT INTO deferred VALUES (1), (1)");
+      await assertRejects(() => connection.query("COMMIT"), PostgresError, "23505");
+      assertEquals((await connection.query("SHOW work_mem")).rows[0].work_mem, "7MB");
+    }
+  });
+}
+
 async function tlsSteps(t: Deno.TestContext, open: Open): Promise<void> {
   const usesTls = async (settings: Partial<ConnectionSettings>) => {
     await using connection = await open(settings);
@@ -130,6 +143,7 @@ postgresTest("PostgresConnection", async (t) => {
   const open: Open = (settings, signal) =>
     PostgresConnection.open({ ...server.settings(), ...settings }, { clock: systemClock, signal });
   await tlsSteps(t, open);
+  await transactionSteps(t, open);
   await querySteps(t, open);
 });
 
