@@ -12,16 +12,18 @@ import {
 } from "../../support/processes/kafka.ts";
 import { mustDownload, mustRun, succeeds } from "../../support/processes/run.ts";
 import { cached, compatFile, emptyDirectory, filesBelow, PYTHON } from "../paths.ts";
+import { buildIfChanged, installPython } from "./build.ts";
 import { createClassArchive } from "./class_archive.ts";
 import { installSystemPrograms } from "./system.ts";
+import { installDuckDb, installIcebergCatalog } from "./tables.ts";
 
 /** Installs missing dependencies. Throws `ProgramError` if an installation fails. */
 export async function install(log: (line: string) => void): Promise<void> {
   await installSystemPrograms(log);
-  await Deno.mkdir(cached("stamps"), { recursive: true });
   await Promise.all([
     installJava(log),
-    buildIfChanged("python", [compatFile("install/requirements.txt")], log, installPython),
+    installPython("python", "requirements.txt", log),
+    installDuckDb(log),
     installFranzGo(log),
   ]);
 }
@@ -46,34 +48,12 @@ async function installJava(log: (line: string) => void): Promise<void> {
   );
   await installKafkaRelease(PREVIOUS_KAFKA_VERSION, log);
   await installConnectPlugins(log);
+  await installIcebergCatalog(log);
   const sources = (await filesBelow(compatFile("."))).filter((path) => path.endsWith(".java"));
   // This file is an input too, because it has the build options.
   const inputs = ["install/pom.xml", "install/mod.ts"].map(compatFile).concat(sources);
   await buildIfChanged("classes", inputs, log, (directory) => compileJava(directory, sources));
   await buildIfChanged("archive", inputs, log, createClassArchive);
-}
-
-/** Rebuilds a cache directory if any of its source files has changed. */
-async function buildIfChanged(
-  name: string,
-  sources: readonly string[],
-  log: (line: string) => void,
-  build: (directory: string) => Promise<void>,
-): Promise<void> {
-  const stamp = cached(`stamps/${name}`);
-  const digest = await digestOf(sources);
-  // There is no stamp before the first build.
-  const found = await Deno.readTextFile(stamp).catch(() => "");
-  if (found === digest) return;
-  log(`installing ${name}`);
-  await build(await emptyDirectory(cached(name)));
-  await Deno.writeTextFile(stamp, digest);
-}
-
-async function digestOf(paths: readonly string[]): Promise<string> {
-  const texts = await Promise.all(paths.map((path) => Deno.readTextFile(path)));
-  const bytes = new TextEncoder().encode(texts.join("\0"));
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
 }
 
 async function installKafka(directory: string): Promise<void> {
@@ -95,19 +75,6 @@ async function installTieredStorage(directory: string): Promise<void> {
     "-Dartifact=org.apache.kafka:kafka-storage:${kafka.version}:jar:test-fixtures",
     `-DoutputDirectory=${directory}`,
   );
-}
-
-async function installPython(directory: string): Promise<void> {
-  await mustRun(["python3", "-m", "venv", directory]);
-  await mustDownload([
-    PYTHON,
-    "-m",
-    "pip",
-    "install",
-    "--quiet",
-    "--requirement",
-    compatFile("install/requirements.txt"),
-  ]);
 }
 
 /** Returns the directory to add to PYTHONPATH. Throws `ProgramError` if the build fails. */
