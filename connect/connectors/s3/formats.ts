@@ -1,6 +1,7 @@
-/** Encodes records and objects as JSON lines, bytes or Avro. */
+/** Encodes records and objects as JSON lines, bytes, Avro or Parquet. */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
+import { LazyModule } from "../../../lib/os/lazy_module.ts";
 import type { RawConfig } from "../../config/config_def.ts";
 import { type AvroEncoder, compileAvro } from "../../converters/avro/avro_encoder.ts";
 import { parseAvroSchema } from "../../converters/avro/avro_text.ts";
@@ -11,6 +12,8 @@ import type { Schema } from "../../data/schema.ts";
 import { avroContainer } from "./avro_container.ts";
 import type { ObjectBuffer } from "./object_buffer.ts";
 import type { S3Config } from "./s3_config.ts";
+
+const PARQUET = new LazyModule(() => import("./parquet_format.ts"));
 
 export interface EncodedRecord {
   readonly bytes: Uint8Array;
@@ -24,7 +27,7 @@ export interface Format {
   readonly separator: Uint8Array;
   /** Throws `DataError`. */
   encode(record: SinkRecord): EncodedRecord;
-  finish(object: ObjectBuffer): Promise<Uint8Array>;
+  finish(object: ObjectBuffer, signal: AbortSignal): Promise<Uint8Array>;
 }
 
 function delimitedFormat(
@@ -55,11 +58,14 @@ function bytesOf({ value }: SinkRecord): Uint8Array {
   throw new DataError("ByteArrayFormat requires bytes; set value.converter to ByteArrayConverter");
 }
 
+function rejectCompressionType(config: S3Config, format: string, codecKey: string): void {
+  if (config["s3.compression.type"] === "none") return;
+  const message = `s3.compression.type does not apply to ${format}. Set ${codecKey} instead.`;
+  throw new ConfigError("s3.compression.type", message);
+}
+
 function avroFormat(config: S3Config): Format {
-  if (config["s3.compression.type"] !== "none") {
-    const message = "s3.compression.type does not apply to Avro. Set avro.codec instead.";
-    throw new ConfigError("s3.compression.type", message);
-  }
+  rejectCompressionType(config, "Avro", "avro.codec");
   const schemaless = compileAvro(null, config);
   const encoders = new WeakMap<Schema, AvroEncoder>();
   return {
@@ -79,10 +85,19 @@ function avroFormat(config: S3Config): Format {
   };
 }
 
-/** Throws `ConfigError`. */
+/** Imports the code that only this config's format needs. */
+export async function loadFormat(config: S3Config): Promise<void> {
+  if (config["format.class"] === "parquet") await PARQUET.load();
+}
+
+/** Call `loadFormat` first. Throws `ConfigError`. */
 export function createFormat(config: S3Config, raw: RawConfig): Format {
   if (config["format.class"] === "json") return jsonFormat(config, "if-required");
   if (config["format.class"] === "avro") return avroFormat(config);
+  if (config["format.class"] === "parquet") {
+    rejectCompressionType(config, "Parquet", "parquet.codec");
+    return PARQUET.get().parquetFormat(config["parquet.codec"]);
+  }
   // The parsed value is trimmed, which would remove a separator such as a tab.
   const separator = raw["format.bytearray.separator"] ?? "\n";
   return delimitedFormat(config, config["format.bytearray.extension"], separator, bytesOf);

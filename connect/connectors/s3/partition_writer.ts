@@ -165,7 +165,7 @@ export class PartitionWriter {
     const upload: ObjectUpload = {
       keyOf: (variant) => keys.keyOf(object.directory, position, variant),
       topicId: context.topicId(this.committed),
-      bytes: await format.finish(object),
+      bytes: await format.finish(object, context.signal),
       fingerprint: object.fingerprint,
       uploadId,
       isPartial,

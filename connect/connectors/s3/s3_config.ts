@@ -104,6 +104,7 @@ const FORMAT_KEYS = {
     json: `${FORMATS}.json.JsonFormat`,
     bytes: `${FORMATS}.bytearray.ByteArrayFormat`,
     avro: `${FORMATS}.avro.AvroFormat`,
+    parquet: `${FORMATS}.parquet.ParquetFormat`,
   }, { doc: "Format of the objects.", importance: "HIGH" }),
   "s3.compression.type": key.oneOf(["none", "gzip"], {
     doc: "Compression of JSON and byte objects.",
@@ -122,6 +123,11 @@ const FORMAT_KEYS = {
   "avro.codec": key.oneOf(["null", "deflate", "snappy"], {
     doc: "Compression of Avro objects.",
     default: "null",
+  }),
+  // The format checks the value, because the other formats have always ignored it.
+  "parquet.codec": key.string({
+    doc: "Compression of Parquet objects: none, snappy, gzip or zstd.",
+    default: "snappy",
   }),
   ...AVRO_MAPPING_CONFIG,
   "enhanced.avro.schema.support": {

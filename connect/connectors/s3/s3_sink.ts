@@ -4,8 +4,8 @@ import { type ConfigProblem, parseConfig, type RawConfig } from "../../config/co
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SinkConnector } from "../../plugins/plugin.ts";
 import { Bucket, type BucketContext } from "./bucket.ts";
-import { createFormat, createLegacyFormat } from "./formats.ts";
-import { ObjectKeys } from "./object_keys.ts";
+import { createFormat, createLegacyFormat, loadFormat } from "./formats.ts";
+import { keyPrefixOf, ObjectKeys } from "./object_keys.ts";
 import type { WriterContext } from "./partition_writer.ts";
 import { createPartitioner } from "./partitioner.ts";
 import { Rotation } from "./rotation.ts";
@@ -18,7 +18,7 @@ const NOT_PROJECTED: ConfigProblem = {
   key: "schema.compatibility",
   severity: "warning",
   message: "schema.compatibility has no effect, so you can remove it. Each record keeps its own " +
-    "schema, and an Avro upload has one object per schema.",
+    "schema, and an Avro or Parquet upload has one object per schema.",
 };
 
 /** Sends no request. Throws `ConfigError`. */
@@ -32,7 +32,7 @@ export function createParts(
   const partitioner = createPartitioner(config);
   const keys = new ObjectKeys(config, format.extension);
   const rotation = new Rotation(config, partitioner.usesTime, context.clock);
-  const bucket = new Bucket(config, context);
+  const bucket = new Bucket(config, keyPrefixOf(config), context);
   return { config, format, legacyFormat, partitioner, keys, rotation, bucket };
 }
 
@@ -58,6 +58,7 @@ export const s3Sink: SinkConnector = {
 
   async validate(config, context) {
     try {
+      await loadFormat(parseConfig(S3_KEYS, config));
       const parts = createParts(config, context);
       const problems = await checkBucket(parts.bucket, context.clock);
       if (parts.config["schema.compatibility"] !== "NONE") problems.push(NOT_PROJECTED);
@@ -69,6 +70,7 @@ export const s3Sink: SinkConnector = {
   },
 
   async open(config, context) {
+    await loadFormat(parseConfig(S3_KEYS, config));
     const parts = createParts(config, context);
     const task = new S3SinkTask(parts, context);
     try {

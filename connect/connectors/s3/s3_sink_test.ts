@@ -1,4 +1,5 @@
 import avro from "avsc";
+import { parquetMetadata, parquetReadObjects } from "hyparquet";
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { gunzip } from "../../../lib/testing/gunzip.ts";
@@ -20,6 +21,7 @@ import type { SinkPosition } from "../../plugins/plugin.ts";
 import { s3Sink } from "./s3_sink.ts";
 
 const FORMATS = "io.confluent.connect.s3.format";
+const PARQUET = { "format.class": `${FORMATS}.parquet.ParquetFormat` };
 const START: SinkPosition = { topic: "t", partition: 0, offset: -1 };
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
@@ -77,6 +79,11 @@ function readAvro(bytes: Uint8Array): Promise<unknown[]> {
   return Array.fromAsync(decoder, (record) => ({ ...record }));
 }
 
+function struct(field: string, value: string): RecordParts["value"] {
+  const schema = { type: "struct", fields: [{ field, type: "string" }] };
+  return jsonDecoder({})(JSON.stringify({ schema, payload: { [field]: value } }));
+}
+
 const CASES: Record<string, (server: S3Server) => Promise<void>> = {
   async "JSON lines and gzipped bytes get Confluent's names"(server) {
     const json = await write(
@@ -97,11 +104,6 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
   },
 
   async "Avro objects are readable with each codec, and each has one schema"(server) {
-    const decode = jsonDecoder({});
-    const struct = (field: string, value: string) => {
-      const schema = { type: "struct", fields: [{ field, type: "string" }] };
-      return decode(JSON.stringify({ schema, payload: { [field]: value } }));
-    };
     const strings = ["x", "y", "z"].map((letter) => letter.repeat(40_000));
     const values = [...strings.map((value) => struct("a", value)), struct("b", "")];
     for (const codec of ["null", "deflate", "snappy"]) {
@@ -113,6 +115,26 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
       );
       const records = await readAvro(objects.get("t/partition=0/t+0+0000000000.avro")!);
       assertEquals(records, strings.map((a) => ({ a })));
+    }
+  },
+
+  async "Parquet objects have one schema each, and a replay adds none"(server) {
+    const config = { ...PARQUET, "topics.dir": "parquet", "flush.size": "3" };
+    const values = [struct("a", "x"), struct("b", "y"), struct("a", "z")];
+    await write(server, config, values);
+    const objects = await write(server, config, values);
+    const files = [...objects.values()].map((bytes) => new Uint8Array(bytes).buffer);
+    const rows = await Promise.all(files.map((file) => parquetReadObjects({ file })));
+    assertEquals(rows, [[{ a: "x" }, { a: "z" }], [{ b: "y" }]]);
+    assertEquals([...objects.keys()][1], "t/partition=0/t+0+0000000001.snappy.parquet");
+    assertEquals(parquetMetadata(files[0]).schema[1].field_id, undefined);
+  },
+
+  async "Parquet objects are named after their codec"(server) {
+    for (const [codec, extension] of [["none", ""], ["GZIP", ".gz"], ["zstd", ".zstd"]]) {
+      const config = { ...PARQUET, "topics.dir": `parquet-${codec}`, "parquet.codec": codec };
+      const objects = await write(server, config, [struct("a", "x"), struct("a", "y")]);
+      assertEquals([...objects.keys()], [`t/partition=0/t+0+0000000000${extension}.parquet`]);
     }
   },
 
@@ -190,11 +212,15 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
       "s3.sse.kms.key.id": "without-ssea-name",
       "store.kafka.keys": "true",
       "behavior.on.null.values": "write",
-      "format.class": `${FORMATS}.parquet.ParquetFormat`,
+      "format.class": `${FORMATS}.orc.OrcFormat`,
     };
     for (const [key, value] of Object.entries(invalid)) {
       const [problem] = await validate({ [key]: value });
       assertEquals([problem.key, problem.severity], [key, "error"]);
+    }
+    for (const [key, value] of [["parquet.codec", "lzo"], ["s3.compression.type", "gzip"]]) {
+      assertEquals(await validate({ [key]: value }), []);
+      assertEquals((await validate({ ...PARQUET, [key]: value }))[0].key, key);
     }
     assertStringIncludes((await validate({ "s3.bucket.name": "none" }))[0].message, "not exist");
     const config = configOf(server, { "aws.secret.access.key": "incorrect" });
