@@ -3,8 +3,8 @@
  * precision of the source's column, which the target's column need not share.
  */
 import { DataError } from "../../../../data/errors.ts";
+import { TEMPORAL_TYPES, type TemporalType } from "../../../../data/temporal.ts";
 import type { ColumnType } from "./literals.ts";
-import { TEMPORAL_TYPES, type TemporalType } from "./temporal.ts";
 
 export type TimeUnit = "milliseconds" | "microseconds";
 

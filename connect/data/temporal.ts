@@ -1,6 +1,6 @@
-/** Writes dates, times and durations in PostgreSQL's input syntax, in the proleptic Gregorian calendar. */
-import { DataError } from "../../../../data/errors.ts";
-import { LogicalType } from "../../../../data/schema.ts";
+/** The temporal types of Connect and Debezium, and their SQL text in the proleptic Gregorian calendar. */
+import { DataError } from "./errors.ts";
+import { LogicalType } from "./schema.ts";
 
 export interface TemporalType {
   readonly kind: "date" | "time" | "timestamp" | "interval";
@@ -11,11 +11,11 @@ export interface TemporalType {
 const MICROSECOND = 1_000n;
 const MILLISECOND = 1_000_000n;
 const SECOND = 1_000_000_000n;
-const DAY = 86_400n * SECOND;
+export const DAY = 86_400n * SECOND;
 const DAY_MS = 86_400_000;
 
 /** The calendar repeats after 400 years, which extends the range of `Date` to that of PostgreSQL. */
-const DAYS_PER_CYCLE = 146_097;
+export const DAYS_PER_CYCLE = 146_097;
 
 /** The numeric temporal types, by schema name. */
 export const TEMPORAL_TYPES: ReadonlyMap<string, TemporalType> = new Map([
@@ -34,7 +34,7 @@ export const TEMPORAL_TYPES: ReadonlyMap<string, TemporalType> = new Map([
 ]);
 
 /** The limits of int64, and the constants of the JDBC driver, which Debezium sends for milliseconds. */
-const INFINITE_TIMESTAMPS: ReadonlyMap<bigint, string> = new Map([
+export const INFINITE_TIMESTAMPS: ReadonlyMap<bigint, string> = new Map([
   [2n ** 63n - 1n, "infinity"],
   [9223372036825200000n, "infinity"],
   [-(2n ** 63n), "-infinity"],
@@ -42,13 +42,13 @@ const INFINITE_TIMESTAMPS: ReadonlyMap<bigint, string> = new Map([
 ]);
 
 /** Debezium's conversion of the driver's constants to days overflows, which gives these values. */
-const INFINITE_DATES: ReadonlyMap<bigint, string> = new Map([
+export const INFINITE_DATES: ReadonlyMap<bigint, string> = new Map([
   [2146033979n, "infinity"],
   [-2147472691n, "-infinity"],
 ]);
 
 /** The same dates and timestamps with `time.precision.mode=isostring`. */
-const INFINITE_TEXTS: ReadonlyMap<string, string> = new Map([
+export const INFINITE_TEXTS: ReadonlyMap<string, string> = new Map([
   ["+5877611-06-21Z", "infinity"],
   ["-5877611-06-22Z", "-infinity"],
   ["+292278994-08-16T23:00:00Z", "infinity"],
