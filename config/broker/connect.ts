@@ -51,7 +51,8 @@ export const CONNECT_CONFIGS = {
     internal: true,
   }),
   "takhin.connect.s3.role.locations": list("", {
-    doc: "Buckets and prefixes (s3://bucket/prefix) in which an S3 sink without access keys may " +
+    doc:
+      "Buckets and prefixes (s3://bucket/prefix) in which S3 and Iceberg sinks without keys may " +
       "use the node's AWS credentials. They must not overlap takhin.remote.url. Every user who " +
       "may create connectors can write there. Set it to the same value on all brokers.",
     check: roleLocationsProblem,

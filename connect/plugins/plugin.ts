@@ -33,7 +33,7 @@ export interface PluginContext extends FileAccess {
   readonly logger: LogOutput;
   /** The cluster's own registry, with the ACLs of the connector's principal. */
   readonly registry: SchemaRegistry;
-  /** Set if S3 sinks may use the node's AWS role. TypeScript plugins never get it. */
+  /** Set if S3 and Iceberg sinks may use the node's AWS role. TypeScript plugins never get it. */
   readonly nodeRole?: NodeRole;
 }
 
@@ -137,9 +137,11 @@ export interface SinkTask {
    * Called before each commit, also while no records arrive. Returns the position of the first record that is not yet
    * durable, for each partition that has one. All other partitions are committed up to the last record that was read.
    * With `isForced`, a bad record is about to fail the task, which should write the records that it buffers.
+   * With `isRevoking`, the task is about to stop or to give up partitions.
+   * A position with the offset `Infinity` holds nothing back, and only sets the metadata.
    * Without this method, records must be durable when `put` resolves.
    */
-  flush?(isForced?: boolean): Promise<readonly SinkPosition[]>;
+  flush?(isForced?: boolean, isRevoking?: boolean): Promise<readonly SinkPosition[]>;
   close(): Promise<void>;
 }
 
@@ -150,14 +152,14 @@ interface Configurable {
 }
 
 interface Connector extends Configurable {
+  /** Caps `tasks.max`. */
+  readonly tasksMax?: number;
   /** Checks key combinations and the external system. It is called only after per-key validation passes. */
   validate?(config: RawConfig, context: PluginContext): Promise<readonly ConfigProblem[]>;
 }
 
 export interface SourceConnector extends Connector {
   readonly type: "source";
-  /** Caps `tasks.max`. */
-  readonly tasksMax?: number;
   /** Set if `read` compares its offset with the external system, and then reports progress before any batch. */
   readonly verifiesOffset?: true;
   /** Throws `DataError` unless an operator may store these offsets. */

@@ -104,7 +104,7 @@ export async function validateConfig(
     { "tasks.max": COMMON_CONFIG["tasks.max"] },
     check.resolved,
   );
-  const taskCount = Math.min(tasksMax, plugin.type === "source" && plugin.tasksMax || Infinity);
+  const taskCount = Math.min(tasksMax, plugin.tasksMax ?? Infinity);
   const connector = { type: plugin.type, pluginVersion: entry.version, taskCount };
   return { report, connector: { ...connector, ...claimIds && { claimIds } } };
 }

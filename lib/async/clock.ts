@@ -81,6 +81,20 @@ export function sleep(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));
 }
 
+/** Like `sleep`, but resolves early if the signal is aborted. */
+export function sleepUntilAborted(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) return resolve();
+    const wake = () => {
+      timer.cancel();
+      signal.removeEventListener("abort", wake);
+      resolve();
+    };
+    const timer = clock.schedule(ms, wake);
+    signal.addEventListener("abort", wake);
+  });
+}
+
 /** Like `sleep`, but keeps the process alive while it waits. */
 export async function sleepKeepingAlive(clock: Clock, ms: number): Promise<void> {
   const keepAlive = setInterval(() => {}, DELAY_MS_MAX);

@@ -127,12 +127,12 @@ export function batchSize(config: HttpConfig): number {
   return config["batching.enabled"] ? config["batch.max.size"] : 1;
 }
 
-const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
+export const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 export const HEADER_VALUE = /^[\t\x20-\x7e]+$/;
 const INVALID_HEADER_VALUE = "A header value must be printable ASCII, and must not be empty";
 
 /** The HTTP client or the sink sets these headers. */
-const RESERVED_HEADERS = [
+export const RESERVED_HEADERS = [
   "connection",
   "content-length",
   "expect",
@@ -176,17 +176,21 @@ function checkAdditionalHeaders(config: HttpConfig): string | undefined {
   }
 }
 
-function checkUrl(text: string): string | undefined {
+export function checkUrl(
+  text: string,
+  credentialKey = "http.authorization.type",
+): string | undefined {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) return "Must be an http: or https: URL";
   if (url.username !== "" || url.password !== "") {
-    return "The URL must not contain credentials; use http.authorization.type";
+    return `The URL must not contain credentials; use ${credentialKey}`;
   }
 }
 
-function checkCertificates(pem: string, config: HttpConfig): string | undefined {
-  const usesOAuth2 = config["http.authorization.type"] === "oauth2";
-  const urls = [config["http.url"], usesOAuth2 ? config["oauth2.access.token.url"] : null];
+export function checkCertificates(
+  pem: string,
+  urls: readonly (string | null)[],
+): string | undefined {
   if (!urls.some((url) => URL.parse(url ?? "")?.protocol === "https:")) {
     return "Has no effect without TLS; use an https: URL, or remove it";
   }
@@ -239,6 +243,8 @@ function checkAuthorizationHeader(config: HttpConfig): string | undefined {
 export function checkHttpConfig(config: HttpConfig): Errors {
   const type = config["http.headers.content.type"];
   const certificates = config["http.ssl.truststore.certificates"];
+  const usesOAuth2 = config["http.authorization.type"] === "oauth2";
+  const urls = [config["http.url"], usesOAuth2 ? config["oauth2.access.token.url"] : null];
   return {
     "http.url": checkUrl(config["http.url"]),
     "http.headers.authorization": checkAuthorizationHeader(config),
@@ -247,10 +253,8 @@ export function checkHttpConfig(config: HttpConfig): Errors {
       : INVALID_HEADER_VALUE,
     "http.headers.additional": checkAdditionalHeaders(config),
     "http.ssl.truststore.certificates": certificates
-      ? checkCertificates(certificates, config)
+      ? checkCertificates(certificates, urls)
       : undefined,
-    ...config["http.authorization.type"] === "oauth2"
-      ? checkOAuth2(config)
-      : checkUnusedSecret(config),
+    ...usesOAuth2 ? checkOAuth2(config) : checkUnusedSecret(config),
   };
 }

@@ -2,7 +2,7 @@
  * Runs the HTTP sink as a built-in connector. It needs no sandbox, and could not use one, because
  * certificate verification requires FFI (ADR 15).
  */
-import type { Clock } from "../../../lib/async/clock.ts";
+import { sleepUntilAborted } from "../../../lib/async/clock.ts";
 import { parseValues } from "../../../sdk/connect/config.ts";
 import { key, parseConfig } from "../../config/config_def.ts";
 import { JsonEncoder } from "../../converters/json/json_encoder.ts";
@@ -27,19 +27,6 @@ const UNSUPPORTED_KEYS = {
   "http.ssl.trust.all.certs": key.unsupported(USE_PEM, "false"),
   "http.ssl.truststore.location": key.unsupported(USE_PEM),
 };
-
-function sleepUntilAborted(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const wake = () => {
-      timer.cancel();
-      signal.removeEventListener("abort", wake);
-      resolve();
-    };
-    const timer = clock.schedule(ms, wake);
-    signal.addEventListener("abort", wake);
-  });
-}
 
 /** Encodes the original record, because plain values do not distinguish 1.0 from 1, as Java's JSON does. */
 function jsonEncoding(config: HttpConfig): SinkDependencies["encodeJson"] {

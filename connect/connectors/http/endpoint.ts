@@ -32,10 +32,11 @@ export interface Reply {
   readonly body: Uint8Array;
 }
 
-const isRetriable = (status: number) => [408, 425, 429].includes(status) || status >= 500;
+export const isRetriable = (status: number): boolean =>
+  [408, 425, 429].includes(status) || status >= 500;
 
 /** Retry-After has seconds or a date (RFC 9110). */
-function retryAfterMs({ retryAfter }: Reply, nowMs: number): number {
+export function retryAfterMs({ retryAfter }: Reply, nowMs: number): number {
   const text = retryAfter ?? "";
   const delayMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
   return delayMs > 0 ? Math.min(delayMs, RETRY_AFTER_MS_MAX) : 0;

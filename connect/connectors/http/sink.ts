@@ -7,7 +7,7 @@ import {
   type SinkContext,
   type SinkRecord,
 } from "../../../sdk/connect/mod.ts";
-import { AccessToken } from "./access_token.ts";
+import { AccessToken, requestToken } from "./access_token.ts";
 import {
   batchSize,
   checkHttpConfig,
@@ -68,13 +68,17 @@ function requestBody(records: readonly EncodedRecord[], config: HttpConfig): Buf
 class HttpSinkTask {
   private readonly endpoint: Endpoint;
   private readonly headers: Readonly<Record<string, string>>;
+  private readonly issuer: Endpoint | null;
   private readonly token: AccessToken | null;
 
   constructor(private readonly context: Context) {
     const { config } = context;
     this.endpoint = new Endpoint(config["http.url"], context);
     this.headers = configuredHeaders(config);
-    this.token = config["http.authorization.type"] === "oauth2" ? new AccessToken(context) : null;
+    const usesOAuth2 = config["http.authorization.type"] === "oauth2";
+    const issuer = usesOAuth2 ? new Endpoint(config["oauth2.access.token.url"]!, context) : null;
+    this.issuer = issuer;
+    this.token = issuer && new AccessToken(() => requestToken(issuer, config), context);
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
@@ -94,7 +98,7 @@ class HttpSinkTask {
 
   close(): void {
     this.endpoint.close();
-    this.token?.close();
+    this.issuer?.close();
   }
 
   private encode(record: SinkRecord): Uint8Array | Error {

@@ -7,10 +7,8 @@ import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { PluginContext } from "../../plugins/plugin.ts";
-import { bucketAccess, KEYS_BY_VARIABLE } from "./bucket_access.ts";
+import { bucketAccess, type BucketConfig, KEYS_BY_VARIABLE } from "./bucket_access.ts";
 import type { NodeRole } from "./node_role.ts";
-import { keyPrefixOf } from "./object_keys.ts";
-import type { S3Config } from "./s3_config.ts";
 
 /** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
 const PROBE_PREFIX = "takhin-connect-probe/";
@@ -35,7 +33,7 @@ function translated(error: unknown): unknown {
   return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
 }
 
-function putHeadersOf(config: S3Config): Record<string, string> {
+function putHeadersOf(config: BucketConfig): Record<string, string> {
   if (config["s3.sse.kms.key.id"] !== "" && !config["s3.ssea.name"].startsWith("aws:kms")) {
     throw new ConfigError("s3.sse.kms.key.id", "s3.sse.kms.key.id requires s3.ssea.name=aws:kms.");
   }
@@ -59,9 +57,9 @@ export class Bucket {
   private supportsConditions = true;
 
   /** Sends no request. Throws `ConfigError`. */
-  constructor(config: S3Config, private readonly context: BucketContext) {
-    const { location, ...access } = bucketAccess(config, context.nodeRole);
-    this.probePrefix = keyPrefixOf(config) + PROBE_PREFIX;
+  constructor(config: BucketConfig, keyPrefix: string, private readonly context: BucketContext) {
+    const { location, ...access } = bucketAccess(config, keyPrefix, context.nodeRole);
+    this.probePrefix = keyPrefix + PROBE_PREFIX;
     const { clock } = context;
     const putHeaders = putHeadersOf(config);
     try {
@@ -93,6 +91,15 @@ export class Bucket {
       if (!this.hasWarned) this.context.logger.warn(UNCHECKED, { key });
       this.hasWarned = true;
       return "denied";
+    }
+  }
+
+  /** Returns null if the object does not exist. */
+  async get(key: string): Promise<Uint8Array | null> {
+    try {
+      return (await this.retry(() => this.store.get(key)))?.bytes ?? null;
+    } catch (error) {
+      throw translated(error);
     }
   }
 

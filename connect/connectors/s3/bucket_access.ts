@@ -3,7 +3,6 @@ import type { S3ClientOptions } from "../../../lib/object_store/s3/s3_client.ts"
 import type { BucketLocation } from "../../../lib/object_store/s3/settings.ts";
 import { ConfigError } from "../../data/errors.ts";
 import { authorize, type NodeRole, notAllowed, USE_KEYS } from "./node_role.ts";
-import { keyPrefixOf } from "./object_keys.ts";
 import type { S3Config } from "./s3_config.ts";
 
 /** The config keys that replace the store's environment variables. */
@@ -15,11 +14,24 @@ export const KEYS_BY_VARIABLE = new Map(
   ] as const,
 );
 
+export type BucketConfig = Pick<
+  S3Config,
+  | "s3.bucket.name"
+  | "s3.region"
+  | "store.url"
+  | "aws.access.key.id"
+  | "aws.secret.access.key"
+  | "aws.session.token"
+  | "s3.ssea.name"
+  | "s3.sse.kms.key.id"
+  | "s3.acl.canned"
+>;
+
 export interface BucketAccess extends Pick<S3ClientOptions, "env" | "authenticator"> {
   readonly location: BucketLocation;
 }
 
-function accessWithKeys(config: S3Config): BucketAccess {
+function accessWithKeys(config: BucketConfig): BucketAccess {
   // A secret that is empty by mistake must not select another identity.
   for (const key of ["aws.access.key.id", "aws.secret.access.key"] as const) {
     if (config[key]) continue;
@@ -38,9 +50,12 @@ function accessWithKeys(config: S3Config): BucketAccess {
 
 const normalized = (url: string): string | undefined => URL.parse(url)?.href.replace(/\/+$/, "");
 
-function accessWithRole(config: S3Config, role: NodeRole | undefined): BucketAccess {
+function accessWithRole(
+  config: BucketConfig,
+  key: string,
+  role: NodeRole | undefined,
+): BucketAccess {
   const { "s3.bucket.name": bucket, "s3.region": region, "store.url": url } = config;
-  const key = keyPrefixOf(config);
   if (role === undefined) throw notAllowed("aws.access.key.id", bucket, key);
   const { policy } = role;
   const headers = { "x-amz-acl": config["s3.acl.canned"] };
@@ -63,9 +78,13 @@ function accessWithRole(config: S3Config, role: NodeRole | undefined): BucketAcc
   };
 }
 
-/** Throws `ConfigError`. */
-export function bucketAccess(config: S3Config, role: NodeRole | undefined): BucketAccess {
+/** `key` may be the start of a key. Throws `ConfigError`. */
+export function bucketAccess(
+  config: BucketConfig,
+  key: string,
+  role: NodeRole | undefined,
+): BucketAccess {
   const hasKeys = config["aws.access.key.id"] !== null ||
     config["aws.secret.access.key"] !== null || config["aws.session.token"] !== "";
-  return hasKeys ? accessWithKeys(config) : accessWithRole(config, role);
+  return hasKeys ? accessWithKeys(config) : accessWithRole(config, key, role);
 }

@@ -1,4 +1,4 @@
-/** The S3 sink's entry in the catalog. */
+/** The catalog entries of the sinks that write to S3. */
 import { VERSION } from "../../../lib/version.ts";
 import type { PluginEntry } from "../../plugins/plugin.ts";
 
@@ -8,5 +8,11 @@ export const S3_ENTRIES: readonly PluginEntry[] = [
     type: "sink",
     version: VERSION,
     load: async () => (await import("./s3_sink.ts")).s3Sink,
+  },
+  {
+    className: "org.apache.iceberg.connect.IcebergSinkConnector",
+    type: "sink",
+    version: VERSION,
+    load: async () => (await import("../iceberg/connector.ts")).ICEBERG_SINK,
   },
 ];

@@ -75,6 +75,19 @@ function failingConfigs(site: Site): Record<string, ConnectorConfig> {
     "http.headers.additional": `a:\${file:${file}:key},b:${entry},c:${secret(site, "header")}`,
     "max.retries": "0",
   };
+  const iceberg = {
+    "connector.class": "IcebergSink",
+    "topics": encrypted,
+    "key.converter": "StringConverter",
+    "value.converter": "JsonConverter",
+    "value.converter.schemas.enable": "false",
+    "iceberg.tables": "db.events",
+    "iceberg.catalog.uri": `http://${external}`,
+    "iceberg.catalog.header.x-key": secret(site, "catalog header"),
+    "iceberg.catalog.s3.endpoint": `http://${external}`,
+    "iceberg.catalog.s3.access-key-id": "id",
+    "iceberg.catalog.s3.secret-access-key": secret(site, "table key"),
+  };
   const cast = (topic: string) => ({
     ...fileSink(site.directory.join("files", topic), topic),
     "value.converter": "JsonConverter",
@@ -104,6 +117,8 @@ function failingConfigs(site: Site): Record<string, ConnectorConfig> {
       "oauth2.client.id": "id",
       "oauth2.client.secret": secret(site, "oauth2.client.secret"),
     },
+    "catalog-token": { ...iceberg, "iceberg.catalog.token": secret(site, "catalog token") },
+    "catalog-oauth": { ...iceberg, "iceberg.catalog.credential": `id:${secret(site, "catalog")}` },
     "registry": {
       ...fileSource(site.input("files/lines", "line\n"), "lines"),
       "value.converter": "AvroConverter",

@@ -50,7 +50,8 @@ export class Site implements AsyncDisposable {
     async (request) => {
       const message = `${await request.text()} ${request.url} ${[...request.headers.values()]}`;
       this.record("external system", request.url, message);
-      return Response.json({ error: message, error_code: 400, message }, { status: 400 });
+      const error = request.url.endsWith("/v1/config") ? { message } : message;
+      return Response.json({ error, error_code: 400, message }, { status: 400 });
     },
   );
   readonly external = `${HOST}:${this.server.addr.port}`;

@@ -1,0 +1,87 @@
+/** The config keys of Apache Iceberg's sink connector. */
+import { key, type Parsed } from "../../config/config_def.ts";
+import { S3_KEYS } from "../s3/s3_config.ts";
+
+export const NO_UPSERTS = key.unsupported(
+  "The sink only appends. Instead of upserts, use a view of the latest row per key.",
+  "false",
+);
+export const NO_PARTITIONS = key.unsupported("The sink writes only unpartitioned tables.");
+export const NO_VENDING = "The sink uses no vended credentials or remote signing. Set " +
+  "iceberg.catalog.s3.access-key-id and iceberg.catalog.s3.secret-access-key, or allow the " +
+  "node's AWS role in takhin.connect.s3.role.locations.";
+const ONLY_REST = "Use a REST catalog.";
+const NO_SIGV4 =
+  "Use a token or OAuth client credentials; SigV4 and other schemes are not implemented.";
+
+const optional = (doc: string) => key.string({ doc, default: "" });
+const secret = (doc: string) => key.password({ doc, default: null });
+const flag = (doc: string) => key.boolean({ doc, default: "false" });
+
+export const ICEBERG_KEYS = {
+  "iceberg.catalog.uri": key.string({ doc: "URL of the REST catalog.", importance: "HIGH" }),
+  "iceberg.catalog.warehouse": optional("Name or location of the warehouse."),
+  "iceberg.catalog.prefix": optional("Path prefix after /v1 (default: the catalog's)."),
+  "iceberg.catalog.token": secret("Bearer token."),
+  "iceberg.catalog.credential": secret("OAuth client credentials, as `ID:SECRET`."),
+  "iceberg.catalog.oauth2-server-uri": optional("Token endpoint (default: the catalog's)."),
+  "iceberg.catalog.scope": key.string({ doc: "OAuth scope.", default: "catalog" }),
+  "iceberg.catalog.audience": optional("OAuth audience."),
+  "iceberg.catalog.resource": optional("OAuth resource."),
+  "iceberg.catalog.ssl.truststore.certificates": secret(
+    "CAs of the catalog and the token endpoint, as PEM text. They replace the defaults.",
+  ),
+  "iceberg.catalog.client.region": { ...S3_KEYS["s3.region"], default: "us-east-1" },
+  "iceberg.catalog.s3.endpoint": S3_KEYS["store.url"],
+  "iceberg.catalog.s3.access-key-id": S3_KEYS["aws.access.key.id"],
+  "iceberg.catalog.s3.secret-access-key": S3_KEYS["aws.secret.access.key"],
+  "iceberg.catalog.s3.session-token": S3_KEYS["aws.session.token"],
+  "iceberg.tables": key.list({
+    doc: "Tables to write, each as `namespace.table`.",
+    default: "",
+    importance: "HIGH",
+  }),
+  "iceberg.tables.route-field": optional(
+    "Field that has the table's name, or that `iceberg.table.NAME.route-regex` must match.",
+  ),
+  "iceberg.tables.dynamic-enabled": flag("Write to the table that the route field names."),
+  "iceberg.tables.auto-create-enabled": flag(
+    "Create missing tables, with the properties in `iceberg.tables.auto-create-props.*`.",
+  ),
+  "iceberg.tables.evolve-schema-enabled": flag("Add missing columns, and widen column types."),
+  "iceberg.tables.default-commit-branch": optional("Branch to commit to (default: main)."),
+  "iceberg.tables.write-props.write.parquet.compression-codec": key.oneOf([
+    "zstd",
+    "snappy",
+    "gzip",
+    "uncompressed",
+  ], { doc: "Compression of the data files.", default: "zstd" }),
+  "iceberg.control.commit.interval-ms": key.int({
+    doc: "Time between commits to a table.",
+    default: "300000",
+    min: 0,
+  }),
+  "buffer.max.bytes": { ...S3_KEYS["buffer.max.bytes"], doc: "Buffer size for all tables." },
+
+  "iceberg.catalog.type": key.unsupported(ONLY_REST, "rest"),
+  "iceberg.catalog.catalog-impl": key.unsupported(ONLY_REST, "org.apache.iceberg.rest.RESTCatalog"),
+  "iceberg.catalog.io-impl": key.unsupported(
+    "Store the tables in S3.",
+    "org.apache.iceberg.aws.s3.S3FileIO",
+    "org.apache.iceberg.io.ResolvingFileIO",
+  ),
+  "iceberg.catalog.rest.auth.type": key.unsupported(NO_SIGV4, "none", "oauth2"),
+  "iceberg.catalog.rest.sigv4-enabled": key.unsupported(NO_SIGV4, "false"),
+  "iceberg.catalog.s3.remote-signing-enabled": key.unsupported(NO_VENDING, "false"),
+  "iceberg.catalog.s3.sse.type": key.unsupported("Set the bucket's default encryption.", "none"),
+  "iceberg.tables.upsert-mode-enabled": NO_UPSERTS,
+  "iceberg.tables.cdc-field": NO_UPSERTS,
+  "iceberg.tables.default-id-columns": NO_UPSERTS,
+  "iceberg.tables.default-partition-by": NO_PARTITIONS,
+  "iceberg.tables.schema-case-insensitive": key.unsupported("Rename the fields.", "false"),
+  "iceberg.tables.replace-null-with-default": key.unsupported("Nulls are preserved.", "false"),
+  "iceberg.tables.auto-create-props.format-version": key.unsupported("Use version 2.", "2"),
+  "iceberg.tables.write-props.write.format.default": key.unsupported("Use Parquet.", "parquet"),
+};
+
+export type IcebergConfig = Parsed<typeof ICEBERG_KEYS>;

@@ -1,0 +1,137 @@
+/** The routes of Iceberg's REST catalog API, and the meaning of their statuses. */
+import type { Clock } from "../../../lib/async/clock.ts";
+import { parseConfig, type RawConfig } from "../../config/config_def.ts";
+import { FatalError, RetriableError } from "../../data/errors.ts";
+import { isRetriable } from "../http/endpoint.ts";
+import type { Catalog, CommitResult, Properties, TableCommit, TableMetadata } from "./catalog.ts";
+import { catalogHeaders, checkCatalogUrls } from "./config.ts";
+import { ICEBERG_KEYS, type IcebergConfig } from "./config_keys.ts";
+import { type CatalogResponse, RestClient } from "./rest_client.ts";
+import { parseTableMetadata } from "./table_metadata.ts";
+import type { TableSchema } from "./table_schema.ts";
+
+interface Routes {
+  /** The URL of the collection. */
+  readonly namespaces: string;
+  /** Joins the levels of a namespace. It is already percent-encoded. */
+  readonly separator: string;
+}
+
+/** Some catalogs report a concurrent commit to another branch with status 400. */
+const STALE_SEQUENCE_NUMBER = "older than last sequence number";
+
+/** A proxy also responds with 404 while the catalog is down, but without the API's error object. */
+const isNotFound = ({ status, json }: CatalogResponse): boolean =>
+  status === 404 && typeof json?.error === "object";
+
+/** Only an invalid request is fatal. A task resumes by itself once a permission or a proxy is fixed. */
+function failure(action: string, { status, reason }: CatalogResponse): Error {
+  const message = `Failed to ${action}: ${reason}`;
+  if (status === null || isRetriable(status) || status === 409) return new RetriableError(message);
+  if ([401, 403, 419].includes(status)) {
+    const advice =
+      "Check iceberg.catalog.token or iceberg.catalog.credential, and its privileges. " +
+      "If the secret has changed, restart the task.";
+    return new RetriableError(`${message}. ${advice}`);
+  }
+  if (status >= 400 && status !== 404) return new FatalError(message);
+  const advice = "Check iceberg.catalog.uri and iceberg.catalog.warehouse.";
+  return new RetriableError(`${message}, without a valid result. ${advice}`);
+}
+
+export class RestCatalog implements Catalog {
+  private readonly config: IcebergConfig;
+  private readonly client: RestClient;
+  private routes: Routes | null = null;
+
+  /** Sends no request. Throws `ConfigError`. */
+  constructor(raw: RawConfig, clock: Clock) {
+    this.config = parseConfig(ICEBERG_KEYS, raw);
+    checkCatalogUrls(this.config);
+    this.client = new RestClient(this.config, catalogHeaders(this.config, raw), clock);
+  }
+
+  /** Requests the catalog's config, unless it is cached. */
+  async connect(): Promise<Routes> {
+    if (this.routes !== null) return this.routes;
+    const { "iceberg.catalog.warehouse": warehouse, "iceberg.catalog.prefix": prefix } =
+      this.config;
+    const { uri } = this.client;
+    const query = warehouse === "" ? "" : `?${new URLSearchParams({ warehouse })}`;
+    const response = await this.client.send(`${uri}/v1/config${query}`);
+    if (response.status !== 200 || response.json === null) {
+      throw failure("get the catalog's config", response);
+    }
+    const { defaults, overrides } = response.json as Record<string, Properties | undefined>;
+    const merged: Properties = { ...defaults, uri, ...prefix && { prefix }, ...overrides };
+    // Nessie overrides the path. Credentials are sent only to the configured server.
+    const base = URL.parse(merged.uri)?.origin === new URL(uri).origin ? merged.uri : uri;
+    const parts = [base.replace(/\/+$/, ""), "v1", merged.prefix, "namespaces"];
+    const separator = merged["namespace-separator"] || "%1F";
+    return this.routes = { namespaces: parts.filter(Boolean).join("/"), separator };
+  }
+
+  async loadTable(name: string, snapshots: "refs" | "all" = "refs"): Promise<TableMetadata | null> {
+    const response = await this.client.send(`${await this.tableUrl(name)}?snapshots=${snapshots}`);
+    if (isNotFound(response)) return null;
+    const table = parseTableMetadata(name, response.json?.metadata, snapshots);
+    if (table === null) throw failure(`load table ${name}`, response);
+    return table;
+  }
+
+  async createTable(
+    name: string,
+    schema: TableSchema,
+    properties: Properties,
+  ): Promise<TableMetadata> {
+    const levels = name.split(".");
+    for (let depth = 1; depth < levels.length; depth++) {
+      await this.createNamespace(levels.slice(0, depth));
+    }
+    const response = await this.client.send(await this.tablesUrl(levels.slice(0, -1)), {
+      "name": levels.at(-1),
+      "schema": { "schema-id": 0, ...schema },
+      "stage-create": false,
+      "properties": { ...properties, "format-version": "2" },
+    });
+    const table = response.status === 409
+      ? await this.loadTable(name)
+      : parseTableMetadata(name, response.json?.metadata);
+    if (table === null) throw failure(`create table ${name}`, response);
+    return table;
+  }
+
+  async commit(name: string, commit: TableCommit): Promise<CommitResult> {
+    const url = await this.tableUrl(name);
+    const response = await this.client.send(url, commit, { isIdempotent: false });
+    const { status, json, reason } = response;
+    const isStale = status === 400 && reason.includes(STALE_SEQUENCE_NUMBER);
+    if (status === 409 || isStale || isNotFound(response)) return { outcome: "conflict", reason };
+    const isRejected = status !== null && status >= 300 && status < 500 && status !== 408;
+    if (isRejected) throw failure(`commit to table ${name}`, response);
+    const table = parseTableMetadata(name, json?.metadata);
+    return table === null ? { outcome: "unknown", reason } : { outcome: "committed", table };
+  }
+
+  close(): void {
+    this.client.close();
+  }
+
+  private async createNamespace(namespace: readonly string[]): Promise<void> {
+    const { namespaces } = await this.connect();
+    const response = await this.client.send(namespaces, { namespace, properties: {} });
+    // The namespace may exist even if the principal or the catalog cannot create one.
+    if (response.status !== null && [200, 201, 403, 406, 409].includes(response.status)) return;
+    throw failure(`create namespace ${namespace.join(".")}`, response);
+  }
+
+  private async tablesUrl(namespace: readonly string[]): Promise<string> {
+    const { namespaces, separator } = await this.connect();
+    return `${namespaces}/${namespace.map(encodeURIComponent).join(separator)}/tables`;
+  }
+
+  private async tableUrl(name: string): Promise<string> {
+    const levels = name.split(".");
+    return `${await this.tablesUrl(levels.slice(0, -1))}/${encodeURIComponent(levels.at(-1)!)}`;
+  }
+}

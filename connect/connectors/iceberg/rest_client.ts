@@ -1,0 +1,153 @@
+/** Sends authenticated JSON requests to a REST catalog, with retries and with errors that contain no secret. */
+import { backoffMs } from "../../../lib/async/backoff.ts";
+import { type Clock, sleepUntilAborted } from "../../../lib/async/clock.ts";
+import { HttpClientError, type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
+import { redactor } from "../../config/redactor.ts";
+import { RetriableError } from "../../data/errors.ts";
+import { AccessToken, parseToken, type Token } from "../http/access_token.ts";
+import { isRetriable, type Reply, retryAfterMs } from "../http/endpoint.ts";
+import type { Properties } from "./catalog.ts";
+import type { IcebergConfig } from "./config_keys.ts";
+
+const TIMEOUT_MS = 30_000;
+/** Each snapshot adds about 500 bytes to a table's metadata. */
+const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
+const ATTEMPTS_MAX = 3;
+const FIRST_BACKOFF_MS = 200;
+const RETRY_AFTER_MS_MAX = 30_000;
+const MESSAGE_LENGTH_MAX = 500;
+const TOKEN_REJECTED = [401, 419];
+
+export interface CatalogResponse {
+  /** Null if no response arrived. */
+  readonly status: number | null;
+  /** Null unless the body is JSON. Numbers are those of `parseExactJson`. */
+  readonly json: { readonly [field: string]: unknown } | null;
+  /** Describes the response for an error message. */
+  readonly reason: string;
+}
+
+function parseBody(body: Uint8Array): CatalogResponse["json"] {
+  try {
+    return parseExactJson(new TextDecoder().decode(body)) as CatalogResponse["json"];
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+const exactIntegers = (_: string, value: unknown): unknown =>
+  typeof value === "bigint" ? parseExactJson(String(value)) : value;
+
+export class RestClient {
+  /** It has no trailing slash. */
+  readonly uri: string;
+  private readonly closed = new AbortController();
+  private readonly token: AccessToken | null;
+  private readonly clientId: string;
+  private readonly clientSecret: string;
+
+  constructor(
+    private readonly config: IcebergConfig,
+    private readonly headers: Properties,
+    private readonly clock: Clock,
+  ) {
+    this.uri = config["iceberg.catalog.uri"].replace(/\/+$/, "");
+    const credential = config["iceberg.catalog.credential"] ?? "";
+    const colon = credential.indexOf(":");
+    this.clientId = credential.slice(0, Math.max(colon, 0));
+    this.clientSecret = credential.slice(colon + 1);
+    this.token = credential === "" ? null : new AccessToken(() => this.requestToken(), clock);
+  }
+
+  /** Posts `content`, or sends a GET without it. Rejects with `RetriableError` if it gets no access token. */
+  async send(
+    url: string,
+    content?: object,
+    { isIdempotent = true } = {},
+  ): Promise<CatalogResponse> {
+    const body = content && JSON.stringify(content, exactIntegers);
+    const { signal } = this.closed;
+    for (let attempt = 1;; attempt++) {
+      const headers: Record<string, string> = { ...this.headers };
+      if (body !== undefined) headers["content-type"] = "application/json";
+      if (this.token !== null) headers.authorization = await this.token.header();
+      const reply = await this.exchange(url, { method: body ? "POST" : "GET", headers, body });
+      const response = this.describe(reply, headers.authorization);
+      const { status } = response;
+      const needsToken = this.token !== null && status !== null && TOKEN_REJECTED.includes(status);
+      if (needsToken) this.token.discard();
+      const isTemporary = status === null || isRetriable(status);
+      const mayRetry = needsToken || status === 429 || (isIdempotent && isTemporary);
+      if (!mayRetry || attempt === ATTEMPTS_MAX || signal.aborted) return response;
+      const requestedMs = typeof reply === "string" ? 0 : retryAfterMs(reply, this.clock.now());
+      const delayMs = Math.max(requestedMs, backoffMs(attempt - 1, FIRST_BACKOFF_MS, Infinity));
+      await sleepUntilAborted(this.clock, Math.min(delayMs, RETRY_AFTER_MS_MAX), signal);
+    }
+  }
+
+  /** Fails the requests in flight. */
+  close(): void {
+    this.closed.abort();
+  }
+
+  /** Returns the reason if no response arrived. A pooled connection could repeat a commit, so each is new. */
+  private async exchange(url: string, request: HttpRequest): Promise<Reply | string> {
+    try {
+      const response = await httpRequest(url, {
+        ...request,
+        truststore: this.config["iceberg.catalog.ssl.truststore.certificates"] || null,
+        timeoutMs: TIMEOUT_MS,
+        bodyBytesMax: RESPONSE_BYTES_MAX,
+        followsRedirects: false,
+        signal: this.closed.signal,
+      });
+      const retryAfter = response.headers.get("retry-after");
+      return { status: response.status, retryAfter, body: await response.bytes() };
+    } catch (error) {
+      if (error instanceof HttpClientError) return error.message;
+      throw error;
+    }
+  }
+
+  private describe(reply: Reply | string, authorization = ""): CatalogResponse {
+    if (typeof reply === "string") return { status: null, json: null, reason: reply };
+    const json = parseBody(reply.body);
+    const message = (json?.error as { readonly message?: unknown } | undefined)?.message;
+    let reason = `the catalog responded with status ${reply.status}`;
+    if (typeof message === "string") {
+      const token = authorization.replace(/^\S+ /, "");
+      const redact = redactor([token, this.clientSecret, ...Object.values(this.headers)]);
+      reason += ` (${redact(message).slice(0, MESSAGE_LENGTH_MAX)})`;
+    }
+    return { status: reply.status, json, reason };
+  }
+
+  private async requestToken(): Promise<Token> {
+    const url = this.config["iceberg.catalog.oauth2-server-uri"] || `${this.uri}/v1/oauth/tokens`;
+    const fields = Object.entries({
+      grant_type: "client_credentials",
+      client_id: this.clientId,
+      client_secret: this.clientSecret,
+      scope: this.config["iceberg.catalog.scope"],
+      audience: this.config["iceberg.catalog.audience"],
+      resource: this.config["iceberg.catalog.resource"],
+    });
+    const body = new URLSearchParams(fields.filter(([, value]) => value !== "")).toString();
+    // Polaris selects its realm by a header, but another server must not see the catalog's headers.
+    const { origin } = new URL(url);
+    const shared = origin === new URL(this.uri).origin ? this.headers : {};
+    const headers = { ...shared, "content-type": "application/x-www-form-urlencoded" };
+    const reply = await this.exchange(url, { method: "POST", headers, body });
+    const failure = "Failed to get an access token for the catalog";
+    if (typeof reply === "string") throw new RetriableError(`${failure}: ${reply}`);
+    const token = reply.status < 300 ? await parseToken(reply.body, "access_token") : null;
+    // Catalogs issue the type `bearer`, but some accept only `Bearer`.
+    if (token !== null) return { ...token, header: token.header.replace(/^\S+/, "Bearer") };
+    throw new RetriableError(
+      `${failure}: ${origin} responded with status ${reply.status} and no token. Check ` +
+        "iceberg.catalog.credential, iceberg.catalog.scope and iceberg.catalog.oauth2-server-uri.",
+    );
+  }
+}
