@@ -5,7 +5,6 @@ import {
   partitionName,
 } from "../../client/admin/group_offsets.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
-import { RetriableError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition } from "../plugins/plugin.ts";
 import { BadRecord, type Slot } from "./error_policy.ts";
@@ -77,11 +76,10 @@ export class SinkOffsets {
     return topicId;
   }
 
-  /** Throws if the topic was recreated, because the position then belongs to another log. */
-  checkTopicId(fetched: FetchedPartition): void {
+  /** Returns false if the topic was recreated, because the position then belongs to another log. */
+  acceptTopicId(fetched: FetchedPartition): boolean {
     const state = this.states.get(nameOf(fetched))!;
-    if ((state.topicId ??= fetched.topicId) === fetched.topicId) return;
-    throw new RetriableError(`topic ${fetched.topic} was deleted and created again`);
+    return (state.topicId ??= fetched.topicId) === fetched.topicId;
   }
 
   /** Adds a gap if records before the response were deleted unread. Compaction never moves a fetch position. */
@@ -148,8 +146,9 @@ export class SinkOffsets {
       const { topic, partition, committed, processed, gap, committedGap } = state;
       const limit = limits.get(name);
       const end = processed === NO_OFFSET ? committed.offset : processed;
-      const position = limit !== undefined && limit.offset <= end
-        ? limit
+      const isApplied = limit !== undefined && (limit.offset <= end || limit.offset === Infinity);
+      const position: SinkPosition = isApplied
+        ? { ...limit, offset: Math.min(limit.offset, end) }
         : { topic, partition, offset: end };
       const isUnchanged = position.offset === committed.offset &&
         (position.metadata === undefined || position.metadata === (committed.metadata ?? ""));

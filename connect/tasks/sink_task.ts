@@ -200,7 +200,10 @@ class SinkRunner {
         },
       );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
-      offsets.checkTopicId(response);
+      if (!offsets.acceptTopicId(response)) {
+        // Unlike a throw, this lets the sink flush records that it can never read again.
+        return control.fail(new RetriableError(`topic ${topic} was deleted and created again`));
+      }
       offsets.setFetched(response, nextOffset, this.startsAtEnd, control.clock.now());
       this.pending.add(response, records, nextOffset);
       this.updateLag(response, offset);
@@ -220,7 +223,7 @@ class SinkRunner {
     for (const position of positions) offsets.setProcessed(position, position.offset);
     if (failure !== null) {
       // An operator who moves the offset past the bad record must not skip buffered records too.
-      await this.commit(task, true);
+      await this.commit(task, { isForced: true });
       return control.fail(failure);
     }
     // Without a commit, a restart would look up the end again and skip what arrived meanwhile.
@@ -251,7 +254,7 @@ class SinkRunner {
     const revoked = this.offsets.partitions
       .filter(({ topic, partition }) => !retained.get(topic)?.includes(partition));
     if (revoked.length === 0) return;
-    if (!isLost) await this.commit(task);
+    if (!isLost) await this.commit(task, { isRevoking: true });
     for (const partition of revoked) {
       this.offsets.remove(partition);
       this.pending.drop(partition);
@@ -260,9 +263,12 @@ class SinkRunner {
     await task.revoked?.(revoked);
   }
 
-  private async commit(task: SinkTask, isForced = false): Promise<void> {
+  private async commit(
+    task: SinkTask,
+    { isForced = false, isRevoking = false } = {},
+  ): Promise<void> {
     this.control.problems.reportGaps(this.offsets.gaps);
-    const notDurable = await task.flush?.(isForced) ?? [];
+    const notDurable = await task.flush?.(isForced, isRevoking) ?? [];
     try {
       await this.commitPositions(this.offsets.toCommit(notDurable));
     } catch (error) {

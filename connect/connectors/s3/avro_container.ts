@@ -25,6 +25,7 @@ export async function avroContainer(
   schemaText: string,
   codec: AvroCodec,
   blocks: readonly Block[],
+  properties: Readonly<Record<string, string>> = {},
 ): Promise<Uint8Array> {
   // The marker depends on the content, so a repeated upload is identical and no record contains it.
   const hash = createHash("sha256");
@@ -32,7 +33,11 @@ export async function avroContainer(
   const syncMarker = hash.digest().subarray(0, 16);
   const output = new Output();
   output.ascii(MAGIC);
-  const metadata = [["avro.schema", schemaText], ["avro.codec", codec]];
+  const metadata = Object.entries({
+    "avro.schema": schemaText,
+    "avro.codec": codec,
+    ...properties,
+  });
   writeInt(output, metadata.length);
   for (const text of metadata.flat()) writeString(output, text);
   writeInt(output, 0);

@@ -1,0 +1,129 @@
+/**
+ * The two records of a connector's progress (ADR 65). A table property has the offsets that the table contains, which
+ * prevents duplicates. A note in the consumer group has the offsets that each table must contain, which reveals loss.
+ */
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { SinkPartition, SinkPosition } from "../../plugins/plugin.ts";
+import type { Snapshot } from "./catalog.ts";
+
+/** A recreated topic looks like the same topic in another cluster, so the most recently written ones are retained. */
+const IDS_PER_TOPIC_MAX = 16;
+
+/** A note with the most recently written tables fits in the default `offset.metadata.max.bytes`. */
+const NOTED_TABLES_MAX = 128;
+
+const ENDS = z.record(z.string(), z.int());
+
+const PROPERTY = z.object({
+  /** The sequence number of the snapshot that was committed with this value. */
+  sequence: z.int(),
+  /** The most recently written entry is first. `ends` has the next offset by partition. */
+  topics: z.array(
+    z.object({ topic: z.string(), id: z.string(), restoreId: z.string().optional(), ends: ENDS }),
+  ),
+});
+
+const NOTE = z.object({ topicId: z.string(), icebergTables: ENDS });
+
+export type TableOffsets = z.infer<typeof PROPERTY>["topics"];
+
+export interface InputPartition extends SinkPartition {
+  /** It is from the note until the first record arrives. */
+  topicId: string | null;
+  /** Set if the position is new, an operator has set it, or the log was truncated below it. */
+  isReset: boolean;
+  nextOffset: number;
+  /** The offset after the last committed record of each table, by `tableKey`. */
+  readonly tableEnds: Map<string, number>;
+  /** The first offset that a table may not have committed, or `Infinity`. */
+  pendingOffset: number;
+}
+
+export const nameOf = ({ topic, partition }: SinkPartition): string =>
+  partitionName(topic, partition);
+
+function parse<T>(schema: z.ZodType<T>, text = ""): T | null {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return null;
+  }
+}
+
+/** The key of the table property, and of its copy in each snapshot's summary. */
+export const offsetsKey = (connector: string): string => `takhin.offsets.${connector}`;
+
+export const tableKey = (name: string): string =>
+  createHash("sha256").update(name).digest("base64url").slice(0, 8);
+
+/**
+ * Returns the offsets that a branch contains, or null if they are unknown. The property survives the expiry of its
+ * snapshot, but also a rollback or a replacement of the table. `history` has the branch's snapshots, newest first.
+ */
+export function branchOffsets(
+  key: string,
+  property: string | undefined,
+  history: readonly Snapshot[],
+): TableOffsets | null {
+  if (property === undefined) return [];
+  const stored = parse(PROPERTY, property);
+  if (stored === null) return null;
+  const own = history.find(({ summary }) => summary?.[key] !== undefined);
+  if (own !== undefined) return parse(PROPERTY, own.summary![key])?.topics ?? null;
+  const oldest = history.at(-1);
+  if (oldest?.["parent-snapshot-id"] === undefined) return [];
+  return (oldest["sequence-number"] ?? 0) >= stored.sequence ? stored.topics : null;
+}
+
+export function storedEnd(
+  offsets: TableOffsets,
+  { topicId, partition }: InputPartition,
+): { end: number; restoreId?: string } {
+  const entry = offsets.find(({ id, ends }) => id === topicId && partition in ends);
+  return { end: entry?.ends[partition] ?? 0, restoreId: entry?.restoreId };
+}
+
+/** Other partitions keep their restore ID, because their offsets may still be those of lost records. */
+export function withEnds(
+  offsets: TableOffsets,
+  ends: ReadonlyMap<InputPartition, number>,
+  restoreId: string | undefined,
+): TableOffsets {
+  let entries = structuredClone(offsets);
+  for (const [{ topic, topicId, partition }, end] of ends) {
+    const ofTopic = entries.filter(({ id }) => id === topicId);
+    for (const entry of ofTopic) delete entry.ends[partition];
+    const entry = ofTopic.find((each) => each.restoreId === restoreId) ??
+      { topic, id: topicId!, restoreId, ends: {} };
+    entry.ends[partition] = end;
+    entries = [entry, ...entries.filter((each) => each !== entry)];
+  }
+  const used = entries.filter(({ ends }) => Object.keys(ends).length > 0);
+  return [...Map.groupBy(used, ({ topic }) => topic).values()]
+    .flatMap((each) => each.slice(0, IDS_PER_TOPIC_MAX));
+}
+
+export function inputPartition(
+  { topic, partition, offset, metadata }: SinkPosition,
+): InputPartition {
+  const note = parse(NOTE, metadata);
+  // Records from the committed offset on are read again, so no table needs to have them.
+  const ends = Object.entries(note?.icebergTables ?? {})
+    .map(([table, end]) => [table, Math.min(end, offset)] as const);
+  const state = { topicId: note?.topicId ?? null, isReset: note === null, pendingOffset: Infinity };
+  return { topic, partition, tableEnds: new Map(ends), nextOffset: offset, ...state };
+}
+
+export function noteEnd({ tableEnds }: InputPartition, table: string, end: number): void {
+  tableEnds.delete(table);
+  tableEnds.set(table, end);
+  if (tableEnds.size > NOTED_TABLES_MAX) tableEnds.delete(tableEnds.keys().next().value!);
+}
+
+export function notedPosition(input: InputPartition): SinkPosition {
+  const { topic, partition, topicId, tableEnds, pendingOffset } = input;
+  const metadata = JSON.stringify({ topicId, icebergTables: Object.fromEntries(tableEnds) });
+  return { topic, partition, offset: pendingOffset, metadata };
+}

@@ -1,0 +1,311 @@
+/** The rows of one table's next commit. A writer is used for one commit, and retains no table history. */
+import { DataError, FatalError, RetriableError, SchemaRejectedError } from "../../data/errors.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import { restoredEnd, survivingEnd } from "../../data/restore.ts";
+import type { Schema } from "../../data/schema.ts";
+import { TaskProblemError } from "../../data/task_problem.ts";
+import type { SinkTaskContext } from "../../plugins/plugin.ts";
+import type { Column } from "../../tables/columns.ts";
+import { writeParquet } from "../../tables/parquet_file.ts";
+import { RowEncoder } from "../../tables/parquet_rows.ts";
+import { type RowConverter, rowConverter } from "../../tables/rows.ts";
+import { columnsOf } from "../../tables/schema_columns.ts";
+import { ObjectBuffer } from "../s3/object_buffer.ts";
+import type { Catalog, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
+import type { SinkSettings } from "./config.ts";
+import { evolve } from "./evolution.ts";
+import { type DataFile, dataFile } from "./manifests.ts";
+import {
+  branchOffsets,
+  type InputPartition,
+  nameOf,
+  noteEnd,
+  offsetsKey,
+  storedEnd,
+  tableKey,
+  type TableOffsets,
+  withEnds,
+} from "./offsets.ts";
+import { type ProblemCode, tableProblem } from "./problems.ts";
+import { currentSchema, directoryOf, historyOf, nextSequence, prepareAppend } from "./snapshots.ts";
+import { parseTableSchema, tableSchemaJson } from "./table_schema.ts";
+
+const NO_SEPARATOR = new Uint8Array(0);
+const NO_SCHEMA = {};
+
+/** The buffered rows were selected for another state of the table, so the task must read them again. */
+export class StaleWriterError extends RetriableError {}
+
+export interface WriterParts {
+  readonly settings: SinkSettings;
+  readonly catalog: Catalog;
+  readonly files: TableFiles;
+  readonly context: SinkTaskContext;
+  readonly partitions: ReadonlyMap<string, InputPartition>;
+  /** Reports a problem that does not stop the task. */
+  warn(code: ProblemCode, table: string, cause: string): void;
+}
+
+/** The schema of the buffered rows. */
+interface Layout {
+  readonly schemaId: number;
+  readonly columns: readonly Column[];
+  readonly lastColumnId: number;
+  readonly dataDirectory: string;
+  readonly encoder: RowEncoder;
+  readonly converters: WeakMap<object, RowConverter>;
+}
+
+interface Range {
+  /** The table has the records before this offset. */
+  readonly start: number;
+  /** The offset after the last record that was added or skipped. */
+  end: number;
+}
+
+/** The asynchronous methods can be called again after a `RetriableError`, except for a `StaleWriterError`. */
+export class TableWriter {
+  private uuid: string | null = null;
+  private offsets: TableOffsets = [];
+  private layout: Layout | null = null;
+  private buffer: ObjectBuffer | null = null;
+  private readonly dataFiles: DataFile[] = [];
+  private readonly ranges = new Map<InputPartition, Range>();
+  private readonly key: string;
+
+  constructor(readonly name: string, private readonly parts: WriterParts) {
+    this.key = offsetsKey(parts.context.connectorName);
+  }
+
+  get exists(): boolean {
+    return this.uuid !== null;
+  }
+
+  get byteCount(): number {
+    return this.buffer?.bytes.length ?? 0;
+  }
+
+  get fileCount(): number {
+    return this.dataFiles.length;
+  }
+
+  get hasRows(): boolean {
+    return this.buffer !== null || this.fileCount > 0;
+  }
+
+  /** Loads the table, or creates it for the schema. In dynamic routing, it may remain missing. */
+  async open(schema: Schema | null): Promise<void> {
+    const { catalog, settings } = this.parts;
+    if (await this.refresh() !== null) return;
+    if (settings.autoCreates && schema !== null) {
+      const json = tableSchemaJson(columnsOf(schema));
+      await catalog.createTable(this.name, json, settings.createProperties);
+      if (await this.refresh() === null) {
+        throw new RetriableError("the new table is not visible yet");
+      }
+    } else if (!settings.isDynamic) {
+      throw this.problem("table_missing", "The table does not exist.");
+    }
+  }
+
+  /** Changes the table's schema if the record schema needs that. Throws `SchemaRejectedError`. */
+  async adapt(schema: Schema): Promise<void> {
+    const table = (await this.refresh())!;
+    const current = { columns: this.layout!.columns, lastColumnId: table["last-column-id"] };
+    const evolved = evolve(current, schema, this.parts.settings.evolvesSchema);
+    if (evolved === null) return;
+    const id = Math.max(...table.schemas.map((each) => each["schema-id"] ?? 0)) + 1;
+    const json = { ...currentSchema(table), ...tableSchemaJson(evolved.columns), "schema-id": id };
+    await this.send({
+      requirements: [
+        { type: "assert-table-uuid", uuid: this.uuid },
+        { type: "assert-current-schema-id", "current-schema-id": table["current-schema-id"] },
+        {
+          type: "assert-last-assigned-field-id",
+          "last-assigned-field-id": table["last-column-id"],
+        },
+      ],
+      updates: [
+        { action: "add-schema", schema: json, "last-column-id": evolved.lastColumnId },
+        { action: "set-current-schema", "schema-id": -1 },
+      ],
+    });
+    await this.refresh();
+    if (!this.accepts(schema)) {
+      throw new RetriableError("another client changed the table's schema");
+    }
+  }
+
+  /** Whether records with the schema can be encoded without `adapt`. Throws `DataError`. */
+  accepts(schema: Schema | null): boolean {
+    if (this.layout === null) {
+      throw new DataError("the route field names a table that does not exist; create the table");
+    }
+    if (schema === null || this.layout.converters.has(schema)) return true;
+    try {
+      return evolve(this.layout, schema, this.parts.settings.evolvesSchema) === null;
+    } catch (error) {
+      if (error instanceof SchemaRejectedError) return false;
+      throw error;
+    }
+  }
+
+  /** Requires `accepts`. Throws `DataError`. */
+  encode({ valueSchema, value }: SinkRecord): Uint8Array {
+    const { columns, encoder, converters } = this.layout!;
+    const key = valueSchema ?? NO_SCHEMA;
+    if (!converters.has(key)) converters.set(key, rowConverter(columns, valueSchema));
+    return encoder.encode(converters.get(key)!(value));
+  }
+
+  /** Returns true if the table has committed the record. */
+  skip(input: InputPartition, offset: number): boolean {
+    if (!this.exists) return false;
+    const range = this.ranges.get(input) ?? this.startRange(input, offset);
+    if (offset < range.start) range.end = offset + 1;
+    return offset < range.start;
+  }
+
+  /** Requires that `skip` returned false. */
+  add(input: InputPartition, offset: number, row: Uint8Array): void {
+    (this.buffer ??= new ObjectBuffer("", null, offset)).append(row, NO_SEPARATOR);
+    this.ranges.get(input)!.end = offset + 1;
+  }
+
+  async upload(): Promise<void> {
+    if (this.buffer === null) return;
+    const { settings, files, context: { signal } } = this.parts;
+    const { columns, dataDirectory } = this.layout!;
+    const file = await writeParquet(columns, this.buffer.bytes, { codec: settings.codec, signal });
+    const location = `${dataDirectory}/${crypto.randomUUID()}.parquet`;
+    await files.write(location, file.bytes);
+    this.dataFiles.push(dataFile(location, file));
+    this.buffer = null;
+  }
+
+  async commit(): Promise<void> {
+    await this.upload();
+    if (this.hasRows) await this.append();
+    const key = tableKey(this.name);
+    for (const [input, { end }] of this.ranges) if (end > 0) noteEnd(input, key, end);
+  }
+
+  private async append(): Promise<void> {
+    const { dataFiles, parts: { settings: { branch }, catalog, files, context } } = this;
+    const written = [...this.ranges].filter(([, { start, end }]) => end > start);
+    const ends = new Map(written.map(([input, { end }]) => [input, end]));
+    const { table, offsets } = await this.load();
+    // An earlier attempt may have succeeded, whatever its response was.
+    if (this.isSame(offsets, withEnds(this.offsets, ends, context.restore?.id))) return;
+    if (table === null || !this.isSame(offsets, this.offsets)) throw this.stale();
+    const sequence = nextSequence(table);
+    const topics = withEnds(offsets, ends, context.restore?.id);
+    const properties = { [this.key]: JSON.stringify({ sequence, topics }) };
+    const nowMs = context.clock.now();
+    try {
+      await this.send(await prepareAppend(files, { table, branch, dataFiles, properties, nowMs }));
+    } catch (error) {
+      if (!(error instanceof FatalError)) throw error;
+      // A concurrent commit can expire the parent's files, or take the sequence number on another branch.
+      const current = await catalog.loadTable(this.name);
+      if (current?.["last-updated-ms"] === table["last-updated-ms"]) throw error;
+      throw new RetriableError(error.message, { cause: error });
+    }
+  }
+
+  /** Ignores the metadata in the response, which may already include another writer's commit. */
+  private async send(commit: TableCommit): Promise<void> {
+    const result = await this.parts.catalog.commit(this.name, commit);
+    if (result.outcome !== "committed") throw new RetriableError(result.reason);
+  }
+
+  private async refresh(): Promise<TableMetadata | null> {
+    const { table, offsets } = await this.load();
+    if (table === null) return null;
+    if (!this.isSame(offsets, this.offsets)) throw this.stale();
+    this.offsets = offsets;
+    this.uuid = table["table-uuid"];
+    if (table["current-schema-id"] === this.layout?.schemaId) return table;
+    await this.upload();
+    const columns = parseTableSchema(currentSchema(table));
+    this.layout = {
+      schemaId: table["current-schema-id"],
+      columns,
+      lastColumnId: table["last-column-id"],
+      dataDirectory: directoryOf(table, "data"),
+      encoder: new RowEncoder(columns),
+      converters: new WeakMap(),
+    };
+    return table;
+  }
+
+  private async load(): Promise<{ table: TableMetadata | null; offsets: TableOffsets }> {
+    const { key, name, parts: { catalog, settings: { branch }, partitions } } = this;
+    let table = await catalog.loadTable(name);
+    if (table?.properties[key] && !historyOf(table, branch).at(0)?.summary?.[key]) {
+      table = await catalog.loadTable(name, "all");
+    }
+    if (this.exists && table?.["table-uuid"] !== this.uuid) throw this.stale();
+    const offsets = table
+      ? branchOffsets(key, table.properties[key], historyOf(table, branch))
+      : [];
+    if (offsets === null) {
+      const cause = `The property ${key} is invalid, or the table was rolled back past the ` +
+        "connector's oldest unexpired snapshot.";
+      throw this.problem("table_offsets_unknown", cause);
+    }
+    const notedAs = tableKey(name);
+    for (const input of partitions.values()) {
+      const { end } = storedEnd(offsets, input);
+      if (end >= (input.tableEnds.get(notedAs) ?? 0)) continue;
+      const cause = `The table lacks committed records of ${nameOf(input)} from offset ${end}. ` +
+        `It was dropped, replaced or rolled back, or its property ${key} was removed.`;
+      throw this.problem("table_lost_rows", cause);
+    }
+    return { table, offsets };
+  }
+
+  private startRange(input: InputPartition, offset: number): Range {
+    const { context: { restore }, warn } = this.parts;
+    const stored = storedEnd(this.offsets, input);
+    const start = survivingEnd(restore, input, stored);
+    const ofPartition = `of ${nameOf(input)} before offset ${stored.end}`;
+    // After two restores, `survivingEnd` cannot tell which records the first one lost.
+    const possibleEnd = Math.min(stored.end, restore ? restoredEnd(restore, input) : Infinity);
+    if (start <= offset && offset < possibleEnd) {
+      const cause = `The rows ${ofPartition} are from another restore of this cluster.`;
+      throw this.problem("table_offsets_unknown", cause);
+    }
+    if (Math.max(start, offset) < stored.end) {
+      const cause =
+        `The restore lost records ${ofPartition} that the table has. New rows reuse their offsets.`;
+      warn("table_ahead_of_topic", this.name, cause);
+    } else if (offset < start && input.isReset) {
+      const cause =
+        `The offsets moved back. Records ${ofPartition} are skipped as already written.`;
+      warn("replay_skipped", this.name, cause);
+    }
+    const range = { start, end: 0 };
+    this.ranges.set(input, range);
+    return range;
+  }
+
+  /** Compares only this writer's partitions, because a connector of another cluster may share the property. */
+  private isSame(left: TableOffsets, right: TableOffsets): boolean {
+    return this.ranges.keys().every((input) => {
+      const [a, b] = [storedEnd(left, input), storedEnd(right, input)];
+      return a.end === b.end && a.restoreId === b.restoreId;
+    });
+  }
+
+  private stale(): Error {
+    return new StaleWriterError(
+      `table ${this.name} was dropped, rolled back, or written by another run of this connector`,
+    );
+  }
+
+  private problem(code: ProblemCode, cause: string): Error {
+    const { connectorName } = this.parts.context;
+    return new TaskProblemError(tableProblem(code, connectorName, this.name, cause));
+  }
+}

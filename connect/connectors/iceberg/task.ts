@@ -1,0 +1,242 @@
+/** The task of the Iceberg sink. It distributes records to tables within one byte budget, and commits them in rounds. */
+import { backoffMs } from "../../../lib/async/backoff.ts";
+import { sleepUntilAborted } from "../../../lib/async/clock.ts";
+import { systemRandom } from "../../../lib/random.ts";
+import { DataError, RetriableError, SchemaRejectedError } from "../../data/errors.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import { type TaskProblem, TaskProblemError } from "../../data/task_problem.ts";
+import type {
+  SinkPartition,
+  SinkPosition,
+  SinkTask,
+  SinkTaskContext,
+} from "../../plugins/plugin.ts";
+import type { SinkSettings } from "./config.ts";
+import { type InputPartition, inputPartition, nameOf, notedPosition } from "./offsets.ts";
+import { type ProblemCode, tableProblem } from "./problems.ts";
+import { createRouter, type Router } from "./routing.ts";
+import { StaleWriterError, TableWriter, type WriterParts } from "./table_writer.ts";
+
+/** The tables that receive records between two commits. */
+const TABLES_MAX = 1_000;
+/** This many uncommitted data files start a commit early. */
+const FILES_MAX = 500;
+const BACKOFF_MS = 100;
+const BACKOFF_MS_MAX = 10_000;
+/** A shorter failure, such as a conflict with a compaction, is not a problem. */
+const OUTAGE_MS = 5_000;
+
+export class IcebergSinkTask implements SinkTask {
+  private readonly partitions = new Map<string, InputPartition>();
+  private readonly writers = new Map<string, TableWriter>();
+  /** The writers that have loaded their table during the current `put`. */
+  private readonly fresh = new Set<TableWriter>();
+  private readonly warnings = new Map<string, TaskProblem>();
+  private readonly route: Router;
+  private readonly parts: WriterParts;
+  /** An upper bound, because a writer also uploads its rows when the table's schema changes. */
+  private byteCount = 0;
+  /** The first commit is immediate, so that a task that restarts often still makes progress. */
+  private commitDueMs = -Infinity;
+  private readonly onAbort = () => void this.close();
+
+  constructor(
+    private readonly settings: SinkSettings,
+    ports: Pick<WriterParts, "catalog" | "files">,
+    private readonly context: SinkTaskContext,
+  ) {
+    const { partitions } = this;
+    this.parts = { ...ports, settings, context, partitions, warn: this.warn.bind(this) };
+    this.route = createRouter(settings);
+    context.signal.addEventListener("abort", this.onAbort);
+  }
+
+  assigned(positions: readonly SinkPosition[]): void {
+    for (const each of positions) this.partitions.set(nameOf(each), inputPartition(each));
+    // The warnings of earlier runs remain until they are dismissed, or the offsets are reset.
+    if (positions.length > 0 && this.partitions.values().every(({ isReset }) => isReset)) {
+      this.context.reportProblems([...this.warnings.values()]);
+    }
+  }
+
+  revoked(partitions: readonly SinkPartition[]): void {
+    // A data file mixes partitions, so the rows of one cannot be dropped.
+    if (this.writers.size > 0) throw new RetriableError("the task lost partitions before a commit");
+    for (const partition of partitions) this.partitions.delete(nameOf(partition));
+  }
+
+  async put(records: readonly SinkRecord[]): Promise<void> {
+    const rejections: [SinkRecord, DataError][] = [];
+    let input: InputPartition | undefined;
+    for (const record of records) {
+      const { origin } = record;
+      if (input?.partition !== origin.partition || input.topic !== origin.topic) {
+        input = await this.enter(origin);
+      }
+      input.nextOffset = origin.offset + 1;
+      try {
+        if (record.value !== null) await this.add(input, record);
+      } catch (error) {
+        if (!(error instanceof DataError)) throw error;
+        rejections.push([record, error]);
+        if (!this.context.toleratesErrors) break;
+      }
+      if (this.byteCount > this.settings.bufferBytesMax) await this.uploadExcess();
+    }
+    for (const { name, exists } of this.fresh) if (!exists) this.writers.delete(name);
+    this.fresh.clear();
+    // Only `flush` commits, so no table passes a record that is not yet a dead letter.
+    await Promise.all(rejections.map(([record, error]) => this.context.reject(record, error)));
+  }
+
+  async flush(isForced = false, isRevoking = false): Promise<readonly SinkPosition[]> {
+    const { hasRows, context: { clock } } = this;
+    const writers = [...this.writers.values()];
+    const isFull = writers.reduce((sum, { fileCount }) => sum + fileCount, 0) >= FILES_MAX;
+    if (!hasRows || isForced || isRevoking || isFull || clock.monotonic() >= this.commitDueMs) {
+      for (const writer of writers) await this.retry(writer, () => writer.commit());
+      this.writers.clear();
+      this.byteCount = 0;
+      for (const input of this.partitions.values()) input.pendingOffset = Infinity;
+      if (hasRows) this.commitDueMs = clock.monotonic() + this.settings.commitIntervalMs;
+    }
+    this.report();
+    return [...this.partitions.values()].filter(({ topicId }) => topicId).map(notedPosition);
+  }
+
+  close(): Promise<void> {
+    this.context.signal.removeEventListener("abort", this.onAbort);
+    this.parts.catalog.close();
+    this.parts.files.close();
+    return Promise.resolve();
+  }
+
+  private get hasRows(): boolean {
+    return this.writers.values().some(({ hasRows }) => hasRows);
+  }
+
+  /** Starts a run of records of one partition. */
+  private async enter(origin: SinkPosition): Promise<InputPartition> {
+    const input = this.partitions.get(nameOf(origin))!;
+    const topicId = this.context.topicId(origin);
+    if (origin.offset < input.nextOffset) {
+      if (input.pendingOffset < Infinity) {
+        throw new RetriableError(`${nameOf(input)} was truncated`);
+      }
+      input.isReset = true;
+    }
+    input.pendingOffset = Math.min(input.pendingOffset, origin.offset);
+    if (input.topicId !== topicId) {
+      input.topicId = topicId;
+      input.tableEnds.clear();
+      // Without a note, a crash after the first table commit would look like a reset of the offsets.
+      await this.context.commit(notedPosition(input));
+    }
+    return input;
+  }
+
+  /** Adds the record to all of its tables that lack it, or to none. Throws `DataError`. */
+  private async add(input: InputPartition, record: SinkRecord): Promise<void> {
+    const { valueSchema: schema, origin: { offset } } = record;
+    const writers: TableWriter[] = [];
+    for (const name of this.route(record.value)) {
+      const writer = this.writers.get(name) ?? this.createWriter(name);
+      const mayCreate = this.settings.autoCreates && schema !== null;
+      if (!writer.exists && (mayCreate || !this.fresh.has(writer))) await this.open(writer, record);
+      writers.push(writer);
+    }
+    const isSkipped = writers.map((writer) => writer.skip(input, offset));
+    if (!isSkipped.includes(false)) return;
+    // A table that is past the record may have rejected it, so it is checked against that table too.
+    const rows: Uint8Array[] = [];
+    for (const writer of writers) rows.push(await this.encode(writer, record));
+    for (const [i, writer] of writers.entries()) {
+      if (isSkipped[i]) continue;
+      writer.add(input, offset, rows[i]);
+      this.byteCount += rows[i].length;
+    }
+  }
+
+  private async encode(writer: TableWriter, record: SinkRecord): Promise<Uint8Array> {
+    const schema = record.valueSchema;
+    if (!writer.accepts(schema)) await this.retry(writer, () => writer.adapt(schema!));
+    try {
+      return writer.encode(record);
+    } catch (error) {
+      if (!(error instanceof DataError) || this.fresh.has(writer)) throw error;
+      // An operator may have just added or widened the column.
+      await this.open(writer, record);
+      return this.encode(writer, record);
+    }
+  }
+
+  private createWriter(name: string): TableWriter {
+    const isFull = this.writers.size >= TABLES_MAX &&
+      [...this.writers.values()].filter(({ exists }) => exists).length >= TABLES_MAX;
+    if (isFull) {
+      const cause = `The records of one commit are routed to more than ${TABLES_MAX} tables.`;
+      // The name is a value of the record, and may not be a table.
+      throw new TaskProblemError({ ...this.problem("too_many_tables", name, cause), table: null });
+    }
+    const writer = new TableWriter(name, this.parts);
+    this.writers.set(name, writer);
+    return writer;
+  }
+
+  private open(writer: TableWriter, { valueSchema }: SinkRecord): Promise<void> {
+    this.fresh.add(writer);
+    return this.retry(writer, () => writer.open(valueSchema));
+  }
+
+  private async uploadExcess(): Promise<void> {
+    const writers = [...this.writers.values()].sort((a, b) => b.byteCount - a.byteCount);
+    this.byteCount = writers.reduce((sum, { byteCount }) => sum + byteCount, 0);
+    for (const writer of writers) {
+      if (this.byteCount <= this.settings.bufferBytesMax) return;
+      this.byteCount -= writer.byteCount;
+      await this.retry(writer, () => writer.upload());
+    }
+  }
+
+  /** Retries until the task stops. A restart would orphan the uploaded files, and look healthy until the next request. */
+  private async retry({ name }: TableWriter, operation: () => Promise<void>): Promise<void> {
+    const { clock, signal, logger, connectorName: connector } = this.context;
+    const startMs = clock.monotonic();
+    for (let retries = 0;; retries++) {
+      signal.throwIfAborted();
+      try {
+        await operation();
+        if (retries > 0) this.report();
+        return;
+      } catch (error) {
+        if (error instanceof SchemaRejectedError) {
+          const problem = this.problem("schema_incompatible", name, error.message);
+          throw new TaskProblemError({ ...problem, remedy: `${error.fix} ${problem.remedy}` });
+        }
+        if (!(error instanceof RetriableError) || error instanceof StaleWriterError) throw error;
+        if (clock.monotonic() - startMs >= OUTAGE_MS) {
+          logger.warn("failed to write table", { connector, table: name, error: error.message });
+          this.context.report({ blocker: this.problem("table_unavailable", name, error.message) });
+        }
+      }
+      const delayMs = backoffMs(retries, BACKOFF_MS, BACKOFF_MS_MAX, systemRandom);
+      await sleepUntilAborted(clock, delayMs, signal);
+    }
+  }
+
+  private report(): void {
+    const activity = "Rows are waiting for the next commit " +
+      `(iceberg.control.commit.interval-ms=${this.settings.commitIntervalMs}).`;
+    this.context.report(this.hasRows ? { activity } : {});
+  }
+
+  private warn(code: ProblemCode, table: string, cause: string): void {
+    if (this.warnings.has(table) || this.warnings.size >= TABLES_MAX) return;
+    this.warnings.set(table, { ...this.problem(code, table, cause), id: crypto.randomUUID() });
+    this.context.reportProblems([...this.warnings.values()]);
+  }
+
+  private problem(code: ProblemCode, table: string, cause: string): TaskProblem {
+    return tableProblem(code, this.context.connectorName, table, cause);
+  }
+}

@@ -1,0 +1,345 @@
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { MemoryLake } from "../../../tests/support/connect/iceberg/memory_lake.ts";
+import {
+  jsonDecoder,
+  restoredAt,
+  schemaless,
+  sinkRecord,
+  TestSinkContext,
+} from "../../../tests/support/connect/sink_context.ts";
+import { DataError, RetriableError } from "../../data/errors.ts";
+import type { SchemaAndValue, SinkRecord } from "../../data/record.ts";
+import { TaskProblemError } from "../../data/task_problem.ts";
+import type { SinkPosition, TaskProgress } from "../../plugins/plugin.ts";
+import type { SinkSettings } from "./config.ts";
+import { MANIFEST_LIST } from "./manifests.ts";
+import { IcebergSinkTask } from "./task.ts";
+
+const [A, B] = ["db.a", "db.b"];
+const BOTH = { tables: [A, B].map((name) => ({ name, routeRegex: null })) };
+const DYNAMIC = { tables: [], isDynamic: true, routeField: "to" };
+const SETTINGS: SinkSettings = {
+  tables: [BOTH.tables[0]],
+  isDynamic: false,
+  routeField: null,
+  autoCreates: true,
+  evolvesSchema: true,
+  createProperties: {},
+  branch: "main",
+  commitIntervalMs: 60_000,
+  bufferBytesMax: 1_000,
+  codec: "none",
+};
+
+const decode = jsonDecoder({});
+
+function row(payload: Record<string, number | string>): SchemaAndValue {
+  const fields = Object.entries(payload)
+    .map(([field, value]) => ({ field, type: typeof value === "number" ? "int32" : "string" }));
+  return decode(JSON.stringify({ schema: { type: "struct", fields }, payload }));
+}
+
+class Crash extends Error {}
+
+/** Skips every wait. */
+class EagerClock extends ManualClock {
+  override schedule(delayMs: number, run: () => void) {
+    queueMicrotask(() => this.advance(delayMs));
+    return super.schedule(delayMs, run);
+  }
+}
+
+/** A topic with two partitions, and the connector's consumer group. */
+class Cluster {
+  readonly logs: SinkRecord[][] = [[], []];
+  readonly clock = new EagerClock();
+  readonly context: TestSinkContext;
+  committed: SinkPosition[] = [];
+  owner: Run | null = null;
+  progress: TaskProgress = {};
+  topicId: string = crypto.randomUUID();
+
+  constructor(
+    readonly settings: Partial<SinkSettings> = {},
+    readonly lake = new MemoryLake(),
+    toleratesErrors = true,
+  ) {
+    this.context = new TestSinkContext(toleratesErrors, this.clock);
+    this.context.topicId = () => this.topicId;
+    this.context.report = (progress: TaskProgress = {}) => this.progress = progress;
+    this.setOffset(0);
+  }
+
+  get warnings(): string[] {
+    return this.context.problems.map(({ code }) => code);
+  }
+
+  setOffset(offset: number): void {
+    this.committed = [offset, 0].map((offset, partition) => ({ topic: "t", partition, offset }));
+  }
+
+  produce(value: SchemaAndValue, partition = 0): void {
+    this.logs[partition].push(sinkRecord(this.logs[partition].length, { value, partition }));
+  }
+
+  /** Produces rows, and runs a new task until it has committed everything. */
+  async sync(...ids: number[]): Promise<void> {
+    for (const id of ids) this.produce(row({ id }));
+    const run = new Run(this);
+    await run.put(0);
+    await run.put(1);
+    await run.flush();
+  }
+
+  async failure(...ids: number[]): Promise<string> {
+    return (await assertRejects(() => this.sync(...ids), TaskProblemError)).problem.code;
+  }
+}
+
+/** A task. A newer one fences it in the consumer group, but not in the catalog. */
+class Run {
+  private readonly task: IcebergSinkTask;
+  private readonly next: number[];
+
+  constructor(private readonly cluster: Cluster) {
+    const { lake, settings, committed } = cluster;
+    const context: TestSinkContext = Object.create(cluster.context);
+    context.reportProblems = (problems) => cluster.context.reportProblems(problems);
+    context.commit = (position) => Promise.resolve(this.store(position));
+    this.task = new IcebergSinkTask(
+      { ...SETTINGS, ...settings },
+      { catalog: lake, files: lake },
+      context,
+    );
+    this.task.assigned(committed);
+    this.next = committed.map(({ offset }) => offset);
+    cluster.owner = this;
+  }
+
+  async put(partition = 0, count = Infinity): Promise<void> {
+    const records = this.cluster.logs[partition].slice(this.next[partition]).slice(0, count);
+    await this.task.put(records);
+    this.next[partition] += records.length;
+  }
+
+  async flush(isRevoking = false): Promise<void> {
+    for (const position of await this.task.flush(false, isRevoking)) this.store(position);
+  }
+
+  private store(position: SinkPosition): void {
+    const { cluster, next } = this;
+    const offset = Math.min(position.offset, next[position.partition]);
+    if (cluster.owner === this) cluster.committed[position.partition] = { ...position, offset };
+  }
+}
+
+async function simulate(seed: number): Promise<void> {
+  const random = new SeededRandom(seed * 7919);
+  const isDynamic = seed % 2 === 0;
+  const cluster = new Cluster({ ...isDynamic ? DYNAMIC : BOTH, bufferBytesMax: 100 });
+  const { lake, lake: { serve } } = cluster;
+  const expected: Record<string, number[]> = { [A]: [], [B]: [] };
+  const delayed: (() => unknown)[] = [];
+  const idle: Run[] = [];
+  const step = async () => {
+    const isNew = idle.length === 0 || random.below(12) === 0;
+    const run = isNew ? new Run(cluster) : idle.splice(random.below(idle.length), 1)[0];
+    try {
+      await run.put(random.below(2), 1 + random.below(6));
+      if (random.below(2) === 0) await run.flush(random.below(2) === 0);
+      idle.push(run);
+    } catch (error) {
+      if (!(error instanceof Crash || error instanceof RetriableError)) throw error;
+    }
+  };
+  lake.serve = async (kind, apply) => {
+    const fault = random.below(kind === "commit" ? 12 : 80);
+    // The caller is frozen while another task runs.
+    if (fault === 0) await step();
+    if (fault === 1) lake.maintain(A);
+    if (random.below(10) === 0) delayed.shift()?.();
+    if (fault < 2 || fault > 4) return apply();
+    if (fault === 2) apply();
+    if (fault === 3) delayed.push(apply);
+    throw random.below(3) === 0 ? new Crash() : new RetriableError("no response");
+  };
+  for (let id = 0; id < 40; id++) {
+    const to = random.below(2) === 0 ? A : B;
+    cluster.produce(row({ id, to, [`c${id >> 3}`]: 1 }), random.below(2));
+    for (const table of isDynamic ? [to] : [A, B]) expected[table].push(id);
+    await step();
+  }
+  lake.serve = serve;
+  await cluster.sync();
+  for (const apply of delayed) apply();
+  for (const table of [A, B]) assertEquals(await lake.ids(table), expected[table], `seed ${seed}`);
+}
+
+Deno.test("each record is in its tables once, despite crashes, late requests, old writers and expiry", async () => {
+  for (const seed of seeds(8)) await simulate(seed);
+});
+
+Deno.test("a table that lost rows stops the task, and a reset writes exactly the missing rows", async () => {
+  const losses: ((lake: MemoryLake) => unknown)[] = [
+    (lake) => lake.tables.delete(A),
+    (lake) => lake.change(A, { refs: {} }),
+    (lake) => lake.rollBack(A),
+  ];
+  for (const lose of losses) {
+    const cluster = new Cluster(BOTH);
+    await cluster.sync(1);
+    await cluster.sync(2);
+    lose(cluster.lake);
+    assertEquals(await cluster.failure(3), "table_lost_rows");
+    cluster.setOffset(0);
+    await cluster.sync();
+    for (const table of [A, B]) assertEquals(await cluster.lake.ids(table), [1, 2, 3]);
+    assert(cluster.warnings.includes("replay_skipped"));
+  }
+});
+
+Deno.test("storing the offsets again accepts a rollback, unless the earlier commits have expired", async () => {
+  const cluster = new Cluster();
+  for (const id of [1, 2]) await cluster.sync(id);
+  cluster.lake.rollBack(A);
+  cluster.setOffset(2);
+  await cluster.sync(3);
+  assertEquals([await cluster.lake.ids(A), cluster.warnings], [[1, 3], []]);
+  cluster.lake.maintain(A);
+  await cluster.sync(4);
+  cluster.lake.rollBack(A);
+  assertEquals(await cluster.failure(5), "table_offsets_unknown");
+});
+
+Deno.test("a crash after the first table commit is not reported as a replay", async () => {
+  const cluster = new Cluster();
+  cluster.lake.serve = (kind, apply) => {
+    const result = apply();
+    return kind === "commit" ? Promise.reject(new Crash()) : Promise.resolve(result);
+  };
+  await assertRejects(() => cluster.sync(1), Crash);
+  await cluster.sync();
+  assertEquals([await cluster.lake.ids(A), cluster.warnings], [[1], []]);
+});
+
+Deno.test("topics with one name and different IDs share a table, and its property is bounded", async () => {
+  const first = new Cluster();
+  for (let id = 0; id < 40; id += 2) {
+    await first.sync(id);
+    await new Cluster({}, first.lake).sync(id + 1);
+  }
+  assertEquals(await first.lake.ids(A), [...Array(40).keys()]);
+  const { properties } = first.lake.tables.get(A)!;
+  assertEquals(JSON.parse(properties["takhin.offsets.test"]).topics.length, 16);
+});
+
+Deno.test("a restore's reused offsets are written, also in a partition that was idle at first", async () => {
+  for (const isRestoredTwice of [false, true]) {
+    const cluster = new Cluster();
+    await cluster.sync(1);
+    const backup = [...cluster.committed];
+    await cluster.sync(2, 3);
+    cluster.committed = backup;
+    cluster.logs[0].length = 2;
+    cluster.context.restore = restoredAt(2);
+    cluster.produce(row({ id: 4 }), 1);
+    await cluster.sync();
+    if (isRestoredTwice) {
+      cluster.context.restore = { ...restoredAt(3), id: "second", previousId: "restored" };
+      assertEquals(await cluster.failure(5), "table_offsets_unknown");
+      continue;
+    }
+    await cluster.sync(5);
+    assertEquals(await cluster.lake.ids(A), [1, 2, 3, 4, 5]);
+    assertEquals(cluster.warnings, ["table_ahead_of_topic"]);
+  }
+});
+
+Deno.test("a record that fits one of its tables is written to none, and a tombstone is ignored", async () => {
+  for (const toleratesErrors of [true, false]) {
+    const other = new Cluster();
+    other.produce(row({ id: 0, extra: 1 }));
+    await other.sync();
+    const cluster = new Cluster(BOTH, other.lake, toleratesErrors);
+    cluster.produce(row({ id: 1 }));
+    for (const json of [null, { id: 2, extra: 1 }, { id: 3 }]) cluster.produce(schemaless(json));
+    const run = new Run(cluster);
+    await (toleratesErrors ? run.put() : assertRejects(() => run.put(), DataError));
+    await run.flush();
+    assertEquals(await other.lake.ids(A), toleratesErrors ? [0, 1, 3] : [0, 1]);
+    assertEquals(cluster.context.rejected.map(({ offset }) => offset), toleratesErrors ? [2] : []);
+  }
+});
+
+Deno.test("an invalid route is a bad record, and the number of tables is bounded", async () => {
+  const cluster = new Cluster(DYNAMIC);
+  for (const to of ["plain", "db..a", "db.x/y", "DB.A"]) cluster.produce(row({ id: 1, to }));
+  for (const to of [null, {}, "db.missing"]) cluster.produce(schemaless({ id: 2, to }));
+  await cluster.sync(3);
+  assertEquals([[...cluster.lake.tables.keys()], cluster.context.rejected.length], [[A], 7]);
+  const wide = new Cluster({ ...DYNAMIC, bufferBytesMax: Infinity });
+  for (let id = 0; id <= 1_000; id++) wide.produce(row({ id, to: `db.t${id}` }));
+  assertEquals(await wide.failure(), "too_many_tables");
+});
+
+Deno.test("a missing table and an incompatible schema stop the task although errors are tolerated", async () => {
+  assertEquals(await new Cluster({ autoCreates: false }).failure(1), "table_missing");
+  const cluster = new Cluster();
+  await cluster.sync(1);
+  cluster.produce(row({ id: "text" }));
+  assertEquals(await cluster.failure(), "schema_incompatible");
+});
+
+Deno.test("the status shows waiting rows, and an outage until it ends", async () => {
+  const cluster = new Cluster();
+  const run = new Run(cluster);
+  for (const id of [1, 2]) {
+    cluster.produce(row({ id }));
+    await run.put();
+    await run.flush();
+  }
+  assertEquals([await cluster.lake.ids(A), cluster.committed[0].offset], [[1], 1]);
+  assert(cluster.progress.activity?.includes("next commit"));
+  const codes: unknown[] = [];
+  cluster.lake.serve = (kind, apply) =>
+    kind === "commit" && codes.push(cluster.progress.blocker?.code) < 20
+      ? Promise.reject(new RetriableError("unavailable"))
+      : Promise.resolve(apply());
+  cluster.clock.advance(SETTINGS.commitIntervalMs);
+  await run.flush();
+  assertEquals(codes.slice(10), Array(10).fill("table_unavailable"));
+  assertEquals([await cluster.lake.ids(A), cluster.progress], [[1, 2], {}]);
+});
+
+Deno.test("merged manifests keep their files, sequence numbers and totals", async () => {
+  const cluster = new Cluster({ createProperties: { "write.data.path": "s3://other/" } });
+  const { lake } = cluster;
+  const ids = Array.from({ length: 102 }, (_, i) => i + 1);
+  for (const id of ids) await cluster.sync(id);
+  assertEquals(await lake.ids(A), ids);
+  assertEquals(lake.entries(A).map((each) => Number(each.sequence_number)).reverse(), ids);
+  const counts = lake.manifests(A).map((
+    each,
+  ) => [each.min_sequence_number, each.existing_rows_count]);
+  assertEquals(counts, [[102n, 0n], [1n, 100n]]);
+  assertEquals(lake.history(A)[0].summary!["total-records"], "102");
+  assert(/^s3:\/\/other\/\w/.test(lake.entries(A)[0].data_file.file_path as string));
+});
+
+Deno.test("another writer's manifests are carried over, and unknown totals stay unknown", async () => {
+  const cluster = new Cluster();
+  const { lake } = cluster;
+  await cluster.sync(1);
+  const bounds = { lower_bound: Uint8Array.of(1), upper_bound: null };
+  const partitions = [{ contains_null: true, contains_nan: false, ...bounds }];
+  const deletes = { ...lake.manifests(A)[0], manifest_path: "s3://lake/m", content: 1, partitions };
+  lake.maintain(A, await MANIFEST_LIST.write([deletes], {}));
+  await cluster.sync(2);
+  assertEquals(lake.manifests(A)[1], deletes);
+  assertEquals(lake.history(A)[0].summary!["total-records"], undefined);
+  lake.maintain(A, (await MANIFEST_LIST.write([deletes], {})).slice(0, -1));
+  await assertRejects(() => cluster.sync(3), Error, "is unreadable");
+});
