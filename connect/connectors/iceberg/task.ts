@@ -68,6 +68,7 @@ export class IcebergSinkTask implements SinkTask {
   async put(records: readonly SinkRecord[]): Promise<void> {
     const rejections: [SinkRecord, DataError][] = [];
     let input: InputPartition | undefined;
+    let incompatible: TaskProblemError | null = null;
     for (const record of records) {
       const { origin } = record;
       if (input?.partition !== origin.partition || input.topic !== origin.topic) {
@@ -77,6 +78,11 @@ export class IcebergSinkTask implements SinkTask {
       try {
         if (record.value !== null) await this.add(input, record);
       } catch (error) {
+        if (error instanceof TaskProblemError && error.problem.code === "schema_incompatible") {
+          incompatible = error;
+          input.nextOffset = origin.offset;
+          break;
+        }
         if (!(error instanceof DataError)) throw error;
         rejections.push([record, error]);
         if (!this.context.toleratesErrors) break;
@@ -87,6 +93,14 @@ export class IcebergSinkTask implements SinkTask {
     this.fresh.clear();
     // Only `flush` commits, so no table passes a record that is not yet a dead letter.
     await Promise.all(rejections.map(([record, error]) => this.context.reject(record, error)));
+    if (incompatible === null) return;
+    // The earlier records would no longer fit once an operator has changed the column.
+    const inputs = [...this.partitions.values()].filter((each) => each.pendingOffset < Infinity);
+    await this.flush(true);
+    await this.context.commit(
+      ...inputs.map((each) => ({ ...notedPosition(each), offset: each.nextOffset })),
+    );
+    throw incompatible;
   }
 
   async flush(isForced = false, isRevoking = false): Promise<readonly SinkPosition[]> {

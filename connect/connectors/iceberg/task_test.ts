@@ -108,7 +108,8 @@ class Run {
     const { lake, settings, committed } = cluster;
     const context: TestSinkContext = Object.create(cluster.context);
     context.reportProblems = (problems) => cluster.context.reportProblems(problems);
-    context.commit = (position) => Promise.resolve(this.store(position));
+    context.commit = (...positions) =>
+      Promise.resolve(positions.forEach((each) => this.store(each)));
     this.task = new IcebergSinkTask(
       { ...SETTINGS, ...settings },
       { catalog: lake, files: lake },
@@ -131,7 +132,7 @@ class Run {
 
   private store(position: SinkPosition): void {
     const { cluster, next } = this;
-    const offset = Math.min(position.offset, next[position.partition]);
+    const offset = position.offset === Infinity ? next[position.partition] : position.offset;
     if (cluster.owner === this) cluster.committed[position.partition] = { ...position, offset };
   }
 }
@@ -285,12 +286,8 @@ Deno.test("an invalid route is a bad record, and the number of tables is bounded
   assertEquals(await wide.failure(), "too_many_tables");
 });
 
-Deno.test("a missing table and an incompatible schema stop the task although errors are tolerated", async () => {
+Deno.test("a missing table stops the task although errors are tolerated", async () => {
   assertEquals(await new Cluster({ autoCreates: false }).failure(1), "table_missing");
-  const cluster = new Cluster();
-  await cluster.sync(1);
-  cluster.produce(row({ id: "text" }));
-  assertEquals(await cluster.failure(), "schema_incompatible");
 });
 
 Deno.test("the status shows waiting rows, and an outage until it ends", async () => {
@@ -342,4 +339,11 @@ Deno.test("another writer's manifests are carried over, and unknown totals stay 
   assertEquals(lake.history(A)[0].summary!["total-records"], undefined);
   lake.maintain(A, (await MANIFEST_LIST.write([deletes], {})).slice(0, -1));
   await assertRejects(() => cluster.sync(3), Error, "is unreadable");
+});
+
+Deno.test("the records before an incompatible schema are committed, so the column can be replaced", async () => {
+  const cluster = new Cluster();
+  for (const id of [1, "text"]) cluster.produce(row({ id }));
+  assertEquals(await cluster.failure(), "schema_incompatible");
+  assertEquals([await cluster.lake.ids(A), cluster.committed[0].offset], [[1], 1]);
 });
