@@ -44,7 +44,7 @@ export interface TableCommit {
 
 /** After `conflict`, a requirement failed. After `unknown`, the commit may have been applied, or may still be. */
 export type CommitResult =
-  | { readonly outcome: "committed"; readonly table: TableMetadata }
+  | { readonly outcome: "committed" }
   | { readonly outcome: "conflict" | "unknown"; readonly reason: string };
 
 /**

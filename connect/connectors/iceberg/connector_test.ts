@@ -1,10 +1,5 @@
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
-import {
-  assert,
-  assertEquals,
-  assertRejects,
-  assertStringIncludes,
-} from "../../../lib/testing/assert.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { TestSinkContext } from "../../../tests/support/connect/sink_context.ts";
@@ -221,13 +216,12 @@ Deno.test("RestCatalog: snapshot IDs are exact in both directions", async () => 
         "snapshots": [{ "snapshot-id": json, "manifest-list": "list" }],
       }),
     );
-    const result = await server.open().commit("db.t", {
+    assertEquals((await server.open().loadTable("db.t"))?.refs.main?.["snapshot-id"], id);
+    await server.open().commit("db.t", {
       requirements: [{ type: "t", id }],
       updates: [],
     });
     assertStringIncludes(server.requests.at(-1)!.body, `"id":${id}}`);
-    assert(result.outcome === "committed");
-    assertEquals(result.table.refs.main?.["snapshot-id"], id);
   }
 });
 
@@ -235,7 +229,7 @@ Deno.test("RestCatalog: a commit is repeated only if it was certainly not applie
   await using server = new Server();
   const commit = () => server.open().commit("db.t", EMPTY_COMMIT);
   const outcomes = {
-    unknown: [200, 408, 500, 502, 503, 504],
+    unknown: [408, 500, 502, 503, 504],
     conflict: [404, 409],
     committed: [429],
   };
@@ -246,6 +240,9 @@ Deno.test("RestCatalog: a commit is repeated only if it was certainly not applie
     }
   }
   assertEquals(server.delays, [7000]);
+  server.script(new Response("<html>"), table({ history: "a".repeat(300_000) }));
+  assertEquals((await commit()).outcome, "unknown");
+  assertEquals((await commit()).outcome, "committed");
   server.script(error(400), error(403));
   await assertRejects(commit, FatalError);
   await assertRejects(commit, RetriableError);

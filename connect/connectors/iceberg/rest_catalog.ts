@@ -27,6 +27,9 @@ const isNotFound = ({ status, json }: CatalogResponse): boolean =>
 /** Only an invalid request is fatal. A task resumes by itself once a permission or a proxy is fixed. */
 function failure(action: string, { status, reason }: CatalogResponse): Error {
   const message = `Failed to ${action}: ${reason}`;
+  if (reason.includes("the response is larger than")) {
+    return new RetriableError(`${message}. Expire the table's old snapshots.`);
+  }
   if (status === null || isRetriable(status) || status === 409) return new RetriableError(message);
   if ([401, 403, 419].includes(status)) {
     const advice =
@@ -103,14 +106,14 @@ export class RestCatalog implements Catalog {
 
   async commit(name: string, commit: TableCommit): Promise<CommitResult> {
     const url = await this.tableUrl(name);
-    const response = await this.client.send(url, commit, { isIdempotent: false });
-    const { status, json, reason } = response;
+    const response = await this.client.send(url, commit, { isCommit: true });
+    const { status, isJson, reason } = response;
     const isStale = status === 400 && reason.includes(STALE_SEQUENCE_NUMBER);
     if (status === 409 || isStale || isNotFound(response)) return { outcome: "conflict", reason };
     const isRejected = status !== null && status >= 300 && status < 500 && status !== 408;
     if (isRejected) throw failure(`commit to table ${name}`, response);
-    const table = parseTableMetadata(name, json?.metadata);
-    return table === null ? { outcome: "unknown", reason } : { outcome: "committed", table };
+    // A proxy's login or maintenance page may also have status 200.
+    return status === 200 && isJson ? { outcome: "committed" } : { outcome: "unknown", reason };
   }
 
   close(): void {

@@ -13,6 +13,8 @@ import type { IcebergConfig } from "./config_keys.ts";
 const TIMEOUT_MS = 30_000;
 /** Each snapshot adds about 500 bytes to a table's metadata. */
 const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
+/** A commit's result repeats the table's whole history, and only an error's body is needed. */
+const COMMIT_LIMITS = { bodyBytesMax: 256 * 1024, dropsLargeBody: true };
 const ATTEMPTS_MAX = 3;
 const FIRST_BACKOFF_MS = 200;
 const RETRY_AFTER_MS_MAX = 30_000;
@@ -22,11 +24,15 @@ const TOKEN_REJECTED = [401, 419];
 export interface CatalogResponse {
   /** Null if no response arrived. */
   readonly status: number | null;
+  /** Whether the content type is JSON, even if the body was dropped. */
+  readonly isJson?: boolean;
   /** Null unless the body is JSON. Numbers are those of `parseExactJson`. */
   readonly json: { readonly [field: string]: unknown } | null;
   /** Describes the response for an error message. */
   readonly reason: string;
 }
+
+type TypedReply = Reply & Pick<CatalogResponse, "isJson">;
 
 function parseBody(body: Uint8Array): CatalogResponse["json"] {
   try {
@@ -65,21 +71,23 @@ export class RestClient {
   async send(
     url: string,
     content?: object,
-    { isIdempotent = true } = {},
+    { isCommit = false } = {},
   ): Promise<CatalogResponse> {
     const body = content && JSON.stringify(content, exactIntegers);
+    const method = body === undefined ? "GET" : "POST";
+    const limits = isCommit ? COMMIT_LIMITS : { bodyBytesMax: RESPONSE_BYTES_MAX };
     const { signal } = this.closed;
     for (let attempt = 1;; attempt++) {
       const headers: Record<string, string> = { ...this.headers };
       if (body !== undefined) headers["content-type"] = "application/json";
       if (this.token !== null) headers.authorization = await this.token.header();
-      const reply = await this.exchange(url, { method: body ? "POST" : "GET", headers, body });
+      const reply = await this.exchange(url, { method, headers, body, ...limits });
       const response = this.describe(reply, headers.authorization);
       const { status } = response;
       const needsToken = this.token !== null && status !== null && TOKEN_REJECTED.includes(status);
       if (needsToken) this.token.discard();
       const isTemporary = status === null || isRetriable(status);
-      const mayRetry = needsToken || status === 429 || (isIdempotent && isTemporary);
+      const mayRetry = needsToken || status === 429 || (!isCommit && isTemporary);
       if (!mayRetry || attempt === ATTEMPTS_MAX || signal.aborted) return response;
       const requestedMs = typeof reply === "string" ? 0 : retryAfterMs(reply, this.clock.now());
       const delayMs = Math.max(requestedMs, backoffMs(attempt - 1, FIRST_BACKOFF_MS, Infinity));
@@ -93,25 +101,25 @@ export class RestClient {
   }
 
   /** Returns the reason if no response arrived. A pooled connection could repeat a commit, so each is new. */
-  private async exchange(url: string, request: HttpRequest): Promise<Reply | string> {
+  private async exchange(url: string, request: HttpRequest): Promise<TypedReply | string> {
     try {
       const response = await httpRequest(url, {
         ...request,
         truststore: this.config["iceberg.catalog.ssl.truststore.certificates"] || null,
         timeoutMs: TIMEOUT_MS,
-        bodyBytesMax: RESPONSE_BYTES_MAX,
         followsRedirects: false,
         signal: this.closed.signal,
       });
       const retryAfter = response.headers.get("retry-after");
-      return { status: response.status, retryAfter, body: await response.bytes() };
+      const isJson = response.headers.get("content-type")?.includes("json");
+      return { status: response.status, retryAfter, isJson, body: await response.bytes() };
     } catch (error) {
       if (error instanceof HttpClientError) return error.message;
       throw error;
     }
   }
 
-  private describe(reply: Reply | string, authorization = ""): CatalogResponse {
+  private describe(reply: TypedReply | string, authorization = ""): CatalogResponse {
     if (typeof reply === "string") return { status: null, json: null, reason: reply };
     const json = parseBody(reply.body);
     const message = (json?.error as { readonly message?: unknown } | undefined)?.message;
@@ -121,7 +129,7 @@ export class RestClient {
       const redact = redactor([token, this.clientSecret, ...Object.values(this.headers)]);
       reason += ` (${redact(message).slice(0, MESSAGE_LENGTH_MAX)})`;
     }
-    return { status: reply.status, json, reason };
+    return { status: reply.status, isJson: reply.isJson, json, reason };
   }
 
   private async requestToken(): Promise<Token> {

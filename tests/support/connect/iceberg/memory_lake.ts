@@ -107,7 +107,7 @@ export class MemoryLake implements Catalog, TableFiles {
         return { outcome: "conflict", reason: "a requirement failed" };
       }
       for (const update of updates) this.change(name, changeOf(this.tables.get(name)!, update));
-      return { outcome: "committed", table: this.tables.get(name)! };
+      return { outcome: "committed" };
     });
   }
 
