@@ -347,3 +347,13 @@ Deno.test("the records before an incompatible schema are committed, so the colum
   assertEquals(await cluster.failure(), "schema_incompatible");
   assertEquals([await cluster.lake.ids(A), cluster.committed[0].offset], [[1], 1]);
 });
+
+Deno.test("a lost response to a commit does not restart the task", async () => {
+  const cluster = new Cluster();
+  cluster.lake.serve = (kind, apply) => {
+    const result = apply();
+    return kind === "commit" ? Promise.reject(new RetriableError("lost")) : Promise.resolve(result);
+  };
+  await cluster.sync(1);
+  assertEquals(await cluster.lake.ids(A), [1]);
+});

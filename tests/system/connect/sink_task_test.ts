@@ -55,9 +55,9 @@ class RecordingSink {
         await put?.(records);
         this.records.push(...records);
       },
-      flush: async (isForced) => {
+      flush: async (isForced, isRevoking) => {
         this.events.push("flush");
-        return await flush?.(isForced) ?? [];
+        return await flush?.(isForced, isRevoking) ?? [];
       },
       close: () => Promise.resolve(void this.events.push("close")),
     });
@@ -127,6 +127,21 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
       ...position,
       metadata: "plan",
     }]);
+  },
+
+  async "a sink's last flush can release its records, and set only the metadata"(f) {
+    await produceValues(f.cluster, f.name, ["a", "b"]);
+    const position = { topic: f.name, partition: 0, metadata: "note" };
+    const first = new RecordingSink(() => ({
+      flush: (_, isRevoking) =>
+        Promise.resolve([{ ...position, offset: isRevoking ? Infinity : 0 }]),
+    }));
+    const task = f.startSink(first.open);
+    await f.until(task, () => first.values.length === 2);
+    await task.stop();
+    const second = new RecordingSink();
+    await f.until(f.startSink(second.open), () => second.owned.has(0));
+    assertEquals(second.owned.get(0), { ...position, offset: 2 });
   },
 
   async "a failed put is neither flushed nor committed, even if errors are tolerated"(f) {
