@@ -2,6 +2,7 @@
 import { clientResults } from "./client/client.ts";
 import { compactionResults } from "./compaction.ts";
 import { connect } from "./connect/connect.ts";
+import { iceberg } from "./connect/iceberg.ts";
 import { slowReads } from "./disk/reads.ts";
 import { slowWrites } from "./disk/writes.ts";
 import { FAULT_RUN_MINUTES, faultResults } from "./faults/fault_run.ts";
@@ -147,6 +148,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
+  iceberg: part("the Iceberg sink: CPU per row and memory", iceberg, "extra"),
   streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
   mirror: part("mirroring compared with MirrorMaker 2; 5,000 partitions", mirror, "extra"),
   client: standalone(

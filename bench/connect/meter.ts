@@ -12,7 +12,7 @@ export interface Usage {
 }
 
 /** Returns a function that reports the usage since this call. */
-export function startMeter({ broker }: Services, runtime: Runtime): () => Usage {
+export function startMeter({ broker }: Pick<Services, "broker">, runtime: Runtime): () => Usage {
   for (const pid of runtime.workerPids()) resetPeakMemory(pid);
   const runtimeStart = runtime.cpuSeconds();
   const brokerStart = ownCpuSeconds(broker.pid);
