@@ -18,5 +18,6 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "streams-faults": ["the check for aborted output, Apache Kafka"],
   "streams-oracle": ["the comparison with RocksDB stores"],
   "streams_groups": ["directory", "failover"],
+  "tables": ["Spark and PyIceberg"],
   "tiered": ["Kafka on the broker's data directory"],
 };

@@ -41,6 +41,7 @@ import { streams } from "./parts/streams.ts";
 import { streamsFaults } from "./parts/streams_faults.ts";
 import { streamsGroups } from "./parts/streams_groups.ts";
 import { streamsOracle } from "./parts/streams_oracle.ts";
+import { tables } from "./parts/tables.ts";
 import { tiered } from "./parts/tiered.ts";
 import { toolchains } from "./parts/toolchains.ts";
 import { tools } from "./parts/tools.ts";
@@ -96,6 +97,18 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 60, full: 335 },
     protects: ["broker/produce/", "broker/fetch/", "protocol/records/", "tests/compat/clients/"],
+  },
+  tables: {
+    run: tables,
+    lane: "parallel",
+    seconds: { small: 60, full: 900 },
+    protects: [
+      "connect/tables/",
+      "connect/connectors/iceberg/",
+      "connect/connectors/s3/",
+      "tests/compat/tables/",
+      "tests/support/connect/iceberg/",
+    ],
   },
   failover: {
     run: failover,

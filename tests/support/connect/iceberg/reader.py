@@ -65,8 +65,8 @@ class DuckDB:
         if test not in COMPARISONS:
             return self.sql(query)
         # A string literal takes the column's type, so the filter is pushed down to the files.
-        text = "".join(f"\\x{byte:02x}" for byte in value) if type(value) is bytes else str(value)
-        return self.sql(f"{query} ?", [text])
+        literal = encode(value) if type(value) is decimal.Decimal else str(value)
+        return self.sql(f"{query} ?", [value if type(value) is bytes else literal])
 
 
 class Spark:
@@ -84,6 +84,8 @@ class Spark:
             "spark.ui.enabled": "false",
             "spark.ui.showConsoleProgress": "false",
             "spark.sql.shuffle.partitions": "1",
+            # Compiling each small query takes longer than running it.
+            "spark.sql.codegen.wholeStage": "false",
             "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
             "spark.sql.catalog.lake": "org.apache.iceberg.spark.SparkCatalog",
             **{f"spark.sql.catalog.lake.{key}": value for key, value in catalog.items()},
@@ -109,7 +111,7 @@ class Spark:
             literal = lit(value if type(value) is bytes else str(value))
             typed = literal.cast(table.schema[column].dataType)
             condition = COMPARISONS[test](table[f"`{column}`"], typed)
-        return self.select(table.where(condition), ["id"])
+        return table.where(condition).select("id").collect()
 
 
 class PyIceberg:

@@ -1,0 +1,18 @@
+/** `tables`: the Parquet and Iceberg sinks with MinIO, Apache Iceberg's REST catalog and real readers. */
+import { Lakehouse } from "../../support/connect/iceberg/lakehouse.ts";
+import { S3_SKIP_REASON } from "../../support/s3_server.ts";
+import { installSparkAndPyIceberg } from "../install/tables.ts";
+import type { Report } from "../report.ts";
+import { checkTypes } from "../tables/types/mod.ts";
+
+export async function tables(report: Report): Promise<void> {
+  if (S3_SKIP_REASON !== null) return report.skip("tables", S3_SKIP_REASON);
+  if (report.isSmall) report.notRun("Spark and PyIceberg");
+  else await installSparkAndPyIceberg((line) => report.note(line));
+  await using lakehouse = await Lakehouse.start();
+  await checkTypes(
+    report,
+    lakehouse,
+    report.isSmall ? ["DuckDB"] : ["DuckDB", "PyIceberg", "Spark"],
+  );
+}
