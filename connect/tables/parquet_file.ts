@@ -60,6 +60,27 @@ export interface ParquetFile {
 
 type ChunkMetadata = ReturnType<typeof writeColumn>["chunk"];
 
+/** Returns the stored values and the statistics. The library's conversion is several times slower. */
+function packDecimals(cells: readonly (bigint | null)[], length: number) {
+  const buffer = new ArrayBuffer(cells.length * 16);
+  const view = new DataView(buffer);
+  let min_value: bigint | undefined;
+  let max_value: bigint | undefined;
+  let null_count = 0n;
+  const values = cells.map((cell, i) => {
+    if (cell === null) {
+      null_count++;
+      return null;
+    }
+    if (min_value === undefined || cell < min_value) min_value = cell;
+    if (max_value === undefined || cell > max_value) max_value = cell;
+    view.setBigInt64(i * 16, cell >> 64n);
+    view.setBigInt64(i * 16 + 8, cell);
+    return new Uint8Array(buffer, i * 16 + 16 - length, length);
+  });
+  return { values, statistics: { min_value, max_value, null_count } };
+}
+
 function writeChunk(
   writer: ByteWriter,
   { path, definitionMax }: Leaf,
@@ -67,28 +88,30 @@ function writeChunk(
   codec: ParquetCodec,
 ): ChunkMetadata {
   const element = path.at(-1)!;
+  const packed = element.converted_type === "DECIMAL" && element.type_length !== undefined
+    ? packDecimals(entries.values as (bigint | null)[], element.type_length)
+    : null;
+  const { values } = packed ?? entries;
   const { chunk } = writeColumn({
     writer,
-    pageData: { ...entries, maxDefinitionLevel: definitionMax },
+    pageData: { ...entries, values, maxDefinitionLevel: definitionMax },
     column: {
       columnName: element.name,
-      element,
+      element: packed === null ? element : { ...element, converted_type: undefined },
       schemaPath: path,
       codec: CODECS[codec],
       compressors: COMPRESSORS,
       encoding: DICTIONARY_TYPES.has(element.type!) ? undefined : "PLAIN",
       pageSize: PAGE_BYTES,
       dictionarySize: DICTIONARY_BYTES_MAX,
-      stats: true,
+      stats: packed === null,
       columnIndex: false,
       offsetIndex: false,
     },
   });
+  const statistics = chunk.meta_data!.statistics ??= packed!.statistics;
   // The bounds exclude NaN, so a reader that filters for it would skip the chunk.
-  if (entries.values.includes(NaN)) {
-    const statistics = chunk.meta_data!.statistics!;
-    statistics.min_value = statistics.max_value = undefined;
-  }
+  if (entries.values.includes(NaN)) statistics.min_value = statistics.max_value = undefined;
   return chunk;
 }
 

@@ -11,7 +11,6 @@ import {
   writeBytes,
   writeDouble,
   writeInt,
-  writeLong,
   writeString,
 } from "../converters/avro/avro_binary.ts";
 import { Output } from "../converters/output.ts";
@@ -28,13 +27,43 @@ const ROW_ENTRIES_MAX = 2 ** 21;
 const GROUP_BYTES = 8 * 1024 * 1024;
 const CHUNK_ENTRIES = 32_768;
 
+/** A power of two. */
+const RECENT_VALUES = 2048;
+
 class RowInput extends Input {
   override position = 0;
+  private readonly data = new DataView(this.source.buffer, this.source.byteOffset);
+  private readonly recent: Uint8Array[] = Array(RECENT_VALUES).fill(new Uint8Array(0));
 
-  /** Like `bytes`, but without a copy. */
-  bytesInPlace(): Uint8Array {
-    return this.view(this.int());
+  int64(): bigint {
+    this.position += 8;
+    return this.data.getBigInt64(this.position - 8);
   }
+
+  /** Returns a view. Equal values mostly share one, which the library's dictionary finds much faster. */
+  sharedBytes(): Uint8Array {
+    const length = this.int();
+    const { source, position, recent } = this;
+    let slot = 0;
+    for (let i = 0; i < length; i++) {
+      slot = (slot * 31 + source[position + i]) & (RECENT_VALUES - 1);
+    }
+    const known = recent[slot];
+    let isEqual = known.length === length;
+    for (let i = 0; isEqual && i < length; i++) isEqual = known[i] === source[position + i];
+    if (!isEqual) return recent[slot] = this.view(length);
+    this.position += length;
+    return known;
+  }
+}
+
+const scratch = new Uint8Array(8);
+const scratchView = new DataView(scratch.buffer);
+
+/** Writes the low 64 bits. A varint would need slow arithmetic. */
+function writeInt64(output: Output, value: bigint): void {
+  scratchView.setBigInt64(0, value);
+  output.raw(scratch);
 }
 
 interface CellCodec {
@@ -43,9 +72,9 @@ interface CellCodec {
 }
 
 const INT: CellCodec = { write: writeInt, read: (input) => input.int() };
-const LONG: CellCodec = { write: writeLong, read: (input) => input.long() };
+const LONG: CellCodec = { write: writeInt64, read: (input) => input.int64() };
 const DOUBLE: CellCodec = { write: writeDouble, read: (input) => input.double() };
-const BYTES: CellCodec = { write: writeBytes, read: (input) => input.bytesInPlace() };
+const BYTES: CellCodec = { write: writeBytes, read: (input) => input.sharedBytes() };
 
 const CODECS: Readonly<Record<PrimitiveColumnType["kind"], CellCodec>> = {
   boolean: {
@@ -63,10 +92,10 @@ const CODECS: Readonly<Record<PrimitiveColumnType["kind"], CellCodec>> = {
   decimal: {
     write(output, cell: bigint) {
       const low = BigInt.asIntN(64, cell);
-      writeLong(output, low);
-      writeLong(output, (cell - low) >> 64n);
+      writeInt64(output, low);
+      writeInt64(output, (cell - low) >> 64n);
     },
-    read: (input) => input.long() + (input.long() << 64n),
+    read: (input) => input.int64() + (input.int64() << 64n),
   },
   // Parquet stores and orders strings as UTF-8, so they are never decoded.
   string: { write: writeString, read: BYTES.read },
@@ -78,12 +107,16 @@ const CODECS: Readonly<Record<PrimitiveColumnType["kind"], CellCodec>> = {
 /** Shared, so that the number of tables does not multiply the slabs. */
 const output = new Output();
 
+type EncodedLeaf = Pick<Leaf, "steps" | "repetitionMax"> & Pick<CellCodec, "write">;
+
 export class RowEncoder {
-  private readonly leaves: readonly Leaf[];
+  private readonly leaves: readonly EncodedLeaf[];
   private entryCount = 0;
 
   constructor(columns: readonly Column[]) {
-    this.leaves = leavesOf(columns);
+    this.leaves = leavesOf(columns).map(({ steps, repetitionMax, type }) => (
+      { steps, repetitionMax, write: CODECS[type.kind].write }
+    ));
   }
 
   /** The result is a view of a larger buffer, so copy it. Throws `DataError`. */
@@ -100,17 +133,17 @@ export class RowEncoder {
       longest = Math.max(longest, this.entryCount - before);
     }
     const bytes = output.finish();
-    const header = new DataView(bytes.buffer, bytes.byteOffset);
-    header.setUint32(0, bytes.length);
-    header.setUint32(4, longest);
+    scratchView.setUint32(0, bytes.length);
+    scratchView.setUint32(4, longest);
+    bytes.set(scratch);
     return bytes;
   }
 
   /** Follows the leaf's steps from `depth`. `definition` is the level of `cell`, which is not null. */
-  private writeEntries(leaf: Leaf, depth: number, cell: Cell, definition: number): void {
+  private writeEntries(leaf: EncodedLeaf, depth: number, cell: Cell, definition: number): void {
     if (depth === leaf.steps.length) {
       this.startEntry(definition);
-      return CODECS[leaf.type.kind].write(output, cell);
+      return leaf.write(output, cell);
     }
     const step = leaf.steps[depth];
     const children = cell as readonly Cell[];
@@ -160,6 +193,7 @@ export interface Chunk {
 /** Reads one leaf of a row group, and advances the cursors to the next leaf. */
 export function readChunk(rows: Uint8Array, cursors: number[], leaf: Leaf): Chunk {
   const chunk: Chunk = { values: [], definitionLevels: [], repetitionLevels: [], byteCount: 0 };
+  const { definitionMax, repetitionMax } = leaf;
   const { read } = CODECS[leaf.type.kind];
   const input = new RowInput(rows);
   for (let row = 0; row < cursors.length; row++) {
@@ -168,8 +202,8 @@ export function readChunk(rows: Uint8Array, cursors: number[], leaf: Leaf): Chun
     do {
       const definition = input.int();
       chunk.definitionLevels.push(definition);
-      chunk.values.push(definition === leaf.definitionMax ? read(input) : null);
-      if (leaf.repetitionMax === 0) break;
+      chunk.values.push(definition === definitionMax ? read(input) : null);
+      if (repetitionMax === 0) break;
       chunk.repetitionLevels.push(repetition);
       repetition = input.int();
     } while (repetition > 0);
