@@ -101,6 +101,8 @@ export interface SourceBatch {
 export interface SinkTaskContext extends TaskContext {
   /** Set if the cluster was restored from a backup. */
   readonly restore?: Restore;
+  /** What earlier runs passed to `reportProblems`, unless it was dismissed. */
+  readonly earlierProblems?: readonly TaskProblem[];
   /** Whether `errors.tolerance` is `all`. */
   readonly toleratesErrors: boolean;
   /**

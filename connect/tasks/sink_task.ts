@@ -125,6 +125,7 @@ class SinkRunner {
       ...control.context,
       toleratesErrors,
       restore: control.options.restore,
+      earlierProblems: control.problems.reported,
       reject: (record, error) => this.delivery.reject(record, error),
       topicId: (partition) => this.offsets.topicId(partition),
       commit: (...positions) => this.commitNow(positions),

@@ -29,7 +29,7 @@ function bounded(problems: readonly TaskProblem[]): readonly TaskProblem[] {
 }
 
 export class TaskProblems {
-  private reported: readonly TaskProblem[];
+  reported: readonly TaskProblem[];
   private gaps: readonly StoredProblem[];
   private skips = new Map<string, StoredProblem>();
   /** The tables of which this run has skipped a change. */

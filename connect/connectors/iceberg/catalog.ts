@@ -34,6 +34,8 @@ export interface TableMetadata {
   readonly refs: Readonly<Record<string, SnapshotRef | undefined>>;
   /** Only the snapshots that `refs` point to, unless all were requested. */
   readonly snapshots: readonly Snapshot[];
+  /** A lower bound for the number of unexpired snapshots. It is not a field of the API. */
+  readonly snapshotCount?: number;
 }
 
 /** A `bigint` is sent as a JSON number. */

@@ -25,15 +25,21 @@ const PROPERTY = z.object({
   ),
 });
 
-const NOTE = z.object({ topicId: z.string(), icebergTables: ENDS });
+const NOTE = z.object({
+  topicId: z.string(),
+  sourceId: z.string().optional(),
+  icebergTables: ENDS,
+});
 
 export type TableOffsets = z.infer<typeof PROPERTY>["topics"];
 
 export interface InputPartition extends SinkPartition {
   /** It is from the note until the first record arrives. */
   topicId: string | null;
-  /** Set if the position is new, an operator has set it, or the log was truncated below it. */
-  isReset: boolean;
+  /** The topic's ID in the cluster from which a mirror copied the note. */
+  sourceId?: string;
+  /** Why the position may be behind the tables, other than a crash. A new position counts as a reset. */
+  rewind: "reset" | "truncation" | null;
   nextOffset: number;
   /** The offset after the last committed record of each table, by `tableKey`. */
   readonly tableEnds: Map<string, number>;
@@ -73,7 +79,9 @@ export function branchOffsets(
   const own = history.find(({ summary }) => summary?.[key] !== undefined);
   if (own !== undefined) return parse(PROPERTY, own.summary![key])?.topics ?? null;
   const oldest = history.at(-1);
-  if (oldest?.["parent-snapshot-id"] === undefined) return [];
+  // Some catalogs omit an expired parent, but a compaction always had one.
+  const hasParent = oldest?.["parent-snapshot-id"] || oldest?.summary?.operation === "replace";
+  if (oldest === undefined || !hasParent) return [];
   return (oldest["sequence-number"] ?? 0) >= stored.sequence ? stored.topics : null;
 }
 
@@ -112,8 +120,16 @@ export function inputPartition(
   // Records from the committed offset on are read again, so no table needs to have them.
   const ends = Object.entries(note?.icebergTables ?? {})
     .map(([table, end]) => [table, Math.min(end, offset)] as const);
-  const state = { topicId: note?.topicId ?? null, isReset: note === null, pendingOffset: Infinity };
-  return { topic, partition, tableEnds: new Map(ends), nextOffset: offset, ...state };
+  return {
+    topic,
+    partition,
+    topicId: note?.topicId ?? null,
+    sourceId: note?.sourceId,
+    rewind: note === null ? "reset" : null,
+    nextOffset: offset,
+    tableEnds: new Map(ends),
+    pendingOffset: Infinity,
+  };
 }
 
 export function noteEnd({ tableEnds }: InputPartition, table: string, end: number): void {
@@ -123,7 +139,7 @@ export function noteEnd({ tableEnds }: InputPartition, table: string, end: numbe
 }
 
 export function notedPosition(input: InputPartition): SinkPosition {
-  const { topic, partition, topicId, tableEnds, pendingOffset } = input;
-  const metadata = JSON.stringify({ topicId, icebergTables: Object.fromEntries(tableEnds) });
-  return { topic, partition, offset: pendingOffset, metadata };
+  const { topic, partition, topicId, sourceId, tableEnds, pendingOffset } = input;
+  const note = { topicId, sourceId, icebergTables: Object.fromEntries(tableEnds) };
+  return { topic, partition, offset: pendingOffset, metadata: JSON.stringify(note) };
 }

@@ -160,6 +160,10 @@ function summaryOf({ dataFiles, properties }: Append, parent: Snapshot | undefin
 
 export async function prepareAppend(files: TableFiles, append: Append): Promise<TableCommit> {
   const { table, branch, properties, nowMs } = append;
+  const ref = table.refs[branch];
+  if (ref?.type === "tag") {
+    throw new FatalError(`${branch} is a tag. Change iceberg.tables.default-commit-branch.`);
+  }
   const parent = historyOf(table, branch).at(0);
   const id = crypto.getRandomValues(new BigUint64Array(1))[0] >> 1n;
   const inherited = parent ? await readFile(files, MANIFEST_LIST, parent["manifest-list"]) : [];
@@ -183,7 +187,6 @@ export async function prepareAppend(files: TableFiles, append: Append): Promise<
     summary: summaryOf(append, parent),
   };
   await files.write(snapshot["manifest-list"], list);
-  const ref = table.refs[branch];
   return {
     requirements: [
       { type: "assert-table-uuid", uuid: table["table-uuid"] },

@@ -6,6 +6,7 @@ import type { Snapshot, SnapshotRef, TableMetadata } from "./catalog.ts";
 interface MetadataJson extends TableMetadata {
   readonly "format-version": number;
   readonly "current-snapshot-id"?: unknown;
+  readonly "snapshot-log"?: readonly unknown[];
   readonly "partition-specs"?: readonly { "spec-id": number; fields: readonly unknown[] }[];
 }
 
@@ -75,5 +76,6 @@ export function parseTableMetadata(
     "properties": json.properties ?? {},
     "refs": refs,
     "snapshots": retained === "all" ? all : referenced,
+    "snapshotCount": Math.max(all.length, json["snapshot-log"]?.length ?? 0),
   };
 }

@@ -26,12 +26,17 @@ import {
   type TableOffsets,
   withEnds,
 } from "./offsets.ts";
-import { type ProblemCode, tableProblem } from "./problems.ts";
+import { type ProblemCode, tableProblem, type Warnings } from "./problems.ts";
 import { currentSchema, directoryOf, historyOf, nextSequence, prepareAppend } from "./snapshots.ts";
 import { parseTableSchema, tableSchemaJson } from "./table_schema.ts";
 
 const NO_SEPARATOR = new Uint8Array(0);
 const NO_SCHEMA = {};
+
+/** What a snapshot adds to a table's metadata, without the offsets in its summary. */
+const SNAPSHOT_BYTES = 600;
+/** Half of the largest response that the catalog client accepts. */
+const HISTORY_BYTES_WARNING = 16 * 1024 * 1024;
 
 /** The buffered rows were selected for another state of the table, so the task must read them again. */
 export class StaleWriterError extends RetriableError {}
@@ -42,8 +47,7 @@ export interface WriterParts {
   readonly files: TableFiles;
   readonly context: SinkTaskContext;
   readonly partitions: ReadonlyMap<string, InputPartition>;
-  /** Reports a problem that does not stop the task. */
-  warn(code: ProblemCode, table: string, cause: string): void;
+  readonly warnings: Warnings;
 }
 
 /** The schema of the buffered rows. */
@@ -93,19 +97,16 @@ export class TableWriter {
     return this.buffer !== null || this.fileCount > 0;
   }
 
-  /** Loads the table, or creates it for the schema. In dynamic routing, it may remain missing. */
-  async open(schema: Schema | null): Promise<void> {
+  /** Creates the missing table for the schema. Throws `DataError` if the record is at fault. */
+  async create(schema: Schema | null): Promise<void> {
     const { catalog, settings } = this.parts;
-    if (await this.refresh() !== null) return;
-    if (settings.autoCreates && schema !== null) {
-      const json = tableSchemaJson(columnsOf(schema));
-      await catalog.createTable(this.name, json, settings.createProperties);
-      if (await this.refresh() === null) {
-        throw new RetriableError("the new table is not visible yet");
-      }
-    } else if (!settings.isDynamic) {
-      throw this.problem("table_missing", "The table does not exist.");
+    if (!settings.autoCreates || schema === null) {
+      if (!settings.isDynamic) throw this.problem("table_missing", "The table does not exist.");
+      throw new DataError("the route field names a table that does not exist; create the table");
     }
+    const json = tableSchemaJson(columnsOf(schema));
+    await catalog.createTable(this.name, json, settings.createProperties);
+    if (await this.refresh() === null) throw new RetriableError("the new table is not visible yet");
   }
 
   /** Changes the table's schema if the record schema needs that. Throws `SchemaRejectedError`. */
@@ -138,12 +139,9 @@ export class TableWriter {
 
   /** Whether records with the schema can be encoded without `adapt`. Throws `DataError`. */
   accepts(schema: Schema | null): boolean {
-    if (this.layout === null) {
-      throw new DataError("the route field names a table that does not exist; create the table");
-    }
-    if (schema === null || this.layout.converters.has(schema)) return true;
+    if (schema === null || this.layout!.converters.has(schema)) return true;
     try {
-      return evolve(this.layout, schema, this.parts.settings.evolvesSchema) === null;
+      return evolve(this.layout!, schema, this.parts.settings.evolvesSchema) === null;
     } catch (error) {
       if (error instanceof SchemaRejectedError) return false;
       throw error;
@@ -160,7 +158,6 @@ export class TableWriter {
 
   /** Returns true if the table has committed the record. */
   skip(input: InputPartition, offset: number): boolean {
-    if (!this.exists) return false;
     const range = this.ranges.get(input) ?? this.startRange(input, offset);
     if (offset < range.start) range.end = offset + 1;
     return offset < range.start;
@@ -198,6 +195,7 @@ export class TableWriter {
     // An earlier attempt may have succeeded, whatever its response was.
     if (this.isSame(offsets, withEnds(this.offsets, ends, context.restore?.id))) return;
     if (table === null || !this.isSame(offsets, this.offsets)) throw this.stale();
+    this.checkHistory(table);
     const sequence = nextSequence(table);
     const topics = withEnds(offsets, ends, context.restore?.id);
     const properties = { [this.key]: JSON.stringify({ sequence, topics }) };
@@ -213,13 +211,21 @@ export class TableWriter {
     }
   }
 
-  /** Ignores the metadata in the response, which may already include another writer's commit. */
+  private checkHistory({ snapshotCount = 0, properties }: TableMetadata): void {
+    const { name, parts: { warnings } } = this;
+    const bytes = snapshotCount * (SNAPSHOT_BYTES + (properties[this.key]?.length ?? 0));
+    if (bytes < HISTORY_BYTES_WARNING) return warnings.remove("too_many_snapshots", name);
+    const cause = `The table has ${snapshotCount} snapshots. Twice as many can block the task.`;
+    warnings.add("too_many_snapshots", name, cause);
+  }
+
   private async send(commit: TableCommit): Promise<void> {
     const result = await this.parts.catalog.commit(this.name, commit);
     if (result.outcome !== "committed") throw new RetriableError(result.reason);
   }
 
-  private async refresh(): Promise<TableMetadata | null> {
+  /** Loads the table's offsets and schema. The other methods, except `create`, require that it exists. */
+  async refresh(): Promise<TableMetadata | null> {
     const { table, offsets } = await this.load();
     if (table === null) return null;
     if (!this.isSame(offsets, this.offsets)) throw this.stale();
@@ -266,7 +272,7 @@ export class TableWriter {
   }
 
   private startRange(input: InputPartition, offset: number): Range {
-    const { context: { restore }, warn } = this.parts;
+    const { context: { restore }, warnings } = this.parts;
     const stored = storedEnd(this.offsets, input);
     const start = survivingEnd(restore, input, stored);
     const ofPartition = `of ${nameOf(input)} before offset ${stored.end}`;
@@ -276,14 +282,20 @@ export class TableWriter {
       const cause = `The rows ${ofPartition} are from another restore of this cluster.`;
       throw this.problem("table_offsets_unknown", cause);
     }
+    const warnAhead = (cause: string) => warnings.add("table_ahead_of_topic", this.name, cause);
+    const sourceEnd = storedEnd(this.offsets, { ...input, topicId: input.sourceId ?? null }).end;
     if (Math.max(start, offset) < stored.end) {
-      const cause =
-        `The restore lost records ${ofPartition} that the table has. New rows reuse their offsets.`;
-      warn("table_ahead_of_topic", this.name, cause);
-    } else if (offset < start && input.isReset) {
+      warnAhead(`The restore lost records ${ofPartition}. New rows reuse their offsets.`);
+    } else if (start === 0 && offset < sourceEnd) {
+      // Skipping could lose rows, because a forced promotion assigns unmirrored offsets again.
+      const records = `${nameOf(input)} before offset ${sourceEnd}`;
+      warnAhead(`The mirror's source wrote ${records}. Rows from offset ${offset} may repeat.`);
+    } else if (offset < start && input.rewind === "truncation") {
+      warnAhead(`The log was truncated. The table lacks any new records ${ofPartition}.`);
+    } else if (offset < start && input.rewind === "reset") {
       const cause =
         `The offsets moved back. Records ${ofPartition} are skipped as already written.`;
-      warn("replay_skipped", this.name, cause);
+      warnings.add("replay_skipped", this.name, cause);
     }
     const range = { start, end: 0 };
     this.ranges.set(input, range);

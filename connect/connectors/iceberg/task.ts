@@ -13,7 +13,7 @@ import type {
 } from "../../plugins/plugin.ts";
 import type { SinkSettings } from "./config.ts";
 import { type InputPartition, inputPartition, nameOf, notedPosition } from "./offsets.ts";
-import { type ProblemCode, tableProblem } from "./problems.ts";
+import { type ProblemCode, tableProblem, Warnings } from "./problems.ts";
 import { createRouter, type Router } from "./routing.ts";
 import { StaleWriterError, TableWriter, type WriterParts } from "./table_writer.ts";
 
@@ -31,7 +31,6 @@ export class IcebergSinkTask implements SinkTask {
   private readonly writers = new Map<string, TableWriter>();
   /** The writers that have loaded their table during the current `put`. */
   private readonly fresh = new Set<TableWriter>();
-  private readonly warnings = new Map<string, TaskProblem>();
   private readonly route: Router;
   private readonly parts: WriterParts;
   /** An upper bound, because a writer also uploads its rows when the table's schema changes. */
@@ -46,17 +45,16 @@ export class IcebergSinkTask implements SinkTask {
     private readonly context: SinkTaskContext,
   ) {
     const { partitions } = this;
-    this.parts = { ...ports, settings, context, partitions, warn: this.warn.bind(this) };
+    this.parts = { ...ports, settings, context, partitions, warnings: new Warnings(context) };
     this.route = createRouter(settings);
     context.signal.addEventListener("abort", this.onAbort);
   }
 
   assigned(positions: readonly SinkPosition[]): void {
     for (const each of positions) this.partitions.set(nameOf(each), inputPartition(each));
-    // The warnings of earlier runs remain until they are dismissed, or the offsets are reset.
-    if (positions.length > 0 && this.partitions.values().every(({ isReset }) => isReset)) {
-      this.context.reportProblems([...this.warnings.values()]);
-    }
+    // No partition has a note after a reset of the offsets, which makes earlier warnings obsolete.
+    const isReset = this.partitions.values().every(({ topicId }) => topicId === null);
+    if (positions.length > 0 && isReset) this.parts.warnings.set([]);
   }
 
   revoked(partitions: readonly SinkPartition[]): void {
@@ -137,10 +135,12 @@ export class IcebergSinkTask implements SinkTask {
       if (input.pendingOffset < Infinity) {
         throw new RetriableError(`${nameOf(input)} was truncated`);
       }
-      input.isReset = true;
+      input.rewind = input.topicId === topicId ? "truncation" : "reset";
     }
     input.pendingOffset = Math.min(input.pendingOffset, origin.offset);
     if (input.topicId !== topicId) {
+      // Deleting a topic deletes its notes, so a note with another ID was mirrored.
+      input.sourceId = input.topicId ?? undefined;
       input.topicId = topicId;
       input.tableEnds.clear();
       // Without a note, a crash after the first table commit would look like a reset of the offsets.
@@ -155,8 +155,8 @@ export class IcebergSinkTask implements SinkTask {
     const writers: TableWriter[] = [];
     for (const name of this.route(record.value)) {
       const writer = this.writers.get(name) ?? this.createWriter(name);
-      const mayCreate = this.settings.autoCreates && schema !== null;
-      if (!writer.exists && (mayCreate || !this.fresh.has(writer))) await this.open(writer, record);
+      if (!writer.exists && !this.fresh.has(writer)) await this.refresh(writer);
+      if (!writer.exists) await this.retry(writer, () => writer.create(schema));
       writers.push(writer);
     }
     const isSkipped = writers.map((writer) => writer.skip(input, offset));
@@ -179,7 +179,7 @@ export class IcebergSinkTask implements SinkTask {
     } catch (error) {
       if (!(error instanceof DataError) || this.fresh.has(writer)) throw error;
       // An operator may have just added or widened the column.
-      await this.open(writer, record);
+      await this.refresh(writer);
       return this.encode(writer, record);
     }
   }
@@ -197,9 +197,9 @@ export class IcebergSinkTask implements SinkTask {
     return writer;
   }
 
-  private open(writer: TableWriter, { valueSchema }: SinkRecord): Promise<void> {
+  private refresh(writer: TableWriter): Promise<void> {
     this.fresh.add(writer);
-    return this.retry(writer, () => writer.open(valueSchema));
+    return this.retry(writer, () => writer.refresh());
   }
 
   private async uploadExcess(): Promise<void> {
@@ -213,7 +213,7 @@ export class IcebergSinkTask implements SinkTask {
   }
 
   /** Retries until the task stops. A restart would orphan the uploaded files, and look healthy until the next request. */
-  private async retry({ name }: TableWriter, operation: () => Promise<void>): Promise<void> {
+  private async retry({ name }: TableWriter, operation: () => Promise<unknown>): Promise<void> {
     const { clock, signal, logger, connectorName: connector } = this.context;
     const startMs = clock.monotonic();
     for (let retries = 0;; retries++) {
@@ -242,12 +242,6 @@ export class IcebergSinkTask implements SinkTask {
     const activity = "Rows are waiting for the next commit " +
       `(iceberg.control.commit.interval-ms=${this.settings.commitIntervalMs}).`;
     this.context.report(this.hasRows ? { activity } : {});
-  }
-
-  private warn(code: ProblemCode, table: string, cause: string): void {
-    if (this.warnings.has(table) || this.warnings.size >= TABLES_MAX) return;
-    this.warnings.set(table, { ...this.problem(code, table, cause), id: crypto.randomUUID() });
-    this.context.reportProblems([...this.warnings.values()]);
   }
 
   private problem(code: ProblemCode, table: string, cause: string): TaskProblem {

@@ -10,7 +10,8 @@ import {
   sinkRecord,
   TestSinkContext,
 } from "../../../tests/support/connect/sink_context.ts";
-import { DataError, RetriableError } from "../../data/errors.ts";
+import { JavaPattern } from "../../config/java_pattern.ts";
+import { DataError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SchemaAndValue, SinkRecord } from "../../data/record.ts";
 import { TaskProblemError } from "../../data/task_problem.ts";
 import type { SinkPosition, TaskProgress } from "../../plugins/plugin.ts";
@@ -102,12 +103,13 @@ class Cluster {
 /** A task. A newer one fences it in the consumer group, but not in the catalog. */
 class Run {
   private readonly task: IcebergSinkTask;
-  private readonly next: number[];
+  readonly next: number[];
 
   constructor(private readonly cluster: Cluster) {
     const { lake, settings, committed } = cluster;
     const context: TestSinkContext = Object.create(cluster.context);
     context.reportProblems = (problems) => cluster.context.reportProblems(problems);
+    Object.assign(context, { earlierProblems: cluster.context.problems });
     context.commit = (...positions) =>
       Promise.resolve(positions.forEach((each) => this.store(each)));
     this.task = new IcebergSinkTask(
@@ -356,4 +358,110 @@ Deno.test("a lost response to a commit does not restart the task", async () => {
   };
   await cluster.sync(1);
   assertEquals(await cluster.lake.ids(A), [1]);
+});
+
+Deno.test("a promoted mirror reports repeated rows only if its offsets are behind the table", async () => {
+  for (const isBehind of [false, true]) {
+    const cluster = new Cluster();
+    await cluster.sync(1);
+    const copied = [...cluster.committed];
+    await cluster.sync(2);
+    if (isBehind) cluster.committed = copied;
+    cluster.topicId = "mirror";
+    const { lake, lake: { serve } } = cluster;
+    lake.serve = () => Promise.reject(new Crash());
+    await assertRejects(() => cluster.sync(3), Crash);
+    lake.serve = serve;
+    await cluster.sync();
+    assertEquals(await lake.ids(A), isBehind ? [1, 2, 2, 3] : [1, 2, 3]);
+    assertEquals(cluster.warnings, isBehind ? ["table_ahead_of_topic"] : []);
+  }
+});
+
+Deno.test("new records of a truncated log are not reported as already written", async () => {
+  const cluster = new Cluster();
+  await cluster.sync(1, 2, 3);
+  cluster.logs[0].length = 1;
+  cluster.produce(row({ id: 4 }));
+  const run = new Run(cluster);
+  run.next[0] = 0;
+  await run.put();
+  assertEquals(cluster.warnings, ["table_ahead_of_topic"]);
+});
+
+Deno.test("a warning does not replace those of an earlier run", async () => {
+  const cluster = new Cluster(DYNAMIC);
+  for (const [id, to] of [A, B].entries()) cluster.produce(row({ id, to }), id);
+  await cluster.sync();
+  cluster.setOffset(0);
+  for (const partition of [0, 1]) await new Run(cluster).put(partition);
+  assertEquals(cluster.context.problems.map(({ table }) => table), [A, B]);
+});
+
+Deno.test("a long history is reported until its snapshots expire", async () => {
+  const cluster = new Cluster();
+  await cluster.sync(0);
+  for (const days of [7, 365, 5]) {
+    cluster.lake.change(A, { snapshotCount: days * 288 });
+    await cluster.sync(days);
+    assertEquals(cluster.warnings, days === 365 ? ["too_many_snapshots"] : []);
+  }
+});
+
+Deno.test("records that cannot create a table do not each load it", async () => {
+  const cluster = new Cluster();
+  let requests = 0;
+  cluster.lake.serve = (_, apply) => {
+    requests++;
+    return Promise.resolve(apply());
+  };
+  for (let i = 0; i < 20; i++) cluster.produce(decode('{"schema":{"type":"int32"},"payload":1}'));
+  await cluster.sync();
+  assertEquals([cluster.context.rejected.length, requests], [20, 1]);
+});
+
+Deno.test("a new branch starts from main and leaves it unchanged, and a tag is never moved", async () => {
+  const main = new Cluster();
+  const { lake } = main;
+  await main.sync(1);
+  const audit = new Cluster({ branch: "audit" }, lake);
+  for (const id of [2, 3]) await audit.sync(id);
+  assertEquals(await lake.ids(A), [1]);
+  const head = lake.tables.get(A)!.refs.audit!;
+  lake.change(A, { refs: { main: head, audit: { ...head, type: "tag" } } });
+  assertEquals(await lake.ids(A), [1, 2, 3]);
+  await assertRejects(() => audit.sync(4), FatalError, "is a tag");
+});
+
+Deno.test("a snapshot without a parent replaces the table, unless it is a compaction", async () => {
+  for (const operation of ["append", "overwrite", "replace"]) {
+    const cluster = new Cluster();
+    const { lake } = cluster;
+    await cluster.sync(1);
+    lake.maintain(A);
+    const head = { ...lake.history(A)[0], "parent-snapshot-id": undefined, summary: { operation } };
+    lake.change(A, { snapshots: [head] });
+    if (operation === "replace") await cluster.sync(2);
+    else assertEquals(await cluster.failure(2), "table_lost_rows");
+  }
+});
+
+Deno.test("a record goes to each table whose route-regex matches its whole route", async () => {
+  const tables = [[A, "eu|all"], [B, "us|all"]]
+    .map(([name, regex]) => ({ name, routeRegex: new JavaPattern(regex) }));
+  const cluster = new Cluster({ tables, routeField: "to" });
+  for (const [id, to] of ["eu", "us", "all", "europe"].entries()) cluster.produce(row({ id, to }));
+  await cluster.sync();
+  assertEquals([await cluster.lake.ids(A), await cluster.lake.ids(B)], [[0, 2], [1, 2]]);
+  assertEquals(cluster.context.rejected.map(({ offset }) => offset), [3]);
+});
+
+Deno.test("deleting a table's rows and moving the offset forward are not problems", async () => {
+  const cluster = new Cluster();
+  await cluster.sync(1);
+  cluster.lake.maintain(A, await MANIFEST_LIST.write([], {}));
+  await cluster.sync(2);
+  cluster.setOffset(3);
+  await cluster.sync(3, 4);
+  assertEquals([await cluster.lake.ids(A), cluster.warnings], [[2, 4], []]);
 });
