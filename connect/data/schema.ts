@@ -20,6 +20,8 @@ export interface SchemaMetadata {
   readonly defaultValue?: NonNullable<Value>;
   /** Converters write the parameters in this order. */
   readonly parameters?: ReadonlyMap<string, string>;
+  /** Of an Avro long that Connect has no logical type for. Unlike a name or parameter, converters do not write it. */
+  readonly avroLogicalType?: string;
 }
 
 export interface PrimitiveSchema extends SchemaMetadata {

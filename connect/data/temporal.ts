@@ -1,6 +1,6 @@
 /** The temporal types of Connect and Debezium, and their SQL text in the proleptic Gregorian calendar. */
 import { DataError } from "./errors.ts";
-import { LogicalType } from "./schema.ts";
+import { LogicalType, type Schema } from "./schema.ts";
 
 export interface TemporalType {
   readonly kind: "date" | "time" | "timestamp" | "interval";
@@ -8,8 +8,8 @@ export interface TemporalType {
   readonly nanoseconds: bigint;
 }
 
-const MICROSECOND = 1_000n;
-const MILLISECOND = 1_000_000n;
+export const MICROSECOND = 1_000n;
+export const MILLISECOND = 1_000_000n;
 const SECOND = 1_000_000_000n;
 export const DAY = 86_400n * SECOND;
 const DAY_MS = 86_400_000;
@@ -32,6 +32,19 @@ export const TEMPORAL_TYPES: ReadonlyMap<string, TemporalType> = new Map([
   ["io.debezium.time.MicroDuration", { kind: "interval", nanoseconds: MICROSECOND }],
   ["io.debezium.time.NanoDuration", { kind: "interval", nanoseconds: 1n }],
 ]);
+
+/** Avro's nanosecond types remain numbers, because no timestamp column holds them. */
+const AVRO_TYPES: ReadonlyMap<string, TemporalType> = new Map([
+  ["time-micros", { kind: "time", nanoseconds: MICROSECOND }],
+  ["timestamp-micros", { kind: "timestamp", nanoseconds: MICROSECOND }],
+  ["local-timestamp-millis", { kind: "timestamp", nanoseconds: MILLISECOND }],
+  ["local-timestamp-micros", { kind: "timestamp", nanoseconds: MICROSECOND }],
+]);
+
+export function temporalTypeOf(schema: Schema | null): TemporalType | undefined {
+  if (!schema?.type.startsWith("int")) return undefined;
+  return TEMPORAL_TYPES.get(schema.name ?? "") ?? AVRO_TYPES.get(schema.avroLogicalType ?? "");
+}
 
 /** The limits of int64, and the constants of the JDBC driver, which Debezium sends for milliseconds. */
 export const INFINITE_TIMESTAMPS: ReadonlyMap<bigint, string> = new Map([

@@ -5,7 +5,7 @@ import { Decimal } from "../data/decimal.ts";
 import { DataError } from "../data/errors.ts";
 import { decimalToString, floatToString } from "../data/java_numbers.ts";
 import type { Schema } from "../data/schema.ts";
-import { TEMPORAL_TYPES, temporalText, type TemporalType } from "../data/temporal.ts";
+import { temporalText, type TemporalType, temporalTypeOf } from "../data/temporal.ts";
 import { Struct, type Value } from "../data/value.ts";
 import type { Cell, PrimitiveColumnType } from "./columns.ts";
 import { VARIABLE_SCALE_DECIMAL } from "./schema_columns.ts";
@@ -131,7 +131,7 @@ export function primitiveConverter(
   type: PrimitiveColumnType,
   schema: Schema | null,
 ): CellConverter {
-  const temporal = TEMPORAL_TYPES.get(schema?.name ?? "");
+  const temporal = temporalTypeOf(schema);
   const { kind } = type;
   switch (kind) {
     case "boolean":
@@ -157,7 +157,7 @@ export function primitiveConverter(
     case "uuid":
       return uuidOf;
     default:
-      return (value) => timeCell(value, kind, temporal);
+      return (value) => timeCell(value, kind, schema);
   }
 }
 

@@ -1,7 +1,9 @@
 /** Converts a record's value to a row. Nothing is rounded, replaced by null or dropped. */
 import { typeTest } from "../data/check_value.ts";
-import { DataError } from "../data/errors.ts";
+import { DataError, FixableDataError } from "../data/errors.ts";
+import { Placeholder } from "../data/placeholder.ts";
 import type { MapSchema, Schema, StructSchema } from "../data/schema.ts";
+import { DEFAULT_PLACEHOLDER } from "../data/unavailable_value.ts";
 import type { Struct, Value } from "../data/value.ts";
 import { type CellConverter, primitiveConverter, wrongType } from "./cells.ts";
 import { type Cell, type Column, type ColumnType, type Row, typeName } from "./columns.ts";
@@ -13,12 +15,22 @@ export type RowConverter = (value: Value) => Row;
 /** Without a schema, a field's name can be as long as the record. */
 const QUOTED_NAME_MAX = 100;
 
-/** Already names its column, so the enclosing columns leave it unchanged. */
-class ColumnError extends DataError {}
+const TOAST = new Placeholder(DEFAULT_PLACEHOLDER);
+const TOAST_FIX =
+  "Set REPLICA IDENTITY FULL on the source table. To replace the incomplete events, " +
+  "set errors.tolerance=all until the sink has passed them, and take a snapshot of that table.";
+const VALUE_FIX =
+  "Convert or exclude the field with a transform. In an Iceberg table, you can instead " +
+  "rename the column and add an optional one that fits: a string holds any date, time or decimal.";
+const ROW_FIX =
+  "Use a value.converter that gives structs or JSON objects, or the HoistField transform.";
 
-function noColumn(path: string, name: string): ColumnError {
+/** It is not a `FixableDataError`, because without a schema the field's name is record content. */
+class NoColumnError extends DataError {}
+
+function noColumn(path: string, name: string): NoColumnError {
   const field = JSON.stringify(childPath(path, name.slice(0, QUOTED_NAME_MAX)));
-  return new ColumnError(`Field ${field} needs its own column. Add one, or ${REPLACE_FIELD}.`);
+  return new NoColumnError(`Field ${field} needs its own column. Add one, or ${REPLACE_FIELD}.`);
 }
 
 function structConverter(
@@ -120,15 +132,26 @@ function columnConverter(
   const convert = typeConverter(type, schema, path);
   // A null that the schema allows is data, even if the schema has a default.
   const fallback = schema?.optional === false ? schema.defaultValue ?? null : null;
+  const invalid = `Invalid value for ${path === "" ? "a row" : `column "${path}"`} (${
+    typeName(type)
+  })`;
+  // Each column of a struct checks its own value.
+  const mayBeToast = type.kind !== "struct";
   return (given) => {
     const value = given ?? fallback;
+    if (mayBeToast && TOAST.matches(schema, value)) {
+      throw new FixableDataError(
+        `${invalid}: PostgreSQL omitted an unchanged TOAST value`,
+        TOAST_FIX,
+      );
+    }
     try {
       if (value === null && required) throw new DataError("the required value is null or missing");
       return value === null ? null : convert(value);
     } catch (error) {
-      if (!(error instanceof DataError) || error instanceof ColumnError) throw error;
-      const target = path === "" ? "a row" : `column "${path}"`;
-      throw new ColumnError(`Invalid value for ${target} (${typeName(type)}): ${error.message}`);
+      const namesColumn = error instanceof FixableDataError || error instanceof NoColumnError;
+      if (!(error instanceof DataError) || namesColumn) throw error;
+      throw new FixableDataError(`${invalid}: ${error.message}`, path === "" ? ROW_FIX : VALUE_FIX);
     }
   };
 }

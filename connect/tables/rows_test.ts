@@ -1,7 +1,10 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import type { AvroOptions } from "../converters/avro/avro_options.ts";
+import { compileReader } from "../converters/avro/avro_reader.ts";
+import { parseAvroSchema } from "../converters/avro/avro_text.ts";
 import { Decimal } from "../data/decimal.ts";
-import { DataError } from "../data/errors.ts";
+import { DataError, FixableDataError } from "../data/errors.ts";
 import { floatToString } from "../data/java_numbers.ts";
 import {
   DATE,
@@ -13,6 +16,7 @@ import {
   TIME,
   TIMESTAMP,
 } from "../data/schema.ts";
+import { unavailableValue } from "../data/unavailable_value.ts";
 import { Struct, type Value } from "../data/value.ts";
 import { type Cell, type ColumnType, SIMPLE_KINDS, type SimpleKind, typeName } from "./columns.ts";
 import { rowConverter } from "./rows.ts";
@@ -39,8 +43,16 @@ function numeric(precision: number, scale: number): Schema {
   return { ...decimalSchema(scale), parameters };
 }
 
+function avroLong(logicalType: string): Schema {
+  const type = parseAvroSchema(JSON.stringify(["null", { type: "long", logicalType }]));
+  return compileReader(type, {} as AvroOptions, null).schema;
+}
+
 const VARIABLE = {
-  ...struct({ scale: plain("int32"), value: plain("bytes") }),
+  ...struct({
+    scale: { type: "int32", optional: false },
+    value: { type: "bytes", optional: false },
+  }),
   name: VARIABLE_SCALE_DECIMAL,
 };
 const ZONED = temporal("string", "ZonedTimestamp");
@@ -70,6 +82,11 @@ const CREATED: readonly [Schema, Value, string, Cell][] = [
   [DATE, -1, "date", -1],
   [TIME, 86_400_000, "string", "24:00:00"],
   [TIMESTAMP, -1n, "timestamptz", -1000n],
+  [avroLong("timestamp-micros"), 1n, "timestamptz", 1n],
+  [avroLong("local-timestamp-micros"), 1n, "timestamp", 1n],
+  [avroLong("local-timestamp-millis"), 1n, "timestamp", 1000n],
+  [avroLong("time-micros"), 1n, "string", "00:00:00.000001"],
+  [avroLong("timestamp-nanos"), 1n, "long", 1n],
   [temporal("int64", "NanoTime"), 1n, "string", "00:00:00.000000001"],
   [temporal("int64", "NanoTimestamp"), -1000n, "timestamp", -1n],
   [temporal("int64", "MicroDuration"), -5n, "long", -5n],
@@ -101,7 +118,7 @@ Deno.test("rows: a value that the created column cannot hold is an error that na
     [temporal("int64", "NanoTimestamp"), 1n, "nanoseconds"],
     [temporal("string", "IsoDate"), "+5877611-06-21Z", "infinity"],
     [ZONED, "-infinity", "infinity"],
-    [ZONED, "__debezium_unavailable_value", "ISO 8601"],
+    [ZONED, "yesterday", "ISO 8601"],
     [STRING, "a\ud800", "surrogate"],
     [mapOf(plain("string")), new Map([[null, "a"]]), "x.key"],
     [
@@ -111,7 +128,11 @@ Deno.test("rows: a value that the created column cannot hold is an error that na
     ],
   ];
   for (const [schema, value, reason] of cases) {
-    const error = assertThrows(() => cellOf(createdType(schema), value, schema), DataError, reason);
+    const error = assertThrows(
+      () => cellOf(createdType(schema), value, schema),
+      FixableDataError,
+      reason,
+    );
     assert(error.message.includes('column "x'), error.message);
   }
 });
@@ -123,6 +144,27 @@ Deno.test("rows: values with a schema fit an existing column only exactly", () =
   assertEquals(cellOf("double", 0.1, plain("float32")), Math.fround(0.1));
   assertEquals(cellOf(PRICE, new Struct(VARIABLE, [1, Uint8Array.of(125)]), VARIABLE), 1250n);
   assertThrows(() => cellOf("float", 0.1, plain("float64")), DataError, "rounded");
+  assertThrows(() => cellOf("timestamp", 1n, plain("int64")), DataError, "unit");
+  assertThrows(() => cellOf("date", 20240101, plain("int32")), DataError, "unit");
+  const { message } = assertThrows(() => cellOf(PRICE, "private", STRING), FixableDataError);
+  assert(!message.includes("private"), message);
+});
+
+Deno.test("rows: the placeholder of a TOAST value is not stored as data", () => {
+  const text = "__debezium_unavailable_value";
+  const scalars = [STRING, plain("bytes"), VARIABLE, numeric(1000, 2), numeric(10, 2)];
+  const arrays = [...scalars, plain("int32"), plain("boolean"), TIMESTAMP, ZONED]
+    .map((items): Schema => ({ type: "array", optional: true, items }));
+  for (const schema of [...scalars, ...arrays, mapOf(STRING)]) {
+    const value = unavailableValue(schema, new TextEncoder().encode(text));
+    const { fix } = assertThrows(
+      () => cellOf(createdType(schema), value, schema),
+      FixableDataError,
+      'column "x"',
+    );
+    assert(fix.includes("REPLICA IDENTITY FULL"), fix);
+  }
+  assertThrows(() => cellOf("string", text), DataError, "TOAST");
 });
 
 const SCHEMALESS: readonly [ColumnType | SimpleKind, Value, Cell, rejected: Value[]][] = [

@@ -2,7 +2,7 @@
 import { isDecimalSchema, scaleOf } from "../data/check_value.ts";
 import { FixableDataError } from "../data/errors.ts";
 import { LogicalType, type PrimitiveType, type Schema } from "../data/schema.ts";
-import { TEMPORAL_TYPES } from "../data/temporal.ts";
+import { temporalTypeOf } from "../data/temporal.ts";
 import type { Column, ColumnType, PrimitiveColumnType, SimpleKind } from "./columns.ts";
 
 export const VARIABLE_SCALE_DECIMAL = "io.debezium.data.VariableScaleDecimal";
@@ -55,9 +55,10 @@ export function primitiveTypeOf(schema: Schema): PrimitiveColumnType | null {
     return fits ? { kind: "decimal", precision: PRECISION_MAX, scale } : { kind: "string" };
   }
   if (type === "string") return { kind: ISO_KINDS.get(name) ?? "string" };
-  const kind = type.startsWith("int") ? TEMPORAL_TYPES.get(name)?.kind : undefined;
+  const kind = temporalTypeOf(schema)?.kind;
   if (kind === undefined || kind === "interval") return { kind: PLAIN_KINDS[type] };
-  return { kind: name === LogicalType.timestamp ? "timestamptz" : kind };
+  const isInstant = name === LogicalType.timestamp || schema.avroLogicalType === "timestamp-micros";
+  return { kind: isInstant ? "timestamptz" : kind };
 }
 
 function typeOf(schema: Schema, nextId: () => number): ColumnType {

@@ -1,13 +1,16 @@
 /** Converts dates, times and timestamps to days or microseconds. */
 import { DAY_MS, typeName } from "../data/check_value.ts";
 import { DataError } from "../data/errors.ts";
+import type { Schema } from "../data/schema.ts";
 import {
   DAY,
   DAYS_PER_CYCLE,
   INFINITE_DATES,
   INFINITE_TEXTS,
   INFINITE_TIMESTAMPS,
-  type TemporalType,
+  MICROSECOND,
+  MILLISECOND,
+  temporalTypeOf,
 } from "../data/temporal.ts";
 import type { Value } from "../data/value.ts";
 import type { Cell } from "./columns.ts";
@@ -19,7 +22,6 @@ const CLOCK = /([01]\d|2[0-4]):([0-5]\d)(?::([0-5]\d)(?:\.(\d{1,9}))?)?/.source;
 const OFFSET = /Z|([+-])([01]\d)(?::?([0-5]\d))?/.source;
 const ISO_8601 = new RegExp(`^${DATE}(?:[T ]${CLOCK})?(?:${OFFSET})?$`, "i");
 
-const MILLISECOND = 1_000_000n;
 /** The year 10000. A larger number without a unit is more likely in microseconds. */
 const PLAIN_MS_MAX = 253_402_300_800_000;
 
@@ -43,7 +45,7 @@ function parseNanoseconds(text: string, kind: Kind): bigint {
   return BigInt(days) * DAY + BigInt(clock - offset * 60e9);
 }
 
-function nanosecondsOf(value: Value, kind: Kind, source: TemporalType | undefined): bigint {
+function nanosecondsOf(value: Value, kind: Kind, schema: Schema | null): bigint {
   if (typeof value === "string") return parseNanoseconds(value, kind);
   const number = value instanceof Date ? value.getTime() : value;
   if (typeof number !== "bigint" && !Number.isSafeInteger(number)) {
@@ -53,20 +55,22 @@ function nanosecondsOf(value: Value, kind: Kind, source: TemporalType | undefine
   if (value instanceof Date) return count * MILLISECOND;
   const infinities = kind === "date" ? INFINITE_DATES : INFINITE_TIMESTAMPS;
   if (infinities.has(count)) throw needsString("infinity");
+  const source = temporalTypeOf(schema);
   if (source !== undefined) return count * source.nanoseconds;
+  if (schema !== null) throw new DataError("the number's schema has no unit");
   if (kind === "date") return count * DAY;
   if (Math.abs(Number(count)) < PLAIN_MS_MAX) return count * MILLISECOND;
   throw new DataError("a number without a unit must be in milliseconds, before the year 10000");
 }
 
 /**
- * As in Apache Iceberg's connector, a number without a `source` type is in days or milliseconds,
+ * As in Apache Iceberg's connector, a number without a schema is in days or milliseconds,
  * and a timestamp without an offset is in UTC. Throws `DataError`.
  */
-export function timeCell(value: Value, kind: Kind, source: TemporalType | undefined): Cell {
-  const nanoseconds = nanosecondsOf(value, kind, source);
+export function timeCell(value: Value, kind: Kind, schema: Schema | null): Cell {
+  const nanoseconds = nanosecondsOf(value, kind, schema);
   const isDate = kind === "date";
-  const unit = isDate ? DAY : 1000n;
+  const unit = isDate ? DAY : MICROSECOND;
   if (nanoseconds % unit !== 0n) {
     throw isDate ? new DataError("the time of day would be lost") : needsString("nanoseconds");
   }

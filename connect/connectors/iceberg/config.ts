@@ -45,10 +45,12 @@ const HEADER_PREFIX = "iceberg.catalog.header.";
 const CREATE_PREFIX = "iceberg.tables.auto-create-props.";
 
 /** Ignoring one of these could change which rows a table gets. The other keys only tune the Java connector. */
-const TABLE_KEY = /^iceberg\.tables?\.(?!write-props\.|schema-force-optional$)/;
+const TABLE_KEY =
+  /^iceberg\.tables?\.(?!write-props\.|schema-(?:force-optional|case-insensitive)$)/;
 
 /** With `true`, these request what the sink does anyway. */
-const IMPLIED_KEY = /\.(?:path-style-access|schema-force-optional|token-refresh-enabled)$/;
+const IMPLIED_KEY =
+  /\.(?:path-style-access|schema-force-optional|schema-case-insensitive|token-refresh-enabled)$/;
 
 const PER_TABLE_KEYS: ConfigDef = {
   "id-columns": NO_UPSERTS,

@@ -78,7 +78,6 @@ export const ICEBERG_KEYS = {
   "iceberg.tables.cdc-field": NO_UPSERTS,
   "iceberg.tables.default-id-columns": NO_UPSERTS,
   "iceberg.tables.default-partition-by": NO_PARTITIONS,
-  "iceberg.tables.schema-case-insensitive": key.unsupported("Rename the fields.", "false"),
   "iceberg.tables.replace-null-with-default": key.unsupported("Nulls are preserved.", "false"),
   "iceberg.tables.auto-create-props.format-version": key.unsupported("Use version 2.", "2"),
   "iceberg.tables.write-props.write.format.default": key.unsupported("Use Parquet.", "parquet"),

@@ -118,6 +118,7 @@ Deno.test("Iceberg sink: a config of the Java connector is valid, and runs one t
     "iceberg.tables.route-field": "type",
     "iceberg.table.auth.users.route-regex": "list",
     "iceberg.tables.upsert-mode-enabled": "false",
+    "iceberg.tables.schema-case-insensitive": "true",
     "iceberg.catalog.type": "rest",
     "iceberg.catalog.credential": "id:secret",
     "iceberg.catalog.token-refresh-enabled": "true",
@@ -277,6 +278,18 @@ Deno.test("RestCatalog: creates each level of a namespace, and loads a table tha
     "a",
     "b",
   ]]);
+});
+
+Deno.test("RestCatalog: a failure to create a namespace matters only if it is missing", async () => {
+  await using server = new Server();
+  const create = () => server.open().createTable("a.t", SCHEMA, {});
+  for (const status of [400, 401, 403, 405]) {
+    server.script(error(status));
+    await create();
+  }
+  server.script(error(403), error(404));
+  const { message } = await assertRejects(create, RetriableError, "create namespace a");
+  assertStringIncludes(message, "privileges");
 });
 
 Deno.test("RestCatalog: renews expired and rejected tokens, and hides secrets", async () => {

@@ -2,6 +2,7 @@
 import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
 import { SchemaRejectedError } from "../../data/errors.ts";
 import type { Schema, StructSchema } from "../../data/schema.ts";
+import { MICROSECOND, temporalTypeOf } from "../../data/temporal.ts";
 import { type Column, type ColumnType, typeName } from "../../tables/columns.ts";
 import {
   checkColumns,
@@ -25,8 +26,8 @@ type Kind = ColumnType["kind"];
 
 /** The columns that accept a field, besides the kind created for it. Each value must still fit. */
 const OTHER_KINDS: Readonly<Partial<Record<Kind, readonly Kind[]>>> = {
-  int: ["long", "double", "decimal", "date"],
-  long: ["int", "decimal", "timestamp", "timestamptz"],
+  int: ["long", "double", "decimal"],
+  long: ["int", "decimal"],
   float: ["double"],
   double: ["float"],
   string: ["uuid", "decimal", "date", "time", "timestamp", "timestamptz"],
@@ -44,9 +45,10 @@ function accepts(type: ColumnType, schema: Schema, wanted: Kind): boolean {
     return kind === "string" || (kind === "int" || kind === "long") && scaleOf(schema) <= 0;
   }
   if (schema.name === VARIABLE_SCALE_DECIMAL) return kind === "string" || kind === "decimal";
-  // Apache Iceberg's connector creates integer columns for Debezium's temporal types.
-  const isRaw = schema.name?.startsWith("io.debezium.time.") === true &&
-    (schema.type === "int32" && kind === "int" || schema.type === "int64" && kind === "long");
+  // Apache Iceberg's connector creates integer columns for these. Such a column does not record
+  // its unit, so accepting a second one would mix them when the source's precision changes.
+  const isRaw = kind === "int" && schema.name === "io.debezium.time.Date" ||
+    kind === "long" && temporalTypeOf(schema)?.nanoseconds === MICROSECOND;
   return isRaw || kind === wanted || OTHER_KINDS[wanted]?.includes(kind) === true;
 }
 
@@ -120,7 +122,8 @@ class Evolution {
 function incompatible(path: string, type: ColumnType, wanted: string): SchemaRejectedError {
   return new SchemaRejectedError(
     `Column "${path}" has type ${typeName(type)}, but the records need ${wanted}`,
-    `Rename the column in the table and add one of the new type, or ${REPLACE_FIELD}.`,
+    "Rename the column in the table and add one of the new type, or convert or exclude the field " +
+      "with a transform, such as Cast, TimestampConverter or ReplaceField.",
   );
 }
 

@@ -58,6 +58,10 @@ Deno.test("evolve: an incompatible schema is rejected with the column's name", (
     [tableOf("string"), INT],
     [tableOf("long"), DOUBLE],
     [tableOf("long"), TIMESTAMP],
+    [tableOf("long"), { ...LONG, name: "io.debezium.time.Timestamp" }],
+    [tableOf("long"), { ...LONG, name: "io.debezium.time.NanoTimestamp" }],
+    [tableOf("timestamptz"), LONG],
+    [tableOf("date"), INT],
     [tableOf("date"), TIME],
     [tableOf("timestamp"), DATE],
     [tableOf("decimal(38, 1)"), NUMERIC],
@@ -75,6 +79,15 @@ Deno.test("evolve: an incompatible schema is rejected with the column's name", (
   );
   assertThrows(() => evolve(tableOf("int"), other, false), SchemaRejectedError, '"y"');
   assertThrows(() => evolve(tableOf("int"), struct({ x: INT, X: INT }), true), DataError, '"X"');
+});
+
+Deno.test("evolve: the integer columns of the Java connector hold days and microseconds", () => {
+  const cases: [string, Schema][] = [
+    ["int", { ...INT, name: "io.debezium.time.Date" }],
+    ["long", { ...LONG, name: "io.debezium.time.MicroTimestamp" }],
+    ["long", { ...LONG, avroLogicalType: "timestamp-micros" }],
+  ];
+  for (const [type, x] of cases) assertEquals(evolve(tableOf(type), struct({ x }), true), null);
 });
 
 function randomSchema(random: SeededRandom, depth: number): Schema {

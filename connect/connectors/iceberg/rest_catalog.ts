@@ -88,8 +88,14 @@ export class RestCatalog implements Catalog {
     properties: Properties,
   ): Promise<TableMetadata> {
     const levels = name.split(".");
+    const { namespaces } = await this.connect();
+    // The namespace may exist even if the principal or the catalog cannot create one.
+    let namespaceError: Error | null = null;
     for (let depth = 1; depth < levels.length; depth++) {
-      await this.createNamespace(levels.slice(0, depth));
+      const namespace = levels.slice(0, depth);
+      const response = await this.client.send(namespaces, { namespace, properties: {} });
+      if ([200, 201, 409].includes(response.status ?? 0)) namespaceError = null;
+      else namespaceError ??= failure(`create namespace ${namespace.join(".")}`, response);
     }
     const response = await this.client.send(await this.tablesUrl(levels.slice(0, -1)), {
       "name": levels.at(-1),
@@ -97,6 +103,7 @@ export class RestCatalog implements Catalog {
       "stage-create": false,
       "properties": { ...properties, "format-version": "2" },
     });
+    if (namespaceError !== null && isNotFound(response)) throw namespaceError;
     const table = response.status === 409
       ? await this.loadTable(name)
       : parseTableMetadata(name, response.json?.metadata);
@@ -118,14 +125,6 @@ export class RestCatalog implements Catalog {
 
   close(): void {
     this.client.close();
-  }
-
-  private async createNamespace(namespace: readonly string[]): Promise<void> {
-    const { namespaces } = await this.connect();
-    const response = await this.client.send(namespaces, { namespace, properties: {} });
-    // The namespace may exist even if the principal or the catalog cannot create one.
-    if (response.status !== null && [200, 201, 403, 406, 409].includes(response.status)) return;
-    throw failure(`create namespace ${namespace.join(".")}`, response);
   }
 
   private async tablesUrl(namespace: readonly string[]): Promise<string> {

@@ -76,8 +76,12 @@ const numberOf = (node: JsonNode | undefined) =>
 function scalarShape(kind: keyof typeof SCALARS, { attributes }: AvroType): Shape {
   const [type, read] = SCALARS[kind];
   const narrow = kind === "int" ? attributes.get("connect.type") : undefined;
-  const schema: Schema = LOGICAL_SCHEMAS.get(`${kind} ${attributes.get("logicalType")}`) ??
-    { type: narrow === "int8" || narrow === "int16" ? narrow : type, optional: false };
+  const avroLogicalType = textOf(attributes.get("logicalType"));
+  const schema: Schema = LOGICAL_SCHEMAS.get(`${kind} ${avroLogicalType}`) ?? {
+    type: narrow === "int8" || narrow === "int16" ? narrow : type,
+    optional: false,
+    ...kind === "long" && avroLogicalType !== undefined && { avroLogicalType },
+  };
   if (kind !== "int") return { schema, bind: () => read };
   const bind = (schema: Schema): Read => {
     const isValid = typeTest(schema);

@@ -1,5 +1,6 @@
 /** Turns the records of a batch into rows, and prepares their tables. It runs outside a transaction. */
 import { DataError } from "../../../data/errors.ts";
+import { Placeholder } from "../../../data/placeholder.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { TaskProblemError } from "../../../data/task_problem.ts";
 import type { BisectOptions } from "./bisect.ts";
@@ -14,7 +15,6 @@ import { isDataError, toDataError } from "./sql_errors.ts";
 import type { Snapshots } from "./state/snapshots.ts";
 import { TableNames } from "./state/table_names.ts";
 import { type Table, tableSql } from "./table.ts";
-import { Placeholder } from "./values/placeholder.ts";
 
 export interface Batch {
   readonly rows: readonly RowChange[];

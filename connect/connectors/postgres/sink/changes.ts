@@ -1,5 +1,6 @@
 /** Interprets a record as a change to a table, without looking at the database. */
 import { DataError } from "../../../data/errors.ts";
+import { memberOf } from "../../../data/members.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { type Schema, STRING } from "../../../data/schema.ts";
 import { hasSnapshotStart } from "../../../data/snapshot_start.ts";
@@ -8,7 +9,6 @@ import { SNAPSHOT_HEADER } from "../snapshot_marker.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { problemError } from "./problems.ts";
 import type { LiteralInput } from "./values/literals.ts";
-import { memberOf } from "./values/members.ts";
 
 export type ChangeKind = "write" | "delete" | "truncate";
 

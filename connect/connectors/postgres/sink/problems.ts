@@ -1,7 +1,7 @@
 /** The parts that the sink's task problems have in common. */
+import { memberOf } from "../../../data/members.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { snapshotCommand, type TaskProblem, TaskProblemError } from "../../../data/task_problem.ts";
-import { memberOf } from "./values/members.ts";
 
 export type ProblemText = Omit<TaskProblem, "table">;
 

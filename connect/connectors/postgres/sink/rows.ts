@@ -1,5 +1,6 @@
 /** Converts a change to the literals of its table's columns. */
 import { DataError, FixableDataError } from "../../../data/errors.ts";
+import type { Placeholder } from "../../../data/placeholder.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
@@ -11,7 +12,6 @@ import { typeOfField } from "./values/column_types.ts";
 import { headerKeyField } from "./values/header_key.ts";
 import { UnknownUnitError } from "./values/implied_unit.ts";
 import { type ColumnType, toLiteral } from "./values/literals.ts";
-import type { Placeholder } from "./values/placeholder.ts";
 
 /** Undefined leaves the column unchanged, or at its default in a new row. */
 export type Cell = string | null | undefined;

@@ -7,6 +7,7 @@ import {
   type RawConfig,
 } from "../../../../config/config_def.ts";
 import { ConfigError } from "../../../../data/errors.ts";
+import { DEFAULT_PLACEHOLDER } from "../../../../data/unavailable_value.ts";
 import { SSL_MODES } from "../../transport.ts";
 import { type DriverProperty, parseConnection } from "./jdbc_url.ts";
 import type { SinkSettings } from "./settings.ts";
@@ -82,7 +83,7 @@ export const COMMON_KEYS = {
   }),
   "unavailable.value.placeholder": key.string({
     doc: "The source's placeholder for an unchanged TOAST value. Such a column is not changed.",
-    default: "__debezium_unavailable_value",
+    default: DEFAULT_PLACEHOLDER,
   }),
 };
 

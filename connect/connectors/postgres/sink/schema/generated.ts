@@ -1,11 +1,11 @@
 /** Reports the columns that the table does not generate as its source does. */
+import { memberOf } from "../../../../data/members.ts";
 import { quoteIdentifier } from "../../connection.ts";
 import { generatedColumnsIn } from "../../generated_columns.ts";
 import type { Change } from "../changes.ts";
 import { problemOf, snapshotAdvice } from "../problems.ts";
 import type { SinkSession } from "../session.ts";
 import { type Column, findColumn, storedName, type Table } from "../table.ts";
-import { memberOf } from "../values/members.ts";
 import { lsnOf } from "./column_origin.ts";
 
 const NAME = String.raw`(?:"[^"]*"|[a-z_]\w*)`;

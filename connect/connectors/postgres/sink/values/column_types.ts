@@ -1,9 +1,9 @@
 /** Selects the type of a new column from the schema of its field. */
+import { memberOf } from "../../../../data/members.ts";
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
 import { TEMPORAL_TYPES } from "../../../../data/temporal.ts";
 import type { Value } from "../../../../data/value.ts";
 import { BIT_LENGTH_MAX, type ColumnType, type LiteralInput } from "./literals.ts";
-import { memberOf } from "./members.ts";
 
 const BY_TYPE: Readonly<Record<Exclude<Schema["type"], "array">, string>> = {
   int8: "int2",

@@ -1,7 +1,7 @@
 /** Converts Debezium's geometry structs to the text of PostgreSQL's geometric types and of PostGIS. */
 import { DataError } from "../../../../data/errors.ts";
+import { bytesOf, memberOf } from "../../../../data/members.ts";
 import type { Value } from "../../../../data/value.ts";
-import { bytesOf, memberOf } from "./members.ts";
 
 /** The type code and the header size of well-known binary (WKB). A polygon has one ring. */
 const LINE_STRING = { code: 2, headerBytes: 9 } as const;

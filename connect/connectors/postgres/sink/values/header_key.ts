@@ -5,10 +5,10 @@
 import { DAY_MS } from "../../../../data/check_value.ts";
 import { Decimal } from "../../../../data/decimal.ts";
 import { floatToString } from "../../../../data/java_numbers.ts";
+import { bytesOf, memberOf } from "../../../../data/members.ts";
 import type { SchemaAndValue } from "../../../../data/record.ts";
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
 import { Struct, type Value } from "../../../../data/value.ts";
-import { bytesOf, memberOf } from "./members.ts";
 
 const TEMPORAL_NAMES: readonly unknown[] = [
   LogicalType.date,

@@ -2,13 +2,13 @@
 import { Decimal } from "../../../../data/decimal.ts";
 import { DataError } from "../../../../data/errors.ts";
 import { floatToString } from "../../../../data/java_numbers.ts";
+import { bytesOf, memberOf } from "../../../../data/members.ts";
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
 import { fromIsoText, TEMPORAL_TYPES, temporalText } from "../../../../data/temporal.ts";
 import type { Value } from "../../../../data/value.ts";
 import { GEOMETRY_TEXTS } from "./geometry.ts";
 import { impliedTemporalType, type TimeUnit } from "./implied_unit.ts";
 import { jsonText } from "./json_text.ts";
-import { bytesOf, memberOf } from "./members.ts";
 
 /** The type of a column, with domains resolved. */
 export interface ColumnType {

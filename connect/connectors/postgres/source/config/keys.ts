@@ -1,6 +1,7 @@
 /** The keys of the PostgreSQL source. Debezium's tuning keys are omitted, and so are ignored. */
 import { customKey, InvalidValue, key } from "../../../../config/config_def.ts";
 import { JavaPattern, parsePatternList } from "../../../../config/java_pattern.ts";
+import { DEFAULT_PLACEHOLDER } from "../../../../data/unavailable_value.ts";
 import { quoteIdentifier } from "../../sql.ts";
 import { SSL_MODES } from "../../transport.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported_keys.ts";
@@ -343,7 +344,7 @@ export const SUPPORTED_KEYS = {
   "unavailable.value.placeholder": customKey(
     "STRING",
     types(
-      "__debezium_unavailable_value",
+      DEFAULT_PLACEHOLDER,
       "The value of an unchanged TOAST column. The prefix hex: marks bytes.",
     ),
     parsePlaceholder,

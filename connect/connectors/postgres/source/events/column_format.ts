@@ -1,7 +1,8 @@
 /** Compiles the schema and the conversion of one column. */
 import type { Field, Schema } from "../../../../data/schema.ts";
+import { unavailableValue } from "../../../../data/unavailable_value.ts";
 import type { Value } from "../../../../data/value.ts";
-import { unavailableValue } from "../../unavailable_value.ts";
+import { adjustFieldName } from "../../../../transforms/debezium/avro_names.ts";
 import type { ColumnRule } from "../config/column_rules.ts";
 import { matchesAny, type SourceConfig } from "../config/source_config.ts";
 import type { SqlType } from "../database/catalog.ts";
@@ -9,7 +10,6 @@ import { defaultValue } from "../types/column_default.ts";
 import { type ColumnType, withParameters } from "../types/column_type.ts";
 import { jdbcTypeName, sizeOf, sourceTypeParameters } from "../types/source_type.ts";
 import { canApply, maskingOf } from "./masking.ts";
-import { adjustFieldName } from "../../../../transforms/debezium/avro_names.ts";
 
 export interface ColumnDefinition {
   readonly name: string;

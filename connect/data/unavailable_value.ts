@@ -1,9 +1,11 @@
 /** The placeholder for an unchanged TOAST value, which PostgreSQL omits from an update. */
 import { createHash } from "node:crypto";
-import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
-import { Decimal } from "../../data/decimal.ts";
-import type { Schema } from "../../data/schema.ts";
-import { Struct, type Value } from "../../data/value.ts";
+import { isDecimalSchema, scaleOf } from "./check_value.ts";
+import { Decimal } from "./decimal.ts";
+import type { Schema } from "./schema.ts";
+import { Struct, type Value } from "./value.ts";
+
+export const DEFAULT_PLACEHOLDER = "__debezium_unavailable_value";
 
 /** Like Java's `UUID.nameUUIDFromBytes`. */
 function nameBasedUuid(name: Uint8Array): string {

@@ -1,7 +1,7 @@
 /** Reads the parts of a value in the same way whether or not it has a schema. */
-import { DataError } from "../../../../data/errors.ts";
-import { fieldIndex } from "../../../../data/schema.ts";
-import { Struct, type Value } from "../../../../data/value.ts";
+import { DataError } from "./errors.ts";
+import { fieldIndex } from "./schema.ts";
+import { Struct, type Value } from "./value.ts";
 
 /** Returns a field of a struct or of a JSON object, or undefined if it has no such field. */
 export function memberOf(value: Value | undefined, name: string): Value | undefined {

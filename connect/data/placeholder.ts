@@ -1,9 +1,9 @@
 /** Recognizes the values that the PostgreSQL source sends instead of an unchanged TOAST value. */
 import { isDeepStrictEqual } from "node:util";
-import { type Schema, STRING } from "../../../../data/schema.ts";
-import type { Value } from "../../../../data/value.ts";
-import { unavailableValue } from "../../unavailable_value.ts";
 import { memberOf } from "./members.ts";
+import { type Schema, STRING } from "./schema.ts";
+import { unavailableValue } from "./unavailable_value.ts";
+import type { Value } from "./value.ts";
 
 /** The element types of arrays whose placeholder is not an array of one string. */
 const ITEM_SCHEMAS: readonly Schema[] = [
