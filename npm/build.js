@@ -51,7 +51,9 @@ const alias = Object.fromEntries(
   Object.entries(imports).map(([name, target]) => [
     name,
     target.replace(/^npm:((?:@[^/]+\/)?[^@/]+)@[^/]+/, "$1"),
-  ]),
+  ])
+    // An alias also applies inside packages, which must resolve their own dependencies.
+    .filter(([name, specifier]) => name !== specifier),
 );
 
 /**
