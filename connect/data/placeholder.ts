@@ -1,5 +1,6 @@
 /** Recognizes the values that the PostgreSQL source sends instead of an unchanged TOAST value. */
 import { isDeepStrictEqual } from "node:util";
+import { Decimal } from "./decimal.ts";
 import { memberOf } from "./members.ts";
 import { type Schema, STRING } from "./schema.ts";
 import { unavailableValue } from "./unavailable_value.ts";
@@ -16,6 +17,17 @@ const ITEM_SCHEMAS: readonly Schema[] = [
 function canBeUnavailable(schema: Schema): boolean {
   if (schema.type === "array") return canBeUnavailable(schema.items);
   return schema.type !== "struct" || schema.name?.startsWith("io.debezium.data.") === true;
+}
+
+/** A deep comparison takes microseconds, so most values are ruled out by one of their parts. */
+function isEqual(value: Value, form: Value): boolean {
+  return sampleOf(value) === sampleOf(form) && isDeepStrictEqual(value, form);
+}
+
+function sampleOf(value: Value): unknown {
+  if (value instanceof Decimal) return value.unscaled;
+  if (value instanceof Map) return value.keys().next().value;
+  return Array.isArray(value) || value instanceof Uint8Array ? value.length : null;
 }
 
 export class Placeholder {
@@ -43,11 +55,11 @@ export class Placeholder {
     if (typeof value === "string") return this.strings.includes(value);
     if (typeof value !== "object" || value === null) return false;
     if (Array.isArray(value) && value.length === 1 && this.matches(null, value[0])) return true;
-    if (schema !== null) return isDeepStrictEqual(value, this.formOf(schema));
+    if (schema !== null) return isEqual(value, this.formOf(schema));
     // Geometries and decimals of variable scale wrap their bytes in an object.
     const wrapped = memberOf(value, memberOf(value, "scale") === undefined ? "wkb" : "value");
     return (typeof wrapped === "string" && this.strings.includes(wrapped)) ||
-      this.schemaless.some((form) => isDeepStrictEqual(value, form));
+      this.schemaless.some((form) => isEqual(value, form));
   }
 
   private formOf(schema: Schema): Value {
