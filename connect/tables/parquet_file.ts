@@ -83,7 +83,7 @@ function packDecimals(cells: readonly (bigint | null)[], length: number) {
 
 function writeChunk(
   writer: ByteWriter,
-  { path, definitionMax }: Leaf,
+  { type, path, definitionMax }: Leaf,
   entries: Chunk,
   codec: ParquetCodec,
 ): ChunkMetadata {
@@ -110,8 +110,11 @@ function writeChunk(
     },
   });
   const statistics = chunk.meta_data!.statistics ??= packed!.statistics;
-  // The bounds exclude NaN, so a reader that filters for it would skip the chunk.
-  if (entries.values.includes(NaN)) statistics.min_value = statistics.max_value = undefined;
+  // A filter would skip matching rows: the bounds exclude NaN, and Iceberg's Java reader compares
+  // UUIDs as signed numbers.
+  if (type.kind === "uuid" || entries.values.includes(NaN)) {
+    statistics.min_value = statistics.max_value = undefined;
+  }
   return chunk;
 }
 

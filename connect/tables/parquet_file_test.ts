@@ -107,6 +107,11 @@ Deno.test("Parquet: repeated zeros keep their signs, and a chunk with NaN has no
   assertEquals(bounds, [[-0, 0], [undefined, undefined]]);
 });
 
+Deno.test("Parquet: a chunk of UUIDs has no bounds", async () => {
+  const { statistics } = (await write([column("a", "uuid")], [[new Uint8Array(16)]])).chunks[0];
+  assertEquals([statistics!.min_value, statistics!.max_value], [undefined, undefined]);
+});
+
 Deno.test("Parquet: a nested boolean is plain, its sibling has a dictionary, and names are arbitrary", async () => {
   const fields = [column("__proto__", "boolean"), column("a.b", "string")];
   const rows = Array.from({ length: 100 }, () => [[true, "text"]]);
