@@ -18,6 +18,10 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "streams-faults": ["the check for aborted output, Apache Kafka"],
   "streams-oracle": ["the comparison with RocksDB stores"],
   "streams_groups": ["directory", "failover"],
-  "tables": ["Spark and PyIceberg"],
+  "tables": [
+    "Spark and PyIceberg",
+    "a frozen writer, a restore, Spark's maintenance",
+    "the guide's view after incidents",
+  ],
   "tiered": ["Kafka on the broker's data directory"],
 };

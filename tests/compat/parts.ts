@@ -103,6 +103,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 60, full: 900 },
     protects: [
+      "docs/connect/iceberg-sink.md",
       "connect/tables/",
       "connect/connectors/iceberg/",
       "connect/connectors/s3/",
