@@ -64,6 +64,13 @@ export const offsetsKey = (connector: string): string => `takhin.offsets.${conne
 export const tableKey = (name: string): string =>
   createHash("sha256").update(name).digest("base64url").slice(0, 8);
 
+/** Some catalogs omit the parent's ID, but only a snapshot with a parent can inherit or remove files. */
+function hasParent({ "parent-snapshot-id": parentId, summary = {} }: Snapshot): boolean {
+  const files = (kind: string): number => Number(summary[`${kind}-data-files`] ?? 0);
+  return Boolean(parentId) || summary.operation === "replace" ||
+    files("total") > files("added") || files("deleted") > 0;
+}
+
 /**
  * Returns the offsets that a branch contains, or null if they are unknown. The property survives the expiry of its
  * snapshot, but also a rollback or a replacement of the table. `history` has the branch's snapshots, newest first.
@@ -79,9 +86,7 @@ export function branchOffsets(
   const own = history.find(({ summary }) => summary?.[key] !== undefined);
   if (own !== undefined) return parse(PROPERTY, own.summary![key])?.topics ?? null;
   const oldest = history.at(-1);
-  // Some catalogs omit an expired parent, but a compaction always had one.
-  const hasParent = oldest?.["parent-snapshot-id"] || oldest?.summary?.operation === "replace";
-  if (oldest === undefined || !hasParent) return [];
+  if (oldest === undefined || !hasParent(oldest)) return [];
   return (oldest["sequence-number"] ?? 0) >= stored.sequence ? stored.topics : null;
 }
 

@@ -433,15 +433,23 @@ Deno.test("a new branch starts from main and leaves it unchanged, and a tag is n
   await assertRejects(() => audit.sync(4), FatalError, "is a tag");
 });
 
-Deno.test("a snapshot without a parent replaces the table, unless it is a compaction", async () => {
-  for (const operation of ["append", "overwrite", "replace"]) {
+Deno.test("a snapshot without a parent replaces the table, unless its summary implies one", async () => {
+  const cases: [summary: Record<string, string>, hasParent: boolean][] = [
+    [{ operation: "append" }, false],
+    [{ operation: "overwrite", "added-data-files": "2", "total-data-files": "2" }, false],
+    [{ operation: "replace" }, true],
+    [{ operation: "append", "added-data-files": "1", "total-data-files": "2" }, true],
+    [{ operation: "delete", "total-data-files": "1" }, true],
+    [{ operation: "delete", "deleted-data-files": "1", "total-data-files": "0" }, true],
+  ];
+  for (const [summary, hasParent] of cases) {
     const cluster = new Cluster();
     const { lake } = cluster;
     await cluster.sync(1);
     lake.maintain(A);
-    const head = { ...lake.history(A)[0], "parent-snapshot-id": undefined, summary: { operation } };
+    const head = { ...lake.history(A)[0], "parent-snapshot-id": undefined, summary };
     lake.change(A, { snapshots: [head] });
-    if (operation === "replace") await cluster.sync(2);
+    if (hasParent) await cluster.sync(2);
     else assertEquals(await cluster.failure(2), "table_lost_rows");
   }
 });
