@@ -58,14 +58,17 @@ export abstract class AvroInput {
       low += (byte & 127) * factor;
       if (byte < 128) return low % 2 === 0 ? low / 2 : -(low + 1) / 2;
     }
-    let zigzag = BigInt(low);
+    let high = 0;
     for (let count = EXACT_VARINT_BYTES_MAX; count < VARINT_BYTES_MAX; count++) {
       const byte = this.byte();
-      zigzag |= BigInt(byte & 127) << BigInt(7 * count);
+      high |= (byte & 127) << 7 * (count - EXACT_VARINT_BYTES_MAX);
       if (byte >= 128) continue;
-      if (zigzag >> 64n !== 0n) break;
-      const value = zigzag >> 1n ^ -(zigzag & 1n);
-      return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+      if (high >= 2 ** 15) break;
+      // The low bytes hold the sign and 48 bits.
+      const rest = Math.ceil(low / 2);
+      const sum = high * 2 ** 48 + rest;
+      const magnitude = Number.isSafeInteger(sum) ? sum : (BigInt(high) << 48n) + BigInt(rest);
+      return low % 2 === 0 ? magnitude : -magnitude;
     }
     throw this.invalid("a long has more than 64 bits");
   }
@@ -85,7 +88,8 @@ export abstract class AvroInput {
     return new Uint8Array(this.view(length));
   }
 
-  protected view(length: number): Uint8Array {
+  /** Like `bytes`, but without a copy. */
+  view(length = this.int()): Uint8Array {
     if (length < 0 || length > this.remaining) throw this.truncated(length);
     return this.source.subarray(this.position, this.position += length);
   }

@@ -55,7 +55,7 @@ export class ObjectBuffer {
       this.buffer = larger;
     }
     this.buffer.set(record, start);
-    this.buffer.set(separator, start + record.length);
+    if (separator.length > 0) this.buffer.set(separator, start + record.length);
     this.length = end;
     if (start - this.blockStart >= BLOCK_BYTES) {
       this.blockStart = start;

@@ -110,7 +110,7 @@ function bytesShape(type: AvroType): Shape {
   const bind = (schema: Schema): Read => {
     if (!isDecimalSchema(schema)) return (input) => input.bytes(size);
     const scale = scaleOf(schema);
-    return (input) => Decimal.fromBytes(input.bytes(size), scale);
+    return (input) => Decimal.fromBytes(input.view(size), scale);
   };
   return { schema: { ...base, parameters }, bind };
 }
