@@ -59,9 +59,10 @@ const ROUTINE: Steps = {
   "the first snapshot": (shop) => shop.followGuide(),
 
   async "a truncate, an added column and overlapping transactions"(shop) {
+    // On one table, both would look like a rewrite, whose snapshot could hide a wrong order.
     await shop.database.query(`
-      INSERT INTO orders VALUES (101); TRUNCATE orders; INSERT INTO orders VALUES (102);
-      ALTER TABLE orders ADD note text; INSERT INTO orders (id, note) VALUES (103, 'new')`);
+      INSERT INTO orders VALUES (101); TRUNCATE orders; INSERT INTO orders VALUES (102), (103);
+      ALTER TABLE customers ADD note text; INSERT INTO customers (id, note) VALUES (103, 'new')`);
     await insertDuringDelete(shop);
   },
 };
@@ -70,7 +71,8 @@ const INCIDENTS: Steps = {
   "a column with a default": ({ database }) =>
     database.query("ALTER TABLE customers ADD tier int NOT NULL DEFAULT 3"),
 
-  "a renamed column": ({ database }) => database.query("ALTER TABLE orders RENAME note TO remark"),
+  "a renamed column": ({ database }) =>
+    database.query("ALTER TABLE customers RENAME note TO remark"),
 
   "a repeated snapshot during a transaction": updateAcrossSnapshot,
 
