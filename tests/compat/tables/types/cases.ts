@@ -172,7 +172,8 @@ export const CASES: readonly TypeCase[] = [
       ratio: DOUBLE,
       label: STRING,
       amount: decimal(20, 2),
-      flags: list(BOOLEAN),
+      // Long lists fill a row group with few rows.
+      flags: list(BOOLEAN, 80),
     },
     isLarge: true,
   },

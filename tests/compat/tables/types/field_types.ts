@@ -277,15 +277,15 @@ export function struct(fields: Fields): FieldType {
   });
 }
 
-function several<T>(random: SeededRandom, generate: () => T): T[] {
-  return Array.from({ length: 1 + random.below(ITEMS_MAX) }, generate);
+function several<T>(random: SeededRandom, generate: () => T, max = ITEMS_MAX): T[] {
+  return Array.from({ length: 1 + random.below(max) }, generate);
 }
 
-export function list(items: FieldType): FieldType {
+export function list(items: FieldType, itemsMax?: number): FieldType {
   const type = define(
     "array",
     [[], items.edges],
-    (random) => several(random, () => anySample(items, random)),
+    (random) => several(random, () => anySample(items, random), itemsMax),
     (samples) => ({
       json: samples.map(({ json }) => json),
       datum: samples.map(({ datum }) => datum),

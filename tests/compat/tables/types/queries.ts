@@ -71,8 +71,9 @@ function filtersOf(
   const values = samples.filter((sample) => sample !== NULL).sort(compare);
   const { edges } = dataset.fields[column];
   // A bound that is too narrow loses an extreme value first.
-  const extremes = [values[0], values.at(-1)!, ...edges.filter(({ datum }) => datum === 0)];
-  const others = [pick(random, values), ...usesAllEdges ? edges : []];
+  const extremes = [values[0], values.at(-1)!];
+  const zerosAndNaN = edges.filter(({ datum }) => datum === 0 || Number.isNaN(datum));
+  const others = [pick(random, values), ...usesAllEdges ? edges : zerosAndNaN];
   const ordered = others.filter((sample) => !isUnordered(reader, sample));
   const comparisons = (test: Filter["test"], literals: Sample[]) =>
     [...new Set(literals)].map((sample) => ({ column, test, row: samples.indexOf(sample) }));
@@ -85,17 +86,19 @@ function filtersOf(
   ];
 }
 
-/** Whether the reader gets the filter wrong, whichever program wrote the files. */
+/**
+ * DuckDB 1.5 and PyIceberg 0.12 cast a literal to each data file's type, whichever program wrote it. Both
+ * round a double for a column that was a float, and PyIceberg mishandles a literal that is out of range.
+ */
 function isReaderBug({ reader, source, dataset }: Reading, { column, row }: Filter): boolean {
-  if (row === undefined || reader.name !== "PyIceberg" || !("table" in source)) return false;
-  // PyIceberg 0.12 casts a literal to each file's type. If it is out of range, the filter becomes constant.
+  if (row === undefined || reader.name === "Spark" || !("table" in source)) return false;
   const { datum } = dataset.rows[row][column];
   const { edges, schema } = dataset.earlierFields?.[column] ?? dataset.fields[column];
-  if (typeof datum === "bigint") {
-    return schema.type === "int32" && BigInt.asIntN(32, datum) !== datum;
-  }
-  if (typeof datum !== "number" || edges !== FLOAT.edges) return false;
-  return Math.abs(datum) === Infinity || !Object.is(Math.fround(datum), datum);
+  const isFloat = typeof datum === "number" && edges === FLOAT.edges;
+  if (isFloat && !Object.is(Math.fround(datum), datum)) return true;
+  if (reader.name === "DuckDB") return false;
+  if (isFloat) return Math.abs(datum) === Infinity;
+  return typeof datum === "bigint" && schema.type === "int32" && BigInt.asIntN(32, datum) !== datum;
 }
 
 function matches(

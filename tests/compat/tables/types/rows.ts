@@ -30,7 +30,7 @@ export interface Dataset extends TypeCase {
 
 /** Neither fills its last byte of bit-packed values. */
 const SMALL_FILE_ROWS = 37;
-const LARGE_FILE_ROWS = 21_001;
+const LARGE_FILE_ROWS = 3001;
 
 /** As in DuckDB and Spark, NaN is the greatest number, and -0 equals 0. */
 export function compare({ order: a }: Sample, { order: b }: Sample): number {

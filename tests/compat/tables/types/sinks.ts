@@ -130,7 +130,7 @@ export async function writeIceberg(setup: Setup, dataset: Dataset): Promise<Sour
     "iceberg.tables": table,
     "iceberg.tables.auto-create-enabled": String(createTable === undefined),
     "iceberg.tables.evolve-schema-enabled": String(earlierFields !== undefined),
-    "iceberg.control.commit.interval-ms": isLarge ? "5000" : "100",
+    "iceberg.control.commit.interval-ms": isLarge ? "2000" : "100",
   };
   await runSink(setup, name, dataset, config, () => countTableRows(lakehouse, name));
   return { table };

@@ -101,7 +101,10 @@ class Spark:
         return self.session.read.parquet(source["directory"])
 
     def select(self, table, columns):
-        return rows_of(table.select([f"`{name}`" for name in columns]).toArrow())
+        # The cast drops NOT NULL, with which Arrow rejects the fields of a null struct.
+        types = dict(table.dtypes)
+        casts = [f"CAST(`{name}` AS {types[name]}) AS `{name}`" for name in columns]
+        return rows_of(table.selectExpr(casts).toArrow())
 
     def where(self, table, column, test, value):
         from pyspark.sql.functions import lit
