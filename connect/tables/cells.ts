@@ -68,6 +68,8 @@ function nearestFloat(value: Value, round: (number: number) => number): number {
     const printed = Decimal.parse(float.toPrecision(digits));
     if (printed.unscaled === unscaled && printed.scale === scale) return float;
   }
+  // JavaScript and Go pad the shortest digits of a large double with zeros.
+  if (String(float) === String(value)) return float;
   // Java breaks a tie in the last digit differently.
   if (Number(floatToString(float)) === value) return float;
   throw new DataError("the number would be rounded");

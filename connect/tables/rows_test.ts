@@ -250,3 +250,8 @@ Deno.test("columnsOf: rejects schemas that readers could not use", () => {
   ];
   for (const [schema, reason] of cases) assertThrows(() => columnsOf(schema), DataError, reason);
 });
+
+Deno.test("rows: a double column accepts a large double as JavaScript prints it", () => {
+  assertEquals(cellOf("double", BigInt(JSON.stringify(2 ** 62)), null), 2 ** 62);
+  assertThrows(() => cellOf("double", 2n ** 62n + 1n, null), DataError, "rounded");
+});

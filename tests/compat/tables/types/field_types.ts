@@ -120,7 +120,7 @@ export const FLOAT = define(
 );
 export const DOUBLE = define(
   "double",
-  [...FLOAT_EDGES, Number.MIN_VALUE, Number.MAX_VALUE],
+  [...FLOAT_EDGES, 2 ** 62, Number.MIN_VALUE, Number.MAX_VALUE],
   (random) => new Float64Array(random.bytes(8).buffer)[0],
   floatSample,
 );
