@@ -8,6 +8,7 @@ import { install } from "./install/mod.ts";
 import { KafkaTools } from "./kafka_tools.ts";
 import { runInLanes } from "./lanes.ts";
 import { PARTS } from "./parts.ts";
+import { PassedParts } from "./passed_parts.ts";
 import { cached } from "./paths.ts";
 import { chooseFull, chooseRotating } from "./plan.ts";
 import { Report, Totals } from "./report.ts";
@@ -21,6 +22,7 @@ only some of the slow ones, starting with those that protect changed files.
   --small      Run the named parts, or all parts, at small size
   --budget=N   Run as many parts at full size as fit in N seconds, starting with those that
                protect changed files
+  --passed=F   Skip the parts that the file F lists, and add those that pass at full size
   --install    Only install the dependencies
 
 Parts: ${Object.keys(PARTS).join(", ")}`;
@@ -29,17 +31,20 @@ interface Arguments {
   readonly names: readonly string[];
   readonly options: ReadonlySet<string>;
   readonly budgetSeconds: number;
+  readonly passedPath?: string;
 }
 
 /** Returns null if an option or part is unknown. */
 function parse(args: readonly string[]): Arguments | null {
   const budget = args.map((arg) => /^--budget=(-?\d+)$/.exec(arg)).find((found) => found !== null);
-  const others = args.filter((arg) => arg !== budget?.[0]);
+  const passed = args.map((arg) => /^--passed=(.+)$/.exec(arg)).find((found) => found !== null);
+  const others = args.filter((arg) => arg !== budget?.[0] && arg !== passed?.[0]);
   const names = others.filter((arg) => !arg.startsWith("--"));
   const options = new Set(others.filter((arg) => arg.startsWith("--")));
   const isKnown = names.every((name) => name in PARTS) &&
     options.isSubsetOf(new Set(["--all", "--small", "--install"]));
-  return isKnown ? { names, options, budgetSeconds: Number(budget?.[1] ?? 0) } : null;
+  if (!isKnown) return null;
+  return { names, options, budgetSeconds: Number(budget?.[1] ?? 0), passedPath: passed?.[1] };
 }
 
 interface Plan {
@@ -94,16 +99,24 @@ async function main(args: Arguments): Promise<number> {
   const { full, endSeconds } = planOf(args, changes);
   const kafkaTools = new KafkaTools();
   const names = selectParts(args, changes, totals);
+  const passed = args.passedPath === undefined ? null : new PassedParts(args.passedPath);
   await runInLanes(names.map((name) => ({
     lane: PARTS[name].lane,
-    run: () => {
+    run: async () => {
+      const checkCount = passed?.checkCount(name);
+      // The last parts inspect the files of the others, which may have run again.
+      if (checkCount !== undefined && PARTS[name].lane !== "last") {
+        totals.passed += checkCount;
+        return console.log(`== ${name} already passed ${checkCount} checks`);
+      }
       const end = (performance.now() - startMs) / 1000 + PARTS[name].seconds.full;
       const isFull = full.includes(name) && end <= endSeconds;
       const report = new Report(name, totals, isFull ? undefined : changes.head);
       if (full.includes(name) && !isFull) {
         report.notSampled("the full size, which would exceed the time budget");
       }
-      return runPart(name, report, kafkaTools);
+      await runPart(name, report, kafkaTools);
+      passed?.record(name, report);
     },
   })));
   await kafkaTools.close();

@@ -84,6 +84,8 @@ const SEED_DIGITS = 7;
 export class Report {
   private hasResults = false;
   private sampleCount = 0;
+  private passed = 0;
+  private isComplete = true;
 
   /** `commit` determines the sample at small size. It is undefined at full size. */
   constructor(
@@ -96,6 +98,11 @@ export class Report {
   /** Whether the part runs at small size. */
   get isSmall(): boolean {
     return this.commit !== undefined;
+  }
+
+  /** The number of checks, or null unless the part ran at full size and all of them passed. */
+  get passedInFull(): number | null {
+    return this.isComplete && !this.isSmall ? this.passed : null;
   }
 
   /** A seed that the commit determines at small size, and that is new in each run at full size. */
@@ -156,6 +163,7 @@ export class Report {
     try {
       const detail = await run();
       this.totals.passed++;
+      this.passed++;
       const ms = performance.now() - startMs;
       const took = ms < LONG_MS ? "" : ` (${Math.round(ms / 1000)} s)`;
       this.print(`ok    ${this.part}: ${name}${detail ? `: ${detail}` : ""}${took}`);
@@ -164,6 +172,7 @@ export class Report {
       const trace = error instanceof TypeError || error instanceof RangeError;
       const message = `${this.part}: ${name}: ${trace ? error.stack : messageOf(error)}`;
       this.totals.fail(message);
+      this.isComplete = false;
       this.print(`FAIL  ${message}`);
       return false;
     }
@@ -179,6 +188,7 @@ export class Report {
   /** Reports a check that cannot run, with the reason. */
   skip(name: string, reason: string): void {
     this.hasResults = true;
+    this.isComplete = false;
     this.totals.skips.push(`${this.part}: ${name}`);
     this.print(`skip  ${this.part}: ${name}: ${reason}`);
   }
