@@ -1,4 +1,4 @@
-# A tag such as v0.1.0 runs CI, and then publishes the artifacts that CI built and tested. A manual
+# A tag such as v0.2.0 runs CI, and then publishes the artifacts that CI built and tested. A manual
 # run publishes nothing. See docs/internals/releasing.md.
 name: Release
 
