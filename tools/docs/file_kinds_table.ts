@@ -1,4 +1,4 @@
-/** Generates the table of files in `docs/concepts/storage.md`. */
+/** Generates the table of files in `docs/reference/data-directory.md`. */
 import { FILE_KINDS, type FileLocation, globPattern } from "../../storage/file_kinds.ts";
 import { REMOTE_INDEX_CACHE } from "../../storage/manager/log_directory.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";

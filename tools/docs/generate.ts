@@ -21,7 +21,7 @@ type Generator = () => string | Promise<string>;
 
 /** Each page that has a generated part, with its generator. */
 export const GENERATED: readonly (readonly [path: string, generate: Generator])[] = [
-  ["docs/concepts/storage.md", fileKindsTable],
+  ["docs/reference/data-directory.md", fileKindsTable],
   ["docs/reference/cli.md", cliReference],
   ["docs/reference/client-api.md", clientReference],
   ["docs/reference/configuration.md", configReference],
