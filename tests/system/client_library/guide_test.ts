@@ -1,6 +1,7 @@
 /** Runs the documented examples of `takhin/client`. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { Admin, Consumer } from "../../../sdk/client/mod.ts";
+import { codeBlocks } from "../../support/guides/code_blocks.ts";
 import { mustRun } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { TestBroker } from "../../support/test_broker.ts";
@@ -27,7 +28,8 @@ Deno.test("the client guide has the effects that it describes", async () => {
   });
   const { bootstrapServers } = node.broker;
   // The process must also exit with a client that is not closed.
-  const source = programOf("docs/develop/client.md").replace("localhost:9092", bootstrapServers)
+  const source = codeBlocks("docs/develop/client.md", "ts").join("\n")
+    .replace("localhost:9092", bootstrapServers)
     .replace(
       "await using admin",
       "const admin",
