@@ -12,6 +12,10 @@ export class InputFile implements Disposable {
     return this.size !== null;
   }
 
+  get isTerminal(): boolean {
+    return (this.file ?? Deno.stdin).isTerminal();
+  }
+
   /** Standard input if there is no path. Throws `ArgumentError`. */
   static async open(path: string | undefined): Promise<InputFile> {
     if (path === undefined) return new InputFile(null, null);
