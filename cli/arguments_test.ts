@@ -129,3 +129,63 @@ Deno.test("the program prints the parser's warnings, and --help after -- is an a
   assertEquals((await run("version", "--", "--help")).code, 2);
   assertEquals(await run("help", "topic", "list"), await run("topic", "list", "--help"));
 });
+
+const DASHES = [..."‐‑‒–—―−⁻⁃⸺﹘﹣－ー─➖"];
+const GAPS = [..."\u00a0\u00ad\u2009\u200b\u200e\u202f\u2060\u3000\ufe0f\ufeff"];
+const PASTED_PREFIXES = [
+  ...DASHES.flatMap((dash) => [dash, dash + dash, `-${dash}`, `${dash}-`]),
+  ...GAPS.flatMap((gap) => [`${gap}--`, `${gap}—`, `-${gap}-`, `a${gap}--`, `a${gap}–`]),
+];
+
+Deno.test("every command rejects a pasted option as a name or a value, except after --", () => {
+  for (const { options } of COMMANDS.filter(({ options }) => Object.keys(options).length > 0)) {
+    const names = Object.keys(options);
+    const valued = names.find((name) => options[name].value !== undefined);
+    for (const [i, prefix] of PASTED_PREFIXES.entries()) {
+      const name = names[i % names.length];
+      const word = prefix + name;
+      const lines = [["a", word]];
+      if (valued) lines.push([`--${valued}`, word], [`--${valued}=a\u00a0${word}`]);
+      for (const line of lines) {
+        assertThrows(() => readArguments(line, options), ArgumentError, `retype it as --${name}`);
+      }
+      assertEquals(readArguments(["--", word], options).positional, [word]);
+    }
+  }
+});
+
+Deno.test("dashes and special spaces in ordinary names and values are kept", () => {
+  const names = ["a–b", "Sales — 2026.csv", "a\u00a0–\u00a0b", "ユーザーid", "❤️-list", "a -b"];
+  for (const { label, name, read, valuesIn } of VALUED) {
+    assertEquals(read(...names).positional, names);
+    for (const text of [...names, "—", " – ", "\u00a0", "——你好", " -x"]) {
+      assertEquals(valuesIn(read(`--${name}`, text)), [text], label);
+    }
+    assertEquals(valuesIn(read(`--${name}=—json`)), ["—json"], label);
+  }
+});
+
+Deno.test("every destructive command with a list of names rejects an option without dashes", async () => {
+  await using fake = new FakeCluster({});
+  const lists = COMMANDS.filter(({ name, usage }, i) =>
+    COMMAND_TABLE[i].isDestructive && /^ [A-Z]+\.\.\./.test(usage.slice(name.length))
+  );
+  assert(lists.length > 0);
+  for (const { name } of lists) {
+    for (const word of ["dry-run", "dryrun", "DRY_RUN=1", "\u00addry‑run", "bootstrap-server"]) {
+      for (const names of [["a", word], [word, "a"]]) {
+        const { code, err } = await run(...name.split(" "), "-b", fake.address, ...names);
+        assertEquals([code, err.includes("looks like the option --")], [2, true], err);
+      }
+    }
+  }
+});
+
+Deno.test("every command appends its usage to an unknown option", async () => {
+  for (const { name, usage } of COMMANDS) {
+    for (const word of ["--nonsense", "-_"]) {
+      const { code, err } = await run(...name.split(" "), word);
+      assertEquals([code, err.includes(`Usage: takhin ${usage}`)], [2, true], err);
+    }
+  }
+});

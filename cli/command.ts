@@ -68,6 +68,26 @@ export function onlyArgument(args: Arguments, description: string): string {
   );
 }
 
+/**
+ * Returns the distinct positional arguments. Throws `ArgumentError` if there are none, or if one of
+ * several is an option that has lost its dashes.
+ */
+export function namesToDelete(args: Arguments, description: string, options: Options): string[] {
+  const names = [...new Set(args.positional)];
+  if (names.length === 0) throw new ArgumentError(`missing argument: ${description}`);
+  if (names.length === 1) return names;
+  const letters = (text: string): string => text.toLowerCase().replace(/=.*|[^\p{L}\d]/gu, "");
+  // Options of one word, such as `profile`, are plausible names.
+  for (const option of Object.keys(options).filter((each) => each.includes("-"))) {
+    const name = names.find((each) => letters(each) === letters(option));
+    if (name === undefined || args.literal.includes(name)) continue;
+    throw new ArgumentError(
+      `"${name}" looks like the option --${option}; add the dashes, or delete it separately`,
+    );
+  }
+  return names;
+}
+
 /** Throws `ArgumentError` if there are positional arguments. `hint` is appended to the message. */
 export function noArguments({ positional }: Arguments, hint = ""): void {
   if (positional.length > 0) throw new ArgumentError(`unexpected argument ${positional[0]}${hint}`);

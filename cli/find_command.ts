@@ -74,7 +74,6 @@ function suggestCommand(
 export function unknownCommand(commands: readonly CommandEntry[], args: readonly string[]): string {
   const help = `run \`${PROGRAM} --help\` for a list of commands`;
   if (args[0].startsWith("-")) {
-    if (args[0] === "--version") return `unknown option --version; run \`${PROGRAM} version\``;
     return `unknown command ${args[0].split("=")[0]}; options go after the command; ${help}`;
   }
   const known = subcommands(commands, args[0]);

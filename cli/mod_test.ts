@@ -1,4 +1,6 @@
 import { assert, assertEquals, assertMatch } from "../lib/testing/assert.ts";
+import { COMMAND_TABLE } from "./command_table.ts";
+import { firstWords } from "./find_command.ts";
 import { lines, run, runWith } from "./testing/run.ts";
 
 const COMMANDS = [
@@ -26,11 +28,29 @@ const COMMANDS = [
   "version",
 ];
 
-Deno.test("command line: --help lists all commands and the exit codes", async () => {
-  for (const args of [["--help"], ["-h"], ["help"]]) {
+Deno.test("command line: --help fits one screen, with every first word and three examples", async () => {
+  for (const word of ["--help", "-h", "help"]) {
+    const { code, out, err } = await run(word);
+    assertEquals([code, err], [0, ""]);
+    const rows = out.split("\n");
+    assert(rows.length <= 40 && rows.every((row) => row.length <= 80), out);
+    const [list, examples] = out.split("Examples:");
+    const words = [...list.matchAll(/^ {2}(\S.*?) {2}/gm)].flatMap(([, row]) => row.split(", "));
+    assertEquals(words.sort(), firstWords(COMMAND_TABLE).sort());
+    assertEquals(examples.match(/^ {2}.*takhin /gm)?.length, 3);
+  }
+});
+
+Deno.test("command line: --version is the version command", async () => {
+  assertEquals(await run("--version"), await run("version"));
+  assertEquals(await run("--version", "--json"), await run("version", "--json"));
+});
+
+Deno.test("command line: help --all lists all commands and the exit codes", async () => {
+  for (const args of [["help", "--all"], ["--help", "--all"]]) {
     const { code, out, err } = await run(...args);
     assertEquals([code, err], [0, ""]);
-    for (const command of COMMANDS) assert(out.includes(`\n  ${command} `), command);
+    for (const { name } of COMMAND_TABLE) assert(out.includes(`\n  ${name}  `), name);
     assert(out.includes("Exit codes"));
   }
 });
@@ -72,6 +92,12 @@ Deno.test("command line: a usage error prints one line and exits with 2", async 
     [["list", "topics"], "did you mean `takhin topic list`?"],
     [["constructor"], "unknown command constructor; run"],
     [["--profile", "prod", "topic", "list"], "options go after the command"],
+    [["—help"], "U+2014; retype it as --help"],
+    [["version", "--dry‑run"], "U+2011; retype it as --dry-run"],
+    [["version", "–h"], "retype it as -h"],
+    [["version", " --json"], "U+0020; retype it as --json"],
+    [["version", "--json\u00a0true"], "U+00A0; retype it as --json"],
+    [["consume", "--time", "−1h"], "U+2212; retype it as -1h"],
     [["version", "--nonsense"], "--nonsense"],
     [["topic", "create", "t", "-x"], "-x"],
     [["topic", "create"], "missing argument: topic name"],

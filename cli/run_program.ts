@@ -2,11 +2,18 @@
 import { AddressError } from "../client/address.ts";
 import { ConfigError } from "../config/parse.ts";
 import { addonProblem } from "../lib/os/runtime.ts";
-import { ArgumentError, readArguments } from "../lib/text/args.ts";
+import {
+  ArgumentError,
+  type Arguments,
+  readArguments,
+  rejectPastedOption,
+  UnknownOptionError,
+} from "../lib/text/args.ts";
 import { ConnectionError } from "../peers/connection_error.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
 import {
   columns,
+  type Command,
   type CommandEntry,
   ExitCode,
   formatHelp,
@@ -16,7 +23,7 @@ import {
 import { findCommand, unknownCommand } from "./find_command.ts";
 import { OutputClosedError, print, printError } from "./format/output.ts";
 
-function overview(commands: readonly CommandEntry[]): string {
+function commandList(commands: readonly CommandEntry[]): string {
   const rows = commands.map(({ name, summary }) => [`  ${name}`, summary] as const);
   return `${
     [
@@ -33,13 +40,17 @@ function overview(commands: readonly CommandEntry[]): string {
   }\n`;
 }
 
-/** Runs the command that the leading arguments name. Returns the exit code. */
+/**
+ * Runs the command that the leading arguments name. Returns the exit code. `overview` replaces the
+ * list of all commands in the top-level help.
+ */
 export async function runProgram(
   commands: readonly CommandEntry[],
   args: readonly string[],
+  overview?: string,
 ): Promise<number> {
   try {
-    return await runCommand(commands, args);
+    return await runCommand(commands, args, overview);
   } catch (error) {
     if (error instanceof OutputClosedError) return ExitCode.OK;
     if (
@@ -58,6 +69,7 @@ export async function runProgram(
 async function runCommand(
   commands: readonly CommandEntry[],
   args: readonly string[],
+  overview?: string,
 ): Promise<number> {
   if (args[0] === "__complete") {
     return await (await import("./completion/respond.ts")).respond(commands, args.slice(1));
@@ -67,9 +79,11 @@ async function runCommand(
   const options = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
   const wantsHelp = options.includes("--help") || options.includes("-h") || args[0] === "help";
   if (found === null) {
+    for (const word of options) rejectPastedOption(word);
     const group = commands.filter(({ name }) => name.startsWith(`${words[0]} `));
     if (wantsHelp || args.length === 0) {
-      print(overview(group.length > 0 ? group : commands));
+      if (group.length > 0) print(commandList(group));
+      else print(overview && !options.includes("--all") ? overview : commandList(commands));
       return args.length === 0 ? ExitCode.USAGE : ExitCode.OK;
     }
     throw new ArgumentError(unknownCommand(commands, args));
@@ -79,7 +93,7 @@ async function runCommand(
     print(formatHelp(command));
     return ExitCode.OK;
   }
-  const parsed = readArguments(found.rest, command.options);
+  const parsed = readCommandArguments(command, found.rest);
   for (const warning of parsed.warnings) printError(`Warning: ${warning}`);
   if (!("bootstrap-server" in command.options && "profile" in command.options)) {
     return await command.run(parsed);
@@ -90,6 +104,16 @@ async function runCommand(
     return await command.run(parsed);
   } catch (error) {
     throw error instanceof ConnectionError ? explainConnectionError(error, parsed) : error;
+  }
+}
+
+function readCommandArguments({ options, usage }: Command, args: readonly string[]): Arguments {
+  try {
+    return readArguments(args, options);
+  } catch (error) {
+    if (!(error instanceof UnknownOptionError)) throw error;
+    const sentence = error.message.endsWith("?") ? error.message : `${error.message}; see --help.`;
+    throw new ArgumentError(`${sentence} Usage: ${PROGRAM} ${usage}`);
   }
 }
 

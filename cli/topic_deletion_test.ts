@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { TestBroker } from "../tests/support/test_broker.ts";
-import { type Run, runWith } from "./testing/run.ts";
+import { main as kafkaTool } from "./container/tools/mod.ts";
+import { type Run, run, runWith } from "./testing/run.ts";
 
 /** Runs a command on a terminal on which the user types `reply`, or, for null, in a pipeline. */
 async function takhin(node: TestBroker, line: string, reply: string | null = null): Promise<Run> {
@@ -43,5 +44,44 @@ Deno.test("internal topics: a dry run fails if the topic is protected", async ()
     const { code, err } = await takhin(node, `topic delete _schemas ${flag}`);
     assertEquals(code, 1);
     assertMatch(err, /POLICY_VIOLATION.*takhin.internal.topics.protect=false/);
+  }
+});
+
+Deno.test("a command with one invalid argument changes nothing", async () => {
+  await using node = await TestBroker.start({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+  });
+  await takhin(node, "topic create t -p 2");
+  await takhin(node, "group reset-offsets g -t t --to-offset 0 --execute");
+  const cases = [
+    ...["bad,name", "", "..", "—dry-run", "— dry-run", "dry-run --if-exists"]
+      .map((word) => [`topic delete t ${word}`, "topic list"]),
+    ["topic alter t -c retention.ms=1 -p 1", "topic describe t"],
+    ["group delete g h\u00a0--dry-run", "group list"],
+    ["group reset-offsets h -t t -t bad,name --to-offset 0 --execute", "group list"],
+    ["group delete-offsets g -t t -t bad,name --execute", "group describe g"],
+    ["acl add u read --topic t --host 10.0.0.1 --host 10.0.0.0/99", "acl list"],
+  ];
+  for (const [line, observer] of cases) {
+    const before = await takhin(node, observer);
+    assertEquals((await takhin(node, line)).code > 0, true, line);
+    assertEquals(await takhin(node, observer), before, line);
+  }
+  const create = "--kafka-tool kafka-topics --create --topic u --topic bad,name".split(" ");
+  const { err } = await runWith({ main: kafkaTool }, ...create, "-b", `127.0.0.1:${node.port}`);
+  assertMatch(err, /INVALID_TOPIC_EXCEPTION/);
+  assertEquals((await takhin(node, "topic list --exclude-internal")).out, "t\n");
+});
+
+Deno.test("topic delete: accepts repeated names, and topics that are named like an option", async () => {
+  await using node = await TestBroker.start();
+  for (const line of ["dry-run", "a -- dry-run", "profile json", "a a b"]) {
+    const words = line.split(" ");
+    for (const name of words.filter((word) => word !== "--")) {
+      await takhin(node, `topic create ${name}`);
+    }
+    const { code, err } = await run("topic", "delete", `-b127.0.0.1:${node.port}`, ...words);
+    assertEquals([code, (await takhin(node, "topic list")).out], [0, ""], err);
   }
 });

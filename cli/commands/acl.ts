@@ -11,7 +11,7 @@ import {
   ResourceType,
   resourceTypeText,
 } from "../../security/acl.ts";
-import { matchesNoClient } from "../../security/acl_host.ts";
+import { aclHostProblem, matchesNoClient } from "../../security/acl_host.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
@@ -190,6 +190,9 @@ export const aclAdd: Command = {
     const acls = aclsFrom(args);
     const [impossible] = impossibleTopics(args);
     if (impossible !== undefined) throw impossibleTopicError(impossible);
+    for (const problem of args.texts("host").map(aclHostProblem)) {
+      if (problem !== null) throw new ArgumentError(`--host: ${problem}`);
+    }
     warnOfUnlikelyValues(args);
     return withCluster(args, async (cluster) => {
       await createAcls(cluster, acls);

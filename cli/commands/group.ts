@@ -30,6 +30,7 @@ import {
   type Command,
   ExitCode,
   JSON_OPTION,
+  namesToDelete,
   noArguments,
   onlyArgument,
   PROGRAM,
@@ -414,10 +415,10 @@ export const groupDelete: Command = {
   notes:
     "If a group cannot be deleted, the command continues with the others and exits with code 1.",
   run(args) {
-    if (args.positional.length === 0) throw new ArgumentError("missing argument: group ID");
+    const groupIds = namesToDelete(args, "group ID", groupDelete.options);
     return withMonitoredCluster(args, async (monitored) => {
       let exitCode: number = ExitCode.OK;
-      for (const groupId of args.positional) {
+      for (const groupId of groupIds) {
         try {
           if (args.has("dry-run")) {
             await previewDeletion(monitored, args, groupId);

@@ -13,11 +13,13 @@ import { type ClusterClient, requireNoError, type TopicMetadata } from "../../cl
 import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { topicNameProblem } from "../../protocol/topic_name.ts";
 import {
   type Command,
   ExitCode,
   JSON_OPTION,
   keyValue,
+  namesToDelete,
   noArguments,
   onlyArgument,
   PROGRAM,
@@ -268,11 +270,14 @@ export const topicDelete: Command = {
   },
   run: (args) =>
     withMonitoredCluster(args, async (monitored) => {
-      if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
+      const names = namesToDelete(args, "topic name", topicDelete.options);
+      for (const problem of names.map(topicNameProblem)) {
+        if (problem !== null) throw new ArgumentError(`invalid topic name: ${problem}`);
+      }
       const rules = await readDeletionRules(monitored);
       if (args.has("dry-run")) return await previewDeletions(monitored, args, rules);
       await confirmInternalTopics(monitored, args, rules);
-      const results = await deleteTopics(monitored.cluster, args.positional);
+      const results = await deleteTopics(monitored.cluster, names);
       return await forEach(results, ({ name, error }) => {
         if (error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION" && args.has("if-exists")) {
           if (args.has("json")) printJson({ name, deleted: false });
@@ -400,6 +405,10 @@ export const topicAlter: Command = {
         await warnOfDifferences(monitored, topic, (each) => topicResetWarnings(each, resetKeys));
       }
       if (args.has("dry-run")) return await previewAlteration(monitored, args, name, count);
+      // The configs change first, so an invalid count must fail before they do.
+      if (count !== undefined && editsFrom(args).length > 0) {
+        await createPartitions(cluster, name, count, { validateOnly: true });
+      }
       if (Deno.stderr.isTerminal()) await warnOfDataLoss(monitored, args, name);
       const changes = await applyConfigOptions(cluster, topicResource(name), args);
       if (count !== undefined) await createPartitions(cluster, name, count);

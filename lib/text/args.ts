@@ -12,6 +12,9 @@ export class ArgumentError extends Error {
   override name = "ArgumentError";
 }
 
+/** The command has no such option. */
+export class UnknownOptionError extends ArgumentError {}
+
 /** One option of a command. */
 export interface Option {
   /**
@@ -37,6 +40,8 @@ export class Arguments {
     private readonly values: Readonly<Record<string, unknown>>,
     /** One sentence for each option with a value that a later one replaced. */
     readonly warnings: readonly string[] = [],
+    /** The positional arguments after `--`, which the user has marked as not being options. */
+    readonly literal: readonly string[] = [],
   ) {}
 
   /** The option's value, or undefined. */
@@ -88,7 +93,8 @@ export function readArguments(args: readonly string[], options: Options): Argume
       warnings.push(`--${name} was given more than once; only the last value is used.`);
     }
   }
-  return new Arguments(parsed._.map(String), values, warnings);
+  const literal = args.includes("--") ? args.slice(args.indexOf("--") + 1) : [];
+  return new Arguments(parsed._.map(String), values, warnings, literal);
 }
 
 /** The library would read `no-run` as a negation, and a name with dots as a path. */
@@ -113,6 +119,7 @@ function normalize(args: readonly string[], options: Options): string[] {
   let i = 0;
   for (; i < args.length && args[i] !== "--"; i++) {
     const word = args[i];
+    rejectPastedOption(word);
     if (word === "-" || !word.startsWith("-")) {
       positional.push(word);
       continue;
@@ -126,11 +133,48 @@ function normalize(args: readonly string[], options: Options): string[] {
   return [...named, "--", ...positional, ...args.slice(i + 1)];
 }
 
+/** Unicode's dashes and minus signs, and the look-alikes that input methods produce. */
+const DASH = String.raw`[\p{Dash}\u02d7\u2043\u2500\u2501\u2796\u30fc\uff70]`;
+/** An invisible character, or a space at which shells do not split words. */
+const GAP = String.raw`[[\s\p{Default_Ignorable_Code_Point}]--\p{ASCII}]`;
+const PREFIX = String.raw`[\s${GAP}]*${DASH}[${DASH}${GAP}]*`;
+const NAME = String.raw`(?<name>\w[\w${DASH}]*)`;
+/** Excludes the value of a short option, as in `-K—`. */
+const LEADING_OPTION = new RegExp(String.raw`^(?!-\w[^${GAP}])${PREFIX}${NAME}?${GAP}?`, "v");
+/** A value may be a dash alone, such as a separator. */
+const OPTION_AS_VALUE = new RegExp(`^(?! +-)${PREFIX}${NAME}`, "v");
+/** Excludes a hyphen before a word, because an emoji can end in an invisible character. */
+const JOINED_OPTION = new RegExp(
+  String.raw`${GAP}(?!-\w\w)(?:${DASH}${GAP}?){0,2}${DASH}${NAME}`,
+  "v",
+);
+
+/**
+ * Chat programs and wikis replace the hyphens and spaces of a command. Without this check, a pasted
+ * `—dry-run` would be one more name to delete. `valueOf` is the option that precedes a value.
+ */
+export function rejectPastedOption(word: string, valueOf?: string): void {
+  for (const pattern of [JOINED_OPTION, valueOf ? OPTION_AS_VALUE : LEADING_OPTION]) {
+    const match = pattern.exec(word);
+    const character = match?.[0].match(/[^\w-]/u)?.[0];
+    if (!match || !character) continue;
+    const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
+    const name = (match.groups!.name ?? "").replace(/\W/gu, "-");
+    const option = /^\d|^.$/.test(name) ? `-${name}` : `--${name}`;
+    const escape = valueOf ? `write --${valueOf}=VALUE` : "put it after --";
+    throw new ArgumentError(
+      `${JSON.stringify(match[0])} contains the character U+${code}; retype it as ${option}` +
+        (pattern === JOINED_OPTION ? " after a plain space" : `, or ${escape} to use it as it is`),
+    );
+  }
+}
+
 /** Whether the next argument is the option's value. Throws if a required value is missing. */
 function takesNext(name: string, { value }: Option, next = ""): boolean {
   // Other boolean spellings are common arguments, as in `cluster drain --dry-run 1`.
   if (value === undefined) return /^(?:true|false)$/i.test(next);
   if (next === "") throw new ArgumentError(`--${name} needs a value`);
+  rejectPastedOption(next, name);
   if (!/^--?[a-z]|^--$/i.test(next)) return true;
   throw new ArgumentError(
     `--${name} needs a value; if the value starts with a dash, write --${name}=VALUE`,
@@ -151,7 +195,7 @@ function longOption(word: string, options: Options): OptionUse {
   const [, key, attached] = /^--([^=]*)(?:=(.*))?$/s.exec(word)!;
   const name = Object.hasOwn(options, key) ? key : nameOfLetter(key, options);
   if (name !== undefined) return { name, attached };
-  throw new ArgumentError(`unknown option --${key}${suggestion(key, Object.keys(options))}`);
+  throw new UnknownOptionError(`unknown option --${key}${suggestion(key, Object.keys(options))}`);
 }
 
 /** Splits a bundle such as `-fn5`. An option with a value takes the rest of the word. */
@@ -159,12 +203,12 @@ function shortOptions(word: string, options: Options): OptionUse[] {
   const [key] = word.slice(1).split("=");
   // `-group` would otherwise select the group "roup".
   if (key.length > 1 && Object.hasOwn(options, key)) {
-    throw new ArgumentError(`unknown option -${key}; did you mean --${key}?`);
+    throw new UnknownOptionError(`unknown option -${key}; did you mean --${key}?`);
   }
   const uses: OptionUse[] = [];
   for (let i = 1;; i++) {
     const name = nameOfLetter(word[i], options);
-    if (name === undefined) throw new ArgumentError(`unknown option -${key}`);
+    if (name === undefined) throw new UnknownOptionError(`unknown option -${key}`);
     const rest = word.slice(i + 1);
     if (rest === "") return [...uses, { name, attached: undefined }];
     if (rest.startsWith("=")) return [...uses, { name, attached: rest.slice(1) }];

@@ -3,6 +3,8 @@ import { configValues, readConfigs, topicResource } from "../../../client/admin/
 import { createTopics } from "../../../client/admin/create_topic.ts";
 import type { ClusterClient, TopicMetadata } from "../../../client/cluster.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { topicNameProblem } from "../../../protocol/topic_name.ts";
 import { type Command, ExitCode, InputError, keyValue, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printLine } from "../../format/output.ts";
@@ -142,6 +144,9 @@ async function describe(cluster: ClusterClient, args: Arguments): Promise<void> 
 async function create(cluster: ClusterClient, args: Arguments): Promise<void> {
   const names = new Set(args.texts("topic"));
   if (names.size === 0) throw new ArgumentError("--create requires --topic");
+  for (const problem of [...names].map(topicNameProblem)) {
+    if (problem !== null) throw new KafkaError("INVALID_TOPIC_EXCEPTION", problem);
+  }
   for (const name of names) await createOne(cluster, args, name);
 }
 

@@ -181,8 +181,8 @@ Deno.test("--help prints the usage and exits with 0", async () => {
   assertIncludesAll(program.stdout, [
     "Usage: takhin COMMAND",
     "start",
-    "topic create",
-    "config list",
+    "topic",
+    "help --all",
   ]);
   const start = await runProgram(["start", "--help"]);
   assertEquals([start.code, start.stderr], [0, ""]);
