@@ -36,6 +36,7 @@ import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
 import { mixedGroups } from "./parts/mixed_groups.ts";
 import { shareGroups } from "./parts/share_groups.ts";
+import { site } from "./parts/site.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
 import { streamsFaults } from "./parts/streams_faults.ts";
@@ -169,6 +170,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
     seconds: { small: 100, full: 345 },
     protects: [
       "npm/",
+      "docs/start/quickstart.md",
+      "docs/start/testing.md",
       "tools/bundle",
       "tools/staging",
       "package.json",
@@ -191,6 +194,14 @@ export const PARTS: Readonly<Record<string, Part>> = {
     rotates: true,
     seconds: { small: 90, full: 90 },
     protects: ["npm/", "package.json", "lib/compression/portable/", "tests/compat/toolchains/"],
+  },
+  site: {
+    run: site,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 100, full: 100 },
+    // Most commits change a page, and the quick tests already check its links.
+    protects: ["tools/docs/site/", "tests/compat/site/"],
   },
   "streams-faults": {
     run: streamsFaults,

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
+import { followQuickstart } from "../libraries/quickstart.ts";
 import { packedPackage } from "../packed_package.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
@@ -90,6 +91,7 @@ export async function packages(report: Report): Promise<void> {
       requireTrue(output.endsWith(` commit ${head}`), `expected the commit ${head}: ${output}`);
       return output;
     },
+    "the quickstart prints what its page shows": () => followQuickstart(project, home),
     "the documented Node.js tests start a broker and a cluster": async () => {
       const tests = await testsOf("docs/start/testing.md");
       requireTrue(tests.length > 0, "the page has no example that starts with `// NAME.test.js`");
