@@ -3,6 +3,8 @@ import { DataError } from "./errors.ts";
 
 /** Bounds the digits that a short text such as `1e999999999` can expand to. PostgreSQL allows 131,072. */
 const SCALE_MAX = 200_000;
+/** An integer of this many bytes is exact as a double. */
+const SAFE_INTEGER_BYTES = 6;
 const DECIMAL = /^([+-]?(?=\.?\d)\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
 /** This is several times faster than `fromHex`, which allocates outside V8's heap. */
@@ -34,6 +36,11 @@ export class Decimal {
   /** Reads the unscaled value as big-endian two's complement. Throws `DataError`. */
   static fromBytes(bytes: Uint8Array, scale: number): Decimal {
     if (bytes.length === 0) throw new DataError("a decimal needs at least one byte");
+    if (bytes.length <= SAFE_INTEGER_BYTES) {
+      let integer = bytes[0] < 128 ? 0 : -1;
+      for (let i = 0; i < bytes.length; i++) integer = integer * 256 + bytes[i];
+      return new Decimal(BigInt(integer), scale);
+    }
     return new Decimal(BigInt.asIntN(bytes.length * 8, BigInt(`0x${bytes.toHex()}`)), scale);
   }
 

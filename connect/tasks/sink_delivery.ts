@@ -53,7 +53,7 @@ export class SinkDelivery {
   /** The records of the current `put`. */
   private runs: readonly RecordRun[] = [];
   /** Their values before the transforms, which may remove the table's name. */
-  private readonly values = new Map<RecordRun, readonly Value[]>();
+  private values = new Map<RecordRun, readonly Value[]>();
   /** Resolves when every queued dead letter is written or has failed. */
   private writes = Promise.resolve();
   private writeError: unknown = null;
@@ -85,7 +85,8 @@ export class SinkDelivery {
       if (this.rejection === null) throw error;
     } finally {
       this.runs = [];
-      this.values.clear();
+      // After `clear`, V8 would retain every record's value until a full collection.
+      this.values = new Map();
     }
     await this.flushDeadLetters();
     if (this.rejection !== null) return { positions: [], failure: this.rejection.failure };

@@ -3,6 +3,9 @@
 /** This is Jackson's limit. */
 export const DEPTH_MAX = 1000;
 
+/** Above every UTF-16 code unit. */
+const END = 0x10000;
+
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
 export class JsonNumber {
@@ -43,7 +46,7 @@ export class JsonTreeParser {
   }
 
   isAtEnd(): boolean {
-    return Number.isNaN(this.peek());
+    return this.peek() === END;
   }
 
   expectEnd(): void {
@@ -70,11 +73,12 @@ export class JsonTreeParser {
   }
 
   private peek(): number {
-    let code = this.text.charCodeAt(this.position);
-    while (code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09) {
-      code = this.text.charCodeAt(++this.position);
+    // One read past the end would stop V8 from inlining `charCodeAt`.
+    for (; this.position < this.text.length; this.position++) {
+      const code = this.text.charCodeAt(this.position);
+      if (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09) return code;
     }
-    return code;
+    return END;
   }
 
   protected number(): JsonNumber {

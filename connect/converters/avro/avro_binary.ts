@@ -45,11 +45,20 @@ export function writeBytes(output: Output, value: Uint8Array): void {
 }
 
 export function writeString(output: Output, value: string): void {
-  for (let i = 0; i < value.length; i++) {
-    if (value.charCodeAt(i) >= 0x80) return writeBytes(output, UTF_8.encode(value));
+  const { length } = value;
+  output.reserve(VARINT_BYTES_MAX + length);
+  const start = output.position;
+  writeInt(output, length);
+  const { bytes, position } = output;
+  for (let i = 0; i < length; i++) {
+    const code = value.charCodeAt(i);
+    if (code >= 0x80) {
+      output.position = start;
+      return writeBytes(output, UTF_8.encode(value));
+    }
+    bytes[position + i] = code;
   }
-  writeInt(output, value.length);
-  output.ascii(value);
+  output.position += length;
 }
 
 export const invalidData = (reason: string) => new DataError(`invalid Avro data: ${reason}`);

@@ -35,6 +35,14 @@ const ROW: StructSchema = {
   fields: [{ name: "a", schema: STRING }],
 };
 
+Deno.test("JsonConverter: Base64 decimals of any length are exact", () => {
+  const { encode, decode } = open();
+  for (let bits = 600n; bits > 0n; bits--) {
+    const decimal = new Decimal((-2n) ** bits - 1n, 2);
+    assertEquals(decode(encode(decimalSchema(2), decimal)).value, decimal);
+  }
+});
+
 Deno.test("JsonConverter: only a null without a schema is a tombstone", () => {
   const { converter, encode } = open();
   assertEquals(converter.encode("t", null, null), null);
@@ -116,6 +124,7 @@ Deno.test("JsonConverter: malformed, oversized and deeply nested JSON is a DataE
     assertThrows(() => decode(text), DataError);
   }
   assertThrows(() => converter.decode("t", Uint8Array.of(34, 255, 34)), DataError, "UTF-8");
+  assertEquals(decode('"\ufffd"').value, "\ufffd");
   assertThrows(() => converter.decode("t", Uint8Array.of(0, 0, 0, 0, 1, 2)), DataError, "Avro");
 });
 

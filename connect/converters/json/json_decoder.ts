@@ -1,4 +1,5 @@
 /** Decodes JsonConverter's records, with or without an envelope. */
+import { isUtf8 } from "node:buffer";
 import { LRUCache } from "lru-cache";
 import type { JsonNode } from "../../../lib/text/json_tree.ts";
 import { DataError } from "../../data/errors.ts";
@@ -23,7 +24,8 @@ interface Reader {
 
 const CACHE_CHARACTERS_MAX = 4 * 1024 * 1024;
 const SCHEMALESS: Reader = { schema: null, read: readSchemaless };
-const utf8 = new TextDecoder("utf-8", { fatal: true });
+/** With `fatal`, it would take a slower path through UTF-16. */
+const utf8 = new TextDecoder();
 
 function invalidEnvelope(): DataError {
   return new DataError(
@@ -40,11 +42,11 @@ function decodeText(bytes: Uint8Array): string {
         "If the topic contains Avro, use io.confluent.connect.avro.AvroConverter.",
     );
   }
-  try {
-    return utf8.decode(bytes);
-  } catch {
+  const text = utf8.decode(bytes);
+  if (text.includes("\ufffd") && !isUtf8(bytes)) {
     throw new DataError("invalid JSON: the bytes are not valid UTF-8");
   }
+  return text;
 }
 
 export class JsonDecoder {

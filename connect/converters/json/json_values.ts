@@ -21,6 +21,8 @@ type TypeReader = (node: NonNullable<JsonNode>) => Value | undefined;
 const NOT_FINITE: readonly JsonNode[] = ["NaN", "Infinity", "-Infinity"];
 /** A number with a larger exponent is not expanded to its digits. */
 const SCALE_DIFFERENCE_MAX = 20_000;
+/** It avoids an allocation outside V8's heap for each decimal. */
+const DECIMAL_SCRATCH = new Uint8Array(64);
 
 export function readSchemaless(node: JsonNode): Value {
   if (node === null || typeof node !== "object") return node;
@@ -61,10 +63,16 @@ function readDouble(node: JsonNode): number | undefined {
   return NOT_FINITE.includes(node) ? Number(node) : undefined;
 }
 
-function readBytes(node: JsonNode, field: string | null): Uint8Array | undefined {
+/** The result is a view of `scratch` if it fits. */
+function readBytes(
+  node: JsonNode,
+  field: string | null,
+  scratch?: Uint8Array,
+): Uint8Array | undefined {
   if (typeof node !== "string") return undefined;
   try {
-    return Uint8Array.fromBase64(node);
+    if (scratch === undefined || node.length > scratch.length) return Uint8Array.fromBase64(node);
+    return scratch.subarray(0, scratch.setFromBase64(node).written);
   } catch {
     throw new DataError(`Invalid bytes in ${locationOf(field)}: the string is not Base64`);
   }
@@ -73,7 +81,7 @@ function readBytes(node: JsonNode, field: string | null): Uint8Array | undefined
 function decimalReader(scale: number, field: string | null): TypeReader {
   return (node) => {
     if (node instanceof JsonNumber) return atScale(node, scale) ?? Decimal.parse(node.text);
-    const bytes = readBytes(node, field);
+    const bytes = readBytes(node, field, DECIMAL_SCRATCH);
     return bytes && Decimal.fromBytes(bytes, scale);
   };
 }
