@@ -92,7 +92,7 @@ export const iceberg: Part = async (context) => {
   const results = new Results("Iceberg sink", NOTE);
   await installIcebergCatalog(console.log);
   await installDuckDb(console.log);
-  await using lake = await Lakehouse.start();
+  await using lake = await Lakehouse.start(context.directory);
   let tableNumber = 0;
   for (const load of selectedLoads(context, LOADS)) {
     const { name, format, tableCount } = load;

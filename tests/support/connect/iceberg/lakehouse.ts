@@ -20,7 +20,7 @@ function s3Properties(s3: S3Server): Record<string, string> {
   };
 }
 
-function startCatalog(s3: S3Server, database: string, port: number): Promise<RunningProgram> {
+function startCatalog(s3: S3Server, database: string, port: number): RunningProgram {
   const properties = Object.entries({
     uri: `jdbc:sqlite:${database}?synchronous=off`,
     // SQLite fails concurrent writes.
@@ -38,7 +38,13 @@ function startCatalog(s3: S3Server, database: string, port: number): Promise<Run
     `${port}`,
     ...properties,
   ];
-  return new RunningProgram("the catalog", command, { env: s3.env }).ready(/the catalog is ready/);
+  return new RunningProgram("the catalog", command, { env: s3.env });
+}
+
+/** The benchmark runner exits on a signal without unwinding. */
+function stopOnExit(resources: AsyncDisposableStack, stop: () => void): void {
+  addEventListener("unload", stop);
+  resources.defer(() => removeEventListener("unload", stop));
 }
 
 export class Lakehouse implements AsyncDisposable {
@@ -51,12 +57,16 @@ export class Lakehouse implements AsyncDisposable {
     private readonly resources: AsyncDisposableStack,
   ) {}
 
-  static async start(): Promise<Lakehouse> {
+  /** `parent` is the directory for the temporary files. */
+  static async start(parent?: string): Promise<Lakehouse> {
     await using resources = new AsyncDisposableStack();
-    const directory = resources.use(await TemporaryDirectory.create());
-    const s3 = resources.use(await startS3Server());
+    const directory = resources.use(await TemporaryDirectory.create(parent));
+    const s3 = resources.use(await startS3Server({ parent }));
+    stopOnExit(resources, () => s3.close());
     const port = freePort();
-    resources.use(await startCatalog(s3, directory.join("catalog.db"), port));
+    const catalog = resources.use(startCatalog(s3, directory.join("catalog.db"), port));
+    stopOnExit(resources, () => catalog.kill());
+    await catalog.ready(/the catalog is ready/);
     return new Lakehouse(s3, `http://127.0.0.1:${port}`, directory, resources.move());
   }
 
