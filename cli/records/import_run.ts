@@ -22,6 +22,8 @@ import type { InputFile } from "../format/input_file.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
+const END_OF_INPUT = Deno.build.os === "windows" ? "Ctrl-Z and Enter" : "Ctrl-D";
+
 export const WRITE_OPTIONS = {
   compression: {
     value: "CODEC",
@@ -141,13 +143,16 @@ export async function runPass(
       : `${pluralize(written, "record")} written`;
     return `${count}, ${transferText({ bytes, totalBytes: input.size }, elapsedMs)}`;
   });
+  // Progress would overwrite the line that the user is typing.
+  const onProgress = input.isTerminal ? undefined : () => progress.tick();
   let job: RecordImport;
   try {
-    job = new RecordImport({ ...options, clock, scheduler, onProgress: () => progress.tick() });
+    job = new RecordImport({ ...options, clock, scheduler, onProgress });
   } catch (error) {
     throw error instanceof ResumeError ? new ArgumentError(`--resume: ${error.message}`) : error;
   }
   using _signals = onInterrupt(() => job.stop(new InputError("interrupted")));
+  if (input.isTerminal) printError(`Type one record per line. Press ${END_OF_INPUT} to finish.`);
   try {
     await job.run(input.chunks());
     return { report: job.report, failure: null };
