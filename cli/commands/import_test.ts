@@ -177,3 +177,31 @@ Deno.test("import: warns about schema IDs that this registry lacks or uses diffe
   assert(err.includes("schema ID 9, which is not in this cluster's registry"), err);
   assert(err.includes("JSON of subject other-value in the file, but AVRO of subject t-value"), err);
 });
+
+Deno.test("import: a table takes its column types from an Avro schema, unless they are declared", async () => {
+  await using cli = await start();
+  const fields = [
+    { name: "id", type: "long" },
+    { name: "note", type: ["null", "string"], default: null },
+  ];
+  await cli.register("AVRO", JSON.stringify({ type: "record", name: "Order", fields }));
+  const schema = ["--schema", "t-value"];
+  const results = [
+    await cli.import("id,note\n1,007\n2,\n", "--table", ...schema),
+    await cli.import("id,note\n3,\n", "--table", "--type", "note:string", ...schema),
+    await cli.produce('{"id":4}\n{"id":5,"note":"a"}\n', ...schema),
+  ];
+  for (const { code, err } of results) assertEquals(code, 0, err);
+  assertEquals(
+    (await cli.records()).map(({ value }) => value!.subarray(5).toHex()),
+    ["020206303037", "0400", "060200", "0800", "0a020261"],
+  );
+  assertMatch((await cli.import('{"id":"6"}', "--table", ...schema)).err, /"id" must be a 64-bit/);
+});
+
+Deno.test("produce: an invalid object is not stored in the string branch of a union", async () => {
+  await using cli = await start();
+  await cli.register("AVRO", '["null","string"]');
+  const { err } = await cli.produce('text\n{"strin":"a"}\n', "--schema", "t-value");
+  assertMatch(err, /line 2: .*\n1 record written/);
+});

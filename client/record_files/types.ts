@@ -23,6 +23,8 @@ export interface FileRecord {
   /** The readable form, if the key or value is the original bytes of JSON that a schema decoded. */
   readonly keySource?: SchemaContent;
   readonly valueSource?: SchemaContent;
+  /** In a row of a CSV table, the columns without a declared type. They are strings in the value. */
+  readonly untypedColumns?: ReadonlySet<string>;
   readonly headers: readonly (readonly [name: Uint8Array, value: FileContent])[];
   /** Unix time in milliseconds. Undefined if the file has none or the caller discards timestamps. */
   readonly timestamp: number | undefined;

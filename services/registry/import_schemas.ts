@@ -13,7 +13,7 @@ import {
   type SchemaValidation,
   type SerializedRecord,
 } from "../../client/record_files/import/types.ts";
-import type { FileContent, FileRecord, SchemaContent } from "../../client/record_files/types.ts";
+import type { FileRecord, SchemaContent } from "../../client/record_files/types.ts";
 import { concatenate } from "../../lib/bytes.ts";
 import { RegistryError } from "./core/errors.ts";
 import { validateSchemaUse } from "./core/schema_use.ts";
@@ -28,6 +28,8 @@ const CACHED_MAX = 1_000;
 const GUESSED_IDS_MAX = 8;
 /** If the file names no Protobuf message, the JSON is tried against at most this many. */
 const MESSAGES_TRIED_MAX = 64;
+
+const READABLE: EncodeOptions = { logicalTypes: true, plainValues: true };
 
 const EMPTY = new Uint8Array(0);
 
@@ -78,7 +80,7 @@ function tryEncode<T>(encode: () => T): T | SchemaDataError {
 }
 
 /** Throws `SchemaDataError`. */
-type Encode = (json: string, logicalTypes: boolean) => Uint8Array;
+type Encode = (json: string, options: EncodeOptions) => Uint8Array;
 
 /** Text that is not valid data is taken as a string without quotes, if the schema accepts one. */
 function encodeText(
@@ -86,12 +88,15 @@ function encodeText(
   text: string,
   encode: Encode,
 ): Uint8Array | SchemaDataError {
-  const payload = tryEncode(() => encode(text, true));
+  const payload = tryEncode(() => encode(text, READABLE));
   if (payload instanceof Uint8Array) return payload;
   // A JSON Schema without `type` accepts any string, so every invalid object would be stored as one.
   const isUntyped = () => tryEncode(() => parsed.fromJson("true")) instanceof Uint8Array;
-  if (/^\s*[{[]/.test(text) && isUntyped()) return payload;
-  const quoted = tryEncode(() => encode(JSON.stringify(text), true));
+  const isStructured = /^\s*[{[]/.test(text);
+  if (isStructured && isUntyped()) return payload;
+  // The same goes for the string branch of an Avro union.
+  const options = { ...READABLE, plainValues: !isStructured };
+  const quoted = tryEncode(() => encode(JSON.stringify(text), options));
   return quoted instanceof Uint8Array ? quoted : payload;
 }
 
@@ -101,9 +106,9 @@ function encodeExported(
   encode: Encode,
   warn: (message: string) => void,
 ): Uint8Array | SchemaDataError {
-  const payload = tryEncode(() => encode(json, true));
+  const payload = tryEncode(() => encode(json, READABLE));
   if (payload instanceof Uint8Array || isEdited) return payload;
-  const raw = tryEncode(() => encode(json, false));
+  const raw = tryEncode(() => encode(json, {}));
   if (raw instanceof SchemaDataError) return payload;
   warn(
     "A quoted Avro decimal was read as raw bytes, as earlier versions exported it. " +
@@ -139,23 +144,25 @@ export class RegistrySchemas implements ImportSchemas {
       const isBytes = content === null || content instanceof Uint8Array;
       headers.push([name, isBytes ? content : await this.fromFile(content, false, [], warn)]);
     }
-    const key = await this.part(record.key, record.keySource, true, headers, warn);
-    const value = await this.part(record.value, record.valueSource, false, headers, warn);
+    const key = await this.part(record, true, headers, warn);
+    const value = await this.part(record, false, headers, warn);
     return { key, value, headers };
   }
 
   /** Updates the schema header in `headers` if necessary. */
   private async part(
-    content: FileContent,
-    source: SchemaContent | undefined,
+    record: FileRecord,
     isKey: boolean,
     headers: RecordHeader[],
     warn: (message: string) => void,
   ): Promise<Uint8Array | null> {
+    const content = record[partName(isKey)];
+    const source = isKey ? record.keySource : record.valueSource;
     if (content === null) return null;
     const { schema } = this.options[partName(isKey)];
     if (schema !== undefined) {
-      return this.encodeWithChosenSchema(schema, source ?? content, isKey, headers, warn);
+      const columns = isKey ? undefined : record.untypedColumns;
+      return this.encodeWithChosenSchema(schema, source ?? content, columns, isKey, headers, warn);
     }
     if (!(content instanceof Uint8Array)) return await this.fromFile(content, isKey, headers, warn);
     await this.checkBytes(content, source, isKey, headers, warn);
@@ -165,6 +172,7 @@ export class RegistrySchemas implements ImportSchemas {
   private encodeWithChosenSchema(
     schema: RegisteredSchema,
     content: Uint8Array | SchemaContent,
+    untypedColumns: ReadonlySet<string> | undefined,
     isKey: boolean,
     headers: RecordHeader[],
     warn: (message: string) => void,
@@ -174,8 +182,16 @@ export class RegistrySchemas implements ImportSchemas {
     const { message = isText ? undefined : content.message } = this.options[partName(isKey)];
     // Consumers prefer the header, so one from the file would override the chosen schema.
     for (let at; (at = schemaHeaderIndex(headers, isKey)) >= 0;) headers.splice(at, 1);
-    const encode: Encode = (text, logicalTypes) =>
-      this.encode(schema, text, { message, logicalTypes }, isKey, headers, this.options.idInHeader);
+    const { idInHeader } = this.options;
+    const encode: Encode = (text, options) =>
+      this.encode(
+        schema,
+        text,
+        { ...options, message, untypedColumns },
+        isKey,
+        headers,
+        idInHeader,
+      );
     const payload = isText
       ? encodeText(schema, json, encode)
       : encodeExported(content, encode, warn);
@@ -197,8 +213,8 @@ export class RegistrySchemas implements ImportSchemas {
     this.compare(schema, content, warn);
     const marked = readSchemaMark(EMPTY, isKey, decodeHeaderNames(headers));
     const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
-    const encode: Encode = (json, logicalTypes) =>
-      this.encode(schema, json, { message, logicalTypes }, isKey, headers, marked !== null);
+    const encode: Encode = (json, options) =>
+      this.encode(schema, json, { ...options, message }, isKey, headers, marked !== null);
     const payload = encodeExported(content, encode, warn);
     if (payload instanceof Uint8Array) return payload;
     throw new RejectedRecordError(

@@ -40,6 +40,8 @@ export interface ImportOptions {
   readonly read: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
   /** Called at most once, for the first record that involves a schema. Null if bytes are written unchecked. */
   readonly openSchemas: (() => Promise<ImportSchemas>) | null;
+  /** Decodes a serialized value for the preview, which otherwise shows its bytes. */
+  readonly decodeValue?: (value: Uint8Array) => FileRecord["valueSource"];
   /** Set if `ImportSchemas` must see every record, because the user chose a schema. */
   readonly serializesAll?: boolean;
   readonly dryRun?: boolean;
@@ -275,7 +277,8 @@ export class RecordImport {
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
     if (report.preview.length < PREVIEW_RECORDS_MAX) {
-      report.preview.push(previewRecord(line, partition, source, serialized));
+      const valueSource = (value && this.options.decodeValue?.(value)) ?? source.valueSource;
+      report.preview.push(previewRecord(line, partition, { ...source, valueSource }, serialized));
     }
   }
 

@@ -55,6 +55,7 @@ function cellJson(cell: string, type: ColumnType, column: string): string {
 export class CsvTable {
   private readonly keyIndex: number | undefined;
   private readonly columns: { index: number; prefix: string; type: ColumnType }[];
+  private readonly untypedColumns: ReadonlySet<string>;
 
   /** Columns without a name are omitted. Throws `RecordFileError`. */
   constructor(
@@ -65,6 +66,7 @@ export class CsvTable {
     const { keyColumn, types = [] } = context.options.table!;
     this.keyIndex = keyColumn === undefined ? undefined : this.indexOf(keyColumn, "keyColumn");
     const typeAt = new Map([...types].map(([name, type]) => [this.indexOf(name, "types"), type]));
+    this.untypedColumns = new Set(names.filter((_, index) => !typeAt.has(index)));
     this.columns = names.flatMap((name, index) =>
       name === ""
         ? []
@@ -79,7 +81,8 @@ export class CsvTable {
     );
     const key = this.keyIndex === undefined ? null : cells[this.keyIndex];
     if (key === "") this.context.warn("emptyKey", "An empty key cell is imported as a null key.");
-    return tableRecord(key ? textBytes(key, "The key") : null, `{${members.join(",")}}`);
+    const record = tableRecord(key ? textBytes(key, "The key") : null, `{${members.join(",")}}`);
+    return { ...record, untypedColumns: this.untypedColumns };
   }
 
   /** The letter case matters only if several columns differ in nothing else. */

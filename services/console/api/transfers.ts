@@ -65,6 +65,10 @@ export const ImportQuery = z.strictObject({
     description: "With `table`: `COLUMN:TYPE`, with the type string (default), number, boolean " +
       "or json; repeat for each column",
   }),
+  schema: z.string().min(1).optional().meta({
+    description: "Serialize values with the latest schema of this subject. An Avro schema also " +
+      "provides the default column types",
+  }),
   dialect: z.enum(["export", "compact"]).optional().meta({
     description: 'What `{"value":{"data":"x"}}` means: the text x (`export`, the default) or ' +
       "the object itself (`compact`)",

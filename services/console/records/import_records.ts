@@ -1,5 +1,5 @@
 /** Translates between the REST API and the import pipeline: options in, reports and errors out. */
-import type { ServiceHost } from "../../host.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { RecordImport } from "../../../client/record_files/import/import.ts";
 import { inferFormatHint, tableOptions } from "../../../client/record_files/import/options.ts";
@@ -13,11 +13,14 @@ import {
 } from "../../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
+import { PREFIX_BYTES } from "../../../client/schema_registry/wire_format.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
+import type { RegisteredSchema } from "../../registry/serdes.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
 import { ConsoleError } from "../http/console_error.ts";
+import { latestSchema } from "../state/records/record_schemas.ts";
 
 const OPTION_NAMES = {
   encoding: "encoding=",
@@ -75,6 +78,7 @@ async function openSchemas(
   serviceHost: ServiceHost,
   topic: string,
   { message, keyMessage }: ImportQuery,
+  schema: RegisteredSchema | undefined,
 ): Promise<ImportSchemas> {
   const { RegistrySchemas } = await import("../../registry/import_schemas.ts");
   const { sharedRegistry } = await import("../../registry/registry.ts");
@@ -84,11 +88,12 @@ async function openSchemas(
     registry: sharedRegistry(serviceHost),
     serdes: sharedSerdes(serviceHost),
     key: { message: keyMessage, messageOption: "keyMessage=" },
-    value: { message, messageOption: "message=" },
+    value: { schema, message, messageOption: "message=" },
   });
 }
 
 export interface ImportRequest {
+  readonly caller: Caller;
   readonly cluster: ClusterClient;
   readonly topic: string;
   readonly target: ImportTarget;
@@ -101,7 +106,7 @@ export async function createImport(
   serviceHost: ServiceHost,
   request: ImportRequest,
 ): Promise<RecordImport> {
-  const { cluster, topic, target, query, contentType } = request;
+  const { caller, cluster, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
     throw new ConsoleError(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
@@ -110,6 +115,7 @@ export async function createImport(
     ...toReadOptions(query, contentType),
     recordCharactersMax: await recordCharactersMaxOf(serviceHost, topic),
   };
+  const schema = query.schema ? await latestSchema(serviceHost, caller, query.schema) : undefined;
   try {
     return new RecordImport({
       cluster,
@@ -120,7 +126,12 @@ export async function createImport(
       resumeToken,
       keepPartitions,
       read: (chunks) => readRecordFile(chunks, readOptions),
-      openSchemas: () => openSchemas(serviceHost, topic, query),
+      openSchemas: () => openSchemas(serviceHost, topic, query, schema),
+      serializesAll: schema !== undefined,
+      decodeValue: schema && ((value) => ({
+        schemaId: schema.id,
+        json: schema.parsed.toJson(value.subarray(PREFIX_BYTES), { logicalTypes: true }),
+      })),
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
       keepPartitionsName: "keepPartitions=true",
       clock: serviceHost.clock,

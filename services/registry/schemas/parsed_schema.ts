@@ -57,6 +57,10 @@ export interface DecodeOptions {
 export interface EncodeOptions {
   /** Accept the readable forms of Avro logical types in addition to the underlying types. */
   readonly logicalTypes?: boolean;
+  /** Accept an unwrapped Avro union value if exactly one branch fits, and omitted fields that have defaults. */
+  readonly plainValues?: boolean;
+  /** The top-level members that hold the text of a table cell, which is read as the type of its Avro field. */
+  readonly untypedColumns?: ReadonlySet<string>;
   /** The full name of the Protobuf message (default: the first). Other schema types ignore it. */
   readonly message?: string;
   /** Add JSON Schema defaults for missing properties, as Confluent's REST proxy does (default: false). */

@@ -75,7 +75,8 @@ const importAll = operation({
       throw error;
     });
     const contentType = headers.get("content-type") ?? "";
-    const job = await createImport(serviceHost, { cluster, topic, target, query, contentType });
+    const upload = { caller, cluster, topic, target, query, contentType };
+    const job = await createImport(serviceHost, upload);
     const { id, dryRun = false, prefix: isPrefix = false } = query;
     const { status, problem } = await getImports(serviceHost)
       .run(

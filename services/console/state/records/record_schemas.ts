@@ -46,6 +46,22 @@ async function readableSchema(
 }
 
 /** Throws `ConsoleError`. */
+export function latestSchema(
+  serviceHost: ServiceHost,
+  caller: Caller,
+  subject: string,
+): Promise<RegisteredSchema> {
+  return withRegistry(async () => {
+    const { requirePermission } = await import("../../../registry/http/authorization.ts");
+    await requirePermission(serviceHost, caller, "Read");
+    return await (await serdesOf(serviceHost)).resolve({ subject, version: -1 }).catch((error) => {
+      if (!(error instanceof RegistryError && error.status === 404)) throw error;
+      throw new ConsoleError(404, "RESOURCE_NOT_FOUND", `Subject ${subject} not found.`);
+    });
+  });
+}
+
+/** Throws `ConsoleError`. */
 export async function messageNames(
   serviceHost: ServiceHost,
   caller: Caller,
@@ -89,7 +105,7 @@ export async function encodeWithSchema(
   const schema = await findSchema(serviceHost, schemaId, subject);
   if (schema === null) throw new ContentError(`Schema ${schemaId} not found in the registry`);
   const serdes = await serdesOf(serviceHost);
-  const options = { logicalTypes: true, message };
+  const options = { logicalTypes: true, plainValues: true, message };
   try {
     return schemaIdIn === "header"
       ? serdes.encodeWithHeader(schema, data, part === "key", options)

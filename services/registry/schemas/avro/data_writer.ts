@@ -2,6 +2,8 @@
 import { AvroOutput } from "../../../../lib/avro/output.ts";
 import {
   type AvroType,
+  branchesOf,
+  type Field,
   fullName,
   type RecordType,
   type UnionType,
@@ -11,6 +13,7 @@ import { integerText } from "../integer_text.ts";
 import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { isObject, type Json, type JsonObject, numberText, parseJson } from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
+import { cellValue, defaultValue } from "./plain_values.ts";
 
 const utf8 = new TextEncoder();
 
@@ -130,16 +133,89 @@ class DataWriter extends AvroOutput {
       }
       case "record": {
         if (!isObject(json)) fail(path, `an object with the fields of ${fullName(type)}`, json);
-        if (!this.options.lenient) rejectUnknownFields(type, json, path);
+        if (!this.options.lenient) rejectUnknownFields(type, json, path, this.options);
         for (const field of type.fields) {
           const value = Object.hasOwn(json, field.name) ? json[field.name] : undefined;
-          this.value(field.type, value, within(path, field.name));
+          const isCell = path === "" && this.options.untypedColumns?.has(field.name);
+          if (isCell && typeof value === "string") this.cell(field, value);
+          else this.field(field, value, within(path, field.name));
         }
       }
     }
   }
 
-  private union({ branches }: UnionType, json: Json | undefined, path: string): void {
+  private field(field: Field, json: Json | undefined, path: string): void {
+    if (json !== undefined || field.default === undefined || !this.options.plainValues) {
+      return this.value(field.type, json, path);
+    }
+    // A default has logical types in their raw form.
+    const writer = new DataWriter({ plainValues: true });
+    writer.value(field.type, defaultValue(field.type, field.default), path);
+    this.raw(writer.copy());
+  }
+
+  private cell(field: Field, cell: string): void {
+    const { type, name } = field;
+    const kinds = branchesOf(type).map(({ kind }) => kind);
+    const isText = branchesOf(type).some((each) =>
+      each.kind === "string" || (each.kind === "bytes" && bytesCodecOf(each) === null)
+    );
+    if ((isText ? cell : cell.trim()) === "") {
+      if (kinds.includes("null")) return this.value(type, null, name);
+      if (!isText && field.default !== undefined) return this.field(field, undefined, name);
+    }
+    this.plain(
+      type,
+      cell,
+      name,
+      (branch) => cellValue(branch, cell, (expected) => fail(name, expected, cell)),
+    );
+  }
+
+  /** Writes `input` as the only branch of `type` that it fits. `read` returns its value for a branch. */
+  private plain(type: AvroType, input: Json, path: string, read: (branch: AvroType) => Json): void {
+    const readChecked = (branch: AvroType) => {
+      const json = read(branch);
+      // Text such as "N/A" would pass as the raw bytes of a decimal.
+      const isRaw =
+        bytesCodecOf(branch)?.parse(json, (expected) => fail(path, expected, json)) === null;
+      return isRaw ? fail(path, `a ${branch.attributes.get("logicalType")}`, json) : json;
+    };
+    const branches = branchesOf(type);
+    let fitting = branches.filter(({ kind }) => kind !== "null");
+    if (fitting.length > 1) fitting = fitting.filter((each) => this.fits(each, readChecked));
+    if (fitting.length === 0) fail(path, wrappedForms(branches), input);
+    if (fitting.length > 1) {
+      const column = this.options.untypedColumns?.has(path) ? " in a column of type json" : "";
+      fail(path, `${wrappedForms(fitting)}${column}, because it fits more than one type`, input);
+    }
+    const [branch] = fitting;
+    if (type.kind === "union") this.long(branches.indexOf(branch));
+    this.value(branch, readChecked(branch), path);
+  }
+
+  /** Nested values are not tried, which would take exponential time in a recursive schema. */
+  private fits(type: AvroType, read: (type: AvroType) => Json): boolean {
+    try {
+      const json = read(type);
+      if (type.kind === "array") return Array.isArray(json);
+      if (type.kind === "map") return isObject(json);
+      if (type.kind === "record") {
+        return isObject(json) && unknownField(type, json) === undefined &&
+          type.fields.every((field) =>
+            field.default !== undefined || Object.hasOwn(json, field.name)
+          );
+      }
+      new DataWriter(this.options).value(type, json, "");
+      return true;
+    } catch (error) {
+      if (error instanceof SchemaDataError) return false;
+      throw error;
+    }
+  }
+
+  private union(type: UnionType, json: Json | undefined, path: string): void {
+    const { branches } = type;
     const names = branches.map(fullName);
     let index = -1;
     let value: Json = null;
@@ -150,8 +226,8 @@ class DataWriter extends AvroOutput {
       if (second === undefined) index = names.indexOf(name);
     }
     if (index < 0) {
-      const forms = names.map((name) => name === "null" ? name : `{"${name}": ...}`);
-      fail(path, forms.join(" or "), json);
+      if (json === undefined || !this.options.plainValues) fail(path, wrappedForms(branches), json);
+      return this.plain(type, json, path, () => json);
     }
     this.long(index);
     this.value(branches[index], value, path);
@@ -173,13 +249,31 @@ function exactInteger(json: Json | undefined): bigint | undefined {
   return digits === undefined ? undefined : BigInt(digits);
 }
 
-function rejectUnknownFields(type: RecordType, json: JsonObject, path: string): void {
-  const keys = Object.keys(json);
-  // With no more keys than fields, an unknown key implies a missing field, which is reported instead.
-  if (keys.length <= type.fields.length) return;
+function wrappedForms(branches: readonly AvroType[]): string {
+  return branches.map(fullName).map((name) => name === "null" ? name : `{"${name}": ...}`).join(
+    " or ",
+  );
+}
+
+function unknownField(type: RecordType, json: JsonObject): string | undefined {
   const names = new Set(type.fields.map(({ name }) => name));
-  const unknown = within(path, keys.find((key) => !names.has(key))!);
+  return Object.keys(json).find((key) => !names.has(key));
+}
+
+function rejectUnknownFields(
+  type: RecordType,
+  json: JsonObject,
+  path: string,
+  { plainValues }: EncodeOptions,
+): void {
+  // With no more keys than fields, an unknown key implies a missing field, which only a default can hide.
+  if (!plainValues && Object.keys(json).length <= type.fields.length) return;
+  const key = unknownField(type, json);
+  if (key === undefined) return;
+  const unknown = within(path, key);
   throw new SchemaDataError(
-    `"${unknown}" is not a field of ${fullName(type)}. Remove it, or use a schema that has it`,
+    `"${unknown}" is not a field of ${
+      fullName(type)
+    }. Rename or remove it, or use a schema that has it`,
   );
 }

@@ -1,0 +1,79 @@
+import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
+import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
+import { parseAvroSchema } from "./avro_schema.ts";
+
+const PLAIN = { logicalTypes: true, plainValues: true };
+const CELL = { ...PLAIN, untypedColumns: new Set(["a"]) };
+
+const DECIMAL = { type: "bytes", logicalType: "decimal", precision: 22, scale: 2 };
+const DATE = { type: "int", logicalType: "date" };
+const TIMESTAMP = { type: "long", logicalType: "timestamp-millis" };
+const UUID = { type: "fixed", name: "U", size: 16, logicalType: "uuid" };
+const ID = "123e4567-e89b-12d3-a456-426614174000";
+
+const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
+
+/** Writes a record whose only field is `a`, and returns the JSON that is read back for that field. */
+function stored(field: object, data: object, options: EncodeOptions): string {
+  const text = JSON.stringify(record("R", { name: "a", ...field }));
+  const schema = parseAvroSchema({ text, references: [] });
+  const json = schema.toJson(schema.fromJson(JSON.stringify(data), options), PLAIN);
+  return json.slice('{"a":'.length, -1);
+}
+
+const CELLS: [type: unknown, cell: string, json: string, invalid: string[]][] = [
+  ["long", "9007199254740993", "9007199254740993", ["1.798E+12", "1.000", "1,000", "007", "1.5"]],
+  ["int", " 7.0 ", "7", ["2147483648", "null"]],
+  ["double", "15e-1", "1.5", ["1,5", "1e999"]],
+  ["string", " 007", '" 007"', []],
+  ["boolean", "TRUE", "true", ["1", "no"]],
+  [{ type: "enum", name: "E", symbols: ["NEW"] }, "NEW ", '"NEW"', ["new", "0"]],
+  [DECIMAL, "9007199254740993.1", "9007199254740993.10", ["N/A", "€1", "1.234", "1.2E+11"]],
+  [DATE, "2026-01-31", '"2026-01-31"', ["20260131", "01/02/2026", "2026-02-30"]],
+  [TIMESTAMP, "2026-01-31 09:30+01", '"2026-01-31T08:30:00.000Z"', ["1767225600", "2026-01-31"]],
+  [UUID, ID, `"${ID}"`, ["0123456789abcdef"]],
+  [{ type: "array", items: "int" }, "[1, 2]", "[1,2]", ["1,2", '["1"]']],
+];
+
+Deno.test("avro: a cell is read exactly as the type of its field, or rejected", () => {
+  for (const [type, a, json, invalid] of CELLS) {
+    const optional = { type: [type, "null"] };
+    assertEquals(stored({ type }, { a }, CELL), json);
+    assertEquals(stored(optional, { a }, CELL).replace(/^\{"\w+":(.*)\}$/, "$1"), json);
+    assertEquals(stored(optional, { a: "" }, CELL), "null");
+    for (const field of [{ type }, optional]) {
+      for (const a of invalid) {
+        assertThrows(() => stored(field, { a }, CELL), SchemaDataError, '"a');
+      }
+    }
+  }
+});
+
+Deno.test("avro: an empty cell of a required field is an empty string, the default, or an error", () => {
+  assertEquals(stored({ type: "string", default: "x" }, { a: "" }, CELL), '""');
+  assertEquals(stored({ type: "int", default: 5 }, { a: "" }, CELL), "5");
+  assertThrows(() => stored({ type: "int" }, { a: "" }, CELL), SchemaDataError);
+});
+
+Deno.test("avro: a plain union value must fit exactly one branch", () => {
+  const field = { type: ["null", "long", "string"] };
+  assertEquals(stored(field, { a: "7" }, PLAIN), '{"string":"7"}');
+  assertEquals(stored(field, { a: "x" }, CELL), '{"string":"x"}');
+  assertThrows(() => stored(field, { a: "7" }, CELL), SchemaDataError, "more than one type");
+  assertThrows(() => stored(field, { a: true }, PLAIN), SchemaDataError, "must be null or");
+  assertThrows(() => stored(field, { a: "7" }, { lenient: true }), SchemaDataError);
+  const records = { type: ["x", "y"].map((name) => record(`R${name}`, { name, type: "int" })) };
+  assertEquals(stored(records, { a: { y: 1 } }, PLAIN), '{"Ry":{"y":1}}');
+  const withMap = { type: ["string", { type: "map", values: "string" }] };
+  assertEquals(stored(withMap, { a: { string: "x" } }, PLAIN), '{"string":"x"}');
+});
+
+Deno.test("avro: an omitted field takes its default, but a misspelled one is rejected", () => {
+  const field = { type: ["int", "long"], default: 1 };
+  assertEquals(stored(field, {}, PLAIN), '{"int":1}');
+  assertEquals(stored({ type: DECIMAL, default: "1" }, {}, PLAIN), "0.49");
+  const nested = { type: record("N", { name: "b", ...field }), default: {} };
+  assertEquals(stored(nested, {}, PLAIN), '{"b":{"int":1}}');
+  assertThrows(() => stored(field, { A: 2 }, PLAIN), SchemaDataError, '"A" is not a field');
+  assertThrows(() => stored(field, {}, { lenient: true }), SchemaDataError, "is missing");
+});
