@@ -166,7 +166,8 @@ function* loadProblems({ eventLoopDelayMs }: NodeHealthInput): Iterable<Problem>
     yield {
       code: "overloaded",
       problem: `The event loop is overloaded: its p99 delay is ${Math.round(eventLoopDelayMs)} ms.`,
-      remedy: "Increase the batch size of clients, set quotas, or add a broker.",
+      remedy: "Check whether other processes or a CPU limit leave the node short of CPU. " +
+        "If not, increase the batch size of clients, set quotas, or add a broker.",
     };
   }
 }

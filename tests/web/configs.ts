@@ -39,6 +39,12 @@ async function createConsumedTopic(fixture: ConsoleFixture, topic: string): Prom
 }
 
 export const CONFIGS: Scenarios = {
+  "configs: the common ones are described in Chinese": async (fixture) => {
+    await createTopic(fixture, "translated");
+    const page = await fixture.page("topics/translated/settings", { locale: "zh-CN" });
+    await expectText(page, "日志段在删除前保留的时间");
+  },
+
   async "configs: retention accepts 3d, and the preview names the data that it deletes"(fixture) {
     await createConsumedTopic(fixture, "clicks");
     const page = await fixture.page("topics/clicks");

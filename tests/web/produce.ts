@@ -194,7 +194,7 @@ async function largeValue(fixture: ConsoleFixture, page: Page): Promise<void> {
   await button(pane, "Copy value").click();
   await expectText(page, "Value copied.");
   assertEquals(await page.evaluate("realClipboard.readText()") === data, true);
-  assertEquals(await pane.locator("h3").allTextContents(), ["Metadata", "Key", "Value"]);
+  assertEquals(await pane.locator("h3").allTextContents(), ["Value", "Key", "Metadata"]);
   await button(pane, "Show all").click();
   await expectText(pane, "the end");
   await button(pane, "Download value").click();

@@ -41,6 +41,20 @@ export const RECORDS: Scenarios = {
     await expectText(row(page, "c-17"), "tombstone");
   },
 
+  "records: the value of a dead letter is visible on a laptop screen": async (fixture) => {
+    await createTopic(fixture, "failed");
+    const headers = ["original-topic", "exception-message"].map((name) => ({
+      name: `kafka_dlt-${name}`,
+      value: { data: "Listener failed. ".repeat(30) },
+    }));
+    await produce(fixture, "failed", [{ key: { data: "k" }, value: { data: LONG }, headers }]);
+    const size = { width: 1366, height: 768 };
+    const page = await fixture.page("topics/failed", { size });
+    await row(page, "paid").click();
+    const { y, height } = (await page.locator('.pane [data-part="value"]').boundingBox())!;
+    assertEquals(y + height <= size.height, true, `the value ends at ${y + height}`);
+  },
+
   "records: a 64-bit integer stays exact when it is shown, produced again and searched for": async (
     fixture,
   ) => {

@@ -3,6 +3,7 @@ import type { Records } from "../../services/console/api/records.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
+import { register } from "./schemas.ts";
 import {
   api,
   button,
@@ -90,6 +91,25 @@ export const TRANSFERS: Scenarios = {
         '{"id":"007","name":"Zoë Müller","age":31}',
       ]);
     },
+
+  "import: a table takes its column types from the chosen Avro schema": async (fixture) => {
+    await createTopic(fixture, "gifts");
+    const fields = [{ name: "id", type: "long" }, { name: "note", type: ["null", "string"] }];
+    const schema = JSON.stringify({ type: "record", name: "Gift", fields });
+    await register(fixture, "gifts-value", { schema });
+    const first = '{"id":9007199254740993,"note":{"string":"007"}}';
+    const page = await fixture.page("topics/gifts");
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, Buffer.from("id,note\n9007199254740993,007\n2,\n"));
+      await button(dialog, "Import rows as JSON objects").click();
+      await choose(page, "Value schema", "gifts-value");
+      await expectText(dialog, first);
+      await button(dialog, "Import").click();
+    });
+    assertEquals(await valuesIn(fixture, "gifts"), [first, '{"id":2,"note":null}']);
+    assertEquals((await api(fixture, "topics/gifts/import?schema=none", {})).status, 404);
+  },
 
   "import: the warnings of a complete import stay on the screen": async (fixture) => {
     await createTopic(fixture, "expired");

@@ -1,4 +1,6 @@
 /** Labels of the configs that people change most often. They are listed first, in this order. */
+import type { Config } from "../../api/configs.ts";
+import { useSettings } from "../settings.ts";
 import { texts } from "../text.ts";
 
 export const useCommonConfigLabels = texts({
@@ -30,3 +32,23 @@ export const useCommonConfigLabels = texts({
   "default.replication.factor": "默认副本数",
   "auto.create.topics.enable": "自动创建主题",
 });
+
+/** A broker config with the prefix `log.` shares the description of its topic config. */
+const CHINESE_DESCRIPTIONS: Readonly<Record<string, string>> = {
+  "retention.ms": "日志段在删除前保留的时间，单位为毫秒；-1 表示不限制。",
+  "retention.bytes": "分区超过此大小后删除最旧的日志段，单位为字节；-1 表示不限制。",
+  "cleanup.policy": "旧日志段的清理策略：delete、compact 或两者兼用。留空则永久保留。",
+  "min.insync.replicas": "acks=all 的写入成功所需的最少同步副本数（含 Leader）。",
+  "max.message.bytes": "消息批次压缩后的最大大小，单位为字节。",
+  "message.max.bytes": "消息批次压缩后的最大大小，单位为字节。",
+  "compression.type": "存储批次的压缩方式：压缩算法名、uncompressed 或 producer（同生产者）。",
+  "num.partitions": "新主题的默认分区数。",
+  "default.replication.factor": "新主题的默认副本数。",
+  "auto.create.topics.enable": "客户端请求不存在的主题的元数据时，是否自动创建该主题。",
+};
+
+/** The server describes configs in English; only the common ones are translated. */
+export function useConfigDescription(): (config: Config) => Config["documentation"] {
+  const translations = useSettings().language === "zh" ? CHINESE_DESCRIPTIONS : {};
+  return ({ name, documentation }) => translations[name.replace(/^log\./, "")] ?? documentation;
+}

@@ -176,7 +176,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   overloaded: () => ({
     message: "Broker 负载过高，响应变慢。",
-    remedy: "让客户端发送更大的批次、设置配额，或增加 Broker。",
+    remedy:
+      "先检查 CPU 是否被其他进程占用或受到限额。如果不是，让客户端发送更大的批次、设置配额，或增加 Broker。",
   }),
   openTransaction: ({ whose, seconds }) => ({
     message:

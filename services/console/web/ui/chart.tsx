@@ -7,12 +7,13 @@ interface ChartProps {
   readonly label: string;
   readonly data: PlotData;
   readonly format: (value: number) => string;
+  readonly isInteger?: boolean;
   /** Reduces the height, to leave space for a list below. */
   readonly isCompact?: boolean;
 }
 
 /** A time series chart. The legend shows the latest values, or those under the pointer. */
-export function Chart({ label, data, format, isCompact }: ChartProps) {
+export function Chart({ label, data, format, isInteger, isCompact }: ChartProps) {
   const element = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | null>(null);
   const latest = useRef(data);
@@ -31,6 +32,7 @@ export function Chart({ label, data, format, isCompact }: ChartProps) {
       plot.current = new Plot(element.current!, latest.current, {
         zone,
         format,
+        isInteger,
         onPoint: setPoint,
       });
       observer.observe(element.current!);

@@ -15,11 +15,18 @@ export interface PlotData {
 export interface PlotOptions {
   readonly zone: string;
   readonly format: (value: number) => string;
+  /** Puts the ticks of the value axis only at integers. */
+  readonly isInteger?: boolean;
   /** Called with the index of the point under the pointer, or null if the pointer has left. */
   readonly onPoint: (index: number | null) => void;
 }
 
 const FONT = '11px "Segoe UI", -apple-system, Inter, Roboto, "Noto Sans", sans-serif';
+
+const INTEGER_STEPS = Array.from({ length: 19 }, (_, n) => [1, 2, 5].map((m) => m * 10 ** n))
+  .flat();
+/** The ticks are close enough, in pixels, that a compact chart has one above 0. */
+const INTEGER_AXIS = { incrs: INTEGER_STEPS, space: 16 };
 
 export class Plot {
   private readonly plot: UPlot;
@@ -61,7 +68,12 @@ export class Plot {
               return splits.map((seconds) => format.format(seconds * 1000));
             },
           },
-          { ...axis, size: 62, values: (_, splits) => splits.map(options.format) },
+          {
+            ...axis,
+            ...options.isInteger && INTEGER_AXIS,
+            size: 62,
+            values: (_, splits) => splits.map(options.format),
+          },
         ],
         series: [
           {},

@@ -10,6 +10,7 @@ import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { formatConfigValue } from "../../format_config.ts";
 import { texts } from "../../text.ts";
+import { useConfigDescription } from "../../text/configs.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
 import { initialInput } from "../../ui/config_value.tsx";
@@ -70,7 +71,8 @@ function withCurrent(change: ConfigChange, config: Config): ConfigChange {
 
 export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfigProps) {
   const text = useText();
-  const { name, inherited, documentation, isSet, ignoredReason } = config;
+  const describe = useConfigDescription();
+  const { name, inherited, isSet, ignoredReason } = config;
   const [input, setInput] = useState(initialInput(name, config.value ?? ""));
   // An override that has no effect can only be removed.
   const [inherits, setInherits] = useState(ignoredReason !== null);
@@ -89,7 +91,7 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
       title={<code>{name}</code>}
       description={
         <>
-          <Scope kind={kind} entity={entity} /> {documentation}
+          <Scope kind={kind} entity={entity} /> {describe(config)}
         </>
       }
       changes={changes}

@@ -4,7 +4,7 @@ import type { Config, ConfigKind } from "../../../api/configs.ts";
 import { useHasRole } from "../../data/me.ts";
 import { formatConfigValue } from "../../format_config.ts";
 import { texts } from "../../text.ts";
-import { useCommonConfigLabels } from "../../text/configs.ts";
+import { useCommonConfigLabels, useConfigDescription } from "../../text/configs.ts";
 import { Button } from "../../ui/button.tsx";
 import { ConfigValue } from "../../ui/config_value.tsx";
 import { Checkbox, Filter } from "../../ui/field.tsx";
@@ -118,7 +118,8 @@ function ConfigItem({ config, label, onEdit }: ConfigItemProps) {
   const { name, isSet, isReadOnly, ignoredReason } = config;
   const isIgnored = ignoredReason !== null;
   const action = isIgnored ? text.remove : text.edit;
-  const description = ignoredReason ?? config.documentation;
+  const describe = useConfigDescription();
+  const description = ignoredReason ?? describe(config);
   return (
     <li>
       <div className="config-name">
@@ -169,13 +170,14 @@ function sectionsOf(configs: readonly Config[], commonNames: readonly string[]) 
 export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTableProps) {
   const text = useText();
   const labels = new Map<string, string>(Object.entries(useCommonConfigLabels()));
+  const describe = useConfigDescription();
   const [filter, setFilter] = useState("");
   const [isOnlySet, setOnlySet] = useState(false);
   const [edited, setEdited] = useState<Config | null>(null);
   const words = filter.toLowerCase().split(/\s+/);
   const visibleConfigs = configs
-    .filter(({ name, documentation }) => {
-      const all = `${name} ${labels.get(name) ?? ""} ${documentation ?? ""}`.toLowerCase();
+    .filter((config) => {
+      const all = [config.name, labels.get(config.name), describe(config)].join(" ").toLowerCase();
       return words.every((word) => all.includes(word));
     })
     .filter(({ isSet }) => isSet || !isOnlySet);

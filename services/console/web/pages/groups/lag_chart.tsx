@@ -44,11 +44,6 @@ function useSamples(
   }, [data, localSamples]);
 }
 
-/** The axis of a small lag has ticks between the integers. */
-function formatLag(records: number): string {
-  return Number.isInteger(records) ? count(records) : "";
-}
-
 interface LagChartProps {
   readonly group: GroupDetails;
   /** Whether the latest request for the group failed. */
@@ -66,7 +61,7 @@ export function LagChart({ group, isStale }: LagChartProps) {
   if (samples.length < 2) return null;
   return (
     <div className="chart-row">
-      <Chart label={text.lag} data={plot} format={formatLag} isCompact />
+      <Chart label={text.lag} data={plot} format={count} isInteger isCompact />
     </div>
   );
 }

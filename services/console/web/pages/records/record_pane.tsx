@@ -183,15 +183,15 @@ export function RecordPane(props: RecordPaneProps) {
               </Button>
             </div>
             <FailureCause record={record} />
-            <Metadata record={record} />
-            <Part key={`key ${id} ${formats.keyAs}`} record={record} part="key" formats={formats} />
-            {record.headers.length > 0 && <Headers key={id} record={record} />}
             <Part
               key={`value ${id} ${formats.valueAs}`}
               record={record}
               part="value"
               formats={formats}
             />
+            <Part key={`key ${id} ${formats.keyAs}`} record={record} part="key" formats={formats} />
+            {record.headers.length > 0 && <Headers key={id} record={record} />}
+            <Metadata record={record} />
           </>
         )}
       </div>

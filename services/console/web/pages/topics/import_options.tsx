@@ -2,6 +2,8 @@
 import type { ReactNode } from "react";
 import type { ImportReport } from "../../../api/transfers.ts";
 import type { ImportOptions } from "../../data/file_import.ts";
+import { SUBJECTS } from "../../data/schemas.ts";
+import { useUncached } from "../../data/uncached.ts";
 import { useImportText } from "../../text/import.ts";
 import { Checkbox, SelectField, TextField } from "../../ui/field.tsx";
 import { type Choice, Select } from "../../ui/select.tsx";
@@ -62,10 +64,17 @@ function TableFields({ options, columns, onChange }: OptionsProps & { columns: s
   if (columns === null) {
     return <TextField label={text.keyColumn} value={keyColumn ?? ""} onChange={setKeyColumn} />;
   }
-  const typeOf = (column: string) =>
-    COLUMN_TYPES.find((type) => types.includes(`${column}:${type}`)) ?? "string";
-  const setType = (column: string, type?: string) =>
-    onChange({ types: columns.map((each) => `${each}:${each === column ? type : typeOf(each)}`) });
+  const declaredType = (column: string) =>
+    COLUMN_TYPES.find((type) => types.includes(`${column}:${type}`));
+  const typeChoices = COLUMN_TYPES.map(plain);
+  if (options.schema) typeChoices.unshift({ value: "", label: text.defaultType });
+  const setType = (column: string, chosen: string) =>
+    onChange({
+      types: columns.flatMap((each) => {
+        const type = each === column ? chosen : declaredType(each);
+        return type ? [`${each}:${type}`] : [];
+      }),
+    });
   return (
     <>
       <ChoiceField
@@ -82,8 +91,8 @@ function TableFields({ options, columns, onChange }: OptionsProps & { columns: s
             <Select
               key={column}
               label={column}
-              value={typeOf(column)}
-              choices={COLUMN_TYPES.map(plain)}
+              value={declaredType(column) ?? typeChoices[0].value}
+              choices={typeChoices}
               onChange={(type) => setType(column, type)}
             />
           ))}
@@ -162,6 +171,7 @@ interface FieldsProps extends OptionsProps {
 
 export function CommonImportOptions({ options, report, onChange }: FieldsProps) {
   const text = useImportText();
+  const subjects = useUncached<string[]>(SUBJECTS).data ?? [];
   return (
     <>
       <div className="import-choices">
@@ -181,6 +191,15 @@ export function CommonImportOptions({ options, report, onChange }: FieldsProps) 
           onChange={(table) => onChange({ table, keyColumn: undefined, types: undefined })}
         />
       </div>
+      {subjects.length > 0 && (
+        <ChoiceField
+          label={text.valueSchema}
+          value={options.schema}
+          choices={subjects.map(plain)}
+          unset={text.none}
+          onChange={(schema) => onChange({ schema })}
+        />
+      )}
       {options.table && (
         <TableFields
           options={options}
