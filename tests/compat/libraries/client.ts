@@ -1,7 +1,8 @@
-/** The types of the installed `takhin/client`, and its suite. */
+/** The types of the installed `takhin/client`, its guides' examples, and its suite. */
+import { codeBlocks } from "../../support/guides/code_blocks.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
-import type { Report } from "../report.ts";
-import { type InstalledProject, RUNTIMES } from "./installed_project.ts";
+import { type Report, requireSame } from "../report.ts";
+import { type InstalledProject, type Runtime, RUNTIMES } from "./installed_project.ts";
 
 const CONNECTIONS: readonly string[] = ["plaintext", "mutual TLS", "SCRAM", "OAuth"];
 
@@ -11,6 +12,18 @@ export async function checkClientTypes(project: InstalledProject): Promise<void>
     "--module nodenext --declaration client_types.mts client_types.cts client_released_types.mts",
   );
   await project.denoCheck("client_types.mts client_released_types.mts");
+}
+
+/** The runtimes share a broker, so each has its own topic and group. */
+export async function runClientExample(
+  project: InstalledProject,
+  runtime: Runtime,
+  bootstrap: string,
+): Promise<void> {
+  const source = codeBlocks("docs/develop/client.md", "js")[0].replace("localhost:9092", bootstrap)
+    .replace(/"(welcome|greeter)"/g, `"${runtime}-$1"`);
+  await project.write("hello.mjs", source);
+  requireSame(await project.run(runtime, "hello.mjs"), "hello\n", "the output");
 }
 
 /** Compiles the examples of the integrations page, each of which starts with its file name, and runs them. */

@@ -1,4 +1,5 @@
 /** An application's directory, with the packed package and the files of `project/`. */
+import packageJson from "../../../package.json" with { type: "json" };
 import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
@@ -6,6 +7,7 @@ import { packedPackage } from "../packed_package.ts";
 import { compatFile } from "../paths.ts";
 
 const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20";
+const BUNDLER = `esbuild@${packageJson.devDependencies.esbuild}`;
 const OPTIONAL_PACKAGES = "lmdb@3.5.9 zod@4.6.7";
 /** The examples in docs/develop/client-integrations.md use these. */
 const FRAMEWORKS =
@@ -38,7 +40,7 @@ export class InstalledProject {
 
   async install(): Promise<void> {
     await this.write("package.json", '{"private":true}');
-    await npm(this.directory, `install '${await packedPackage()}' ${TOOLS}`);
+    await npm(this.directory, `install '${await packedPackage()}' ${TOOLS} ${BUNDLER}`);
     for await (const { name } of Deno.readDir(compatFile("libraries/project"))) {
       await Deno.copyFile(compatFile(`libraries/project/${name}`), this.pathOf(name));
     }
@@ -58,6 +60,10 @@ export class InstalledProject {
 
   async tsc(args: string): Promise<void> {
     await this.execute(`node_modules/.bin/tsc --noEmit --strict --target es2022 ${args}`);
+  }
+
+  async esbuild(args: string): Promise<void> {
+    await this.execute(`node_modules/.bin/esbuild ${args}`);
   }
 
   async denoCheck(files: string): Promise<void> {

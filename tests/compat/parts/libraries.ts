@@ -1,6 +1,6 @@
 /**
- * `libraries`: installs the result of `npm pack` in an empty directory, and uses `takhin/client`, `takhin/queue` and
- * `takhin/streams` on Node.js 20, Bun and Deno, against Takhin and Apache Kafka.
+ * `libraries`: installs the result of `npm pack` in an empty directory, and uses `takhin/client`, `takhin/queue`,
+ * `takhin/streams` and `takhin/connect` on Node.js 20, Bun and Deno, against Takhin and Apache Kafka.
  */
 import { systemClock } from "../../../lib/async/clock.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -10,7 +10,13 @@ import { createSite, type NodeSite } from "../../support/processes/node_site.ts"
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { installKafkaRelease } from "../install/mod.ts";
-import { checkClientSuite, checkClientTypes, runClientIntegrations } from "../libraries/client.ts";
+import {
+  checkClientSuite,
+  checkClientTypes,
+  runClientExample,
+  runClientIntegrations,
+} from "../libraries/client.ts";
+import { runPluginExample } from "../libraries/connect.ts";
 import { InstalledProject, RUNTIMES } from "../libraries/installed_project.ts";
 import { checkQueueTypes, runQueueExample } from "../libraries/queue.ts";
 import { checkStreamsTypes, runFirstExample, runLiveExample } from "../libraries/streams.ts";
@@ -78,6 +84,10 @@ async function checkWithoutBroker(report: Report, project: InstalledProject): Pr
       () => runFirstExample(project, runtime),
     );
   }
+  await report.check(
+    "connect: the guide's first plugin passes tsc, and its bundle runs",
+    () => runPluginExample(project),
+  );
   await report.check("lmdb, zod and the frameworks install", () => project.addOptionalPackages());
   await report.check("client: the types pass tsc and deno check", () => checkClientTypes(project));
   await report.check(
@@ -119,6 +129,10 @@ async function checkExamples(
     () => runClientIntegrations(project, bootstrap),
   );
   for (const runtime of report.sample(RUNTIMES, 1, (name) => `the guides' examples on ${name}`)) {
+    await report.check(
+      `${runtime} with Takhin: the client guide's first example`,
+      () => runClientExample(project, runtime, bootstrap),
+    );
     await report.check(
       `${runtime} with Takhin: the queue guide's example`,
       () => runQueueExample(project, runtime, bootstrap),
