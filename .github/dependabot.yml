@@ -1,5 +1,5 @@
-# The npm packages are not listed, because an update must change deno.json, package.json, both lock
-# files and the console's assets together. `deno task audit` reports their advisories.
+# Takhin's npm packages are not listed, because an update must change deno.json, package.json, both
+# lock files and the console's assets together. `deno task audit` reports their advisories.
 version: 2
 updates:
   - package-ecosystem: github-actions
@@ -9,3 +9,7 @@ updates:
     groups:
       actions:
         patterns: ["*"]
+  - package-ecosystem: npm
+    directory: /tools/docs/site/project
+    schedule:
+      interval: monthly

@@ -12,7 +12,7 @@ export function start(
   command: string,
   args: readonly string[],
   directory: string,
-  stdout: "null" | "piped",
+  stdout: "null" | "piped" | "inherit",
 ) {
   return new Deno.Command(command, { args: [...args], cwd: directory, stdin: "null", stdout })
     .spawn();
