@@ -32,7 +32,7 @@ export function processTerm(word: string): string | null {
 /** Ranks guides first, except that a name is looked up in the references. */
 export function boostDocument(id: string, term: string, section: { titles: string[] }): number {
   const isIntroduction = section.titles.length === 0;
-  const boost = isIntroduction ? 1.5 : 1;
+  const boost = isIntroduction ? 2 : 1;
   if (/\/(adr|internals)\/[^/]+\.html/.test(id)) return boost * 0.15;
   if (/\/reference\/[^/]+\.html/.test(id) && !term.startsWith(".")) return boost * 0.5;
   return boost;
