@@ -97,7 +97,7 @@ Deno.test("command line: a usage error prints one line and exits with 2", async 
     [["version", "–h"], "retype it as -h"],
     [["version", " --json"], "U+0020; retype it as --json"],
     [["version", "--json\u00a0true"], "U+00A0; retype it as --json"],
-    [["consume", "--time", "−1h"], "U+2212; retype it as -1h"],
+    [["consume", "--time", "−json"], "U+2212; retype it as --json"],
     [["version", "--nonsense"], "--nonsense"],
     [["topic", "create", "t", "-x"], "-x"],
     [["topic", "create"], "missing argument: topic name"],

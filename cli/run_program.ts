@@ -79,7 +79,7 @@ async function runCommand(
   const options = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
   const wantsHelp = options.includes("--help") || options.includes("-h") || args[0] === "help";
   if (found === null) {
-    for (const word of options) rejectPastedOption(word);
+    for (const word of options) rejectPastedOption(word, {});
     const group = commands.filter(({ name }) => name.startsWith(`${words[0]} `));
     if (wantsHelp || args.length === 0) {
       if (group.length > 0) print(commandList(group));

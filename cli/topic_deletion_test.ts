@@ -58,6 +58,8 @@ Deno.test("a command with one invalid argument changes nothing", async () => {
     ...["bad,name", "", "..", "—dry-run", "— dry-run", "dry-run --if-exists"]
       .map((word) => [`topic delete t ${word}`, "topic list"]),
     ["topic alter t -c retention.ms=1 -p 1", "topic describe t"],
+    ["topic delete t –-bootstrap-server staging", "topic list"],
+    ["group delete g –dry-run", "group list"],
     ["group delete g h\u00a0--dry-run", "group list"],
     ["group reset-offsets h -t t -t bad,name --to-offset 0 --execute", "group list"],
     ["group delete-offsets g -t t -t bad,name --execute", "group describe g"],

@@ -197,11 +197,26 @@ Deno.test("import: a table takes its column types from an Avro schema, unless th
     ["020206303037", "0400", "060200", "0800", "0a020261"],
   );
   assertMatch((await cli.import('{"id":"6"}', "--table", ...schema)).err, /"id" must be a 64-bit/);
+  for (const where of ["prefix", "header"]) {
+    const options = ["--table", "--dry-run", "--schema-id-in", where, ...schema];
+    const { out } = await cli.import("id,note\n7,\n", ...options);
+    assertMatch(out, /value \[schema 1\] \{"id":7,"note":null\}/);
+  }
 });
 
-Deno.test("produce: an invalid object is not stored in the string branch of a union", async () => {
+Deno.test("produce: an invalid object or ambiguous number is not stored in the string branch of a union", async () => {
   await using cli = await start();
-  await cli.register("AVRO", '["null","string"]');
-  const { err } = await cli.produce('text\n{"strin":"a"}\n', "--schema", "t-value");
-  assertMatch(err, /line 2: .*\n1 record written/);
+  await cli.register("AVRO", '["long","double","string"]');
+  const { err } = await cli.produce('text\n{"strin":"a"}\n7\n', "--schema", "t-value");
+  assertMatch(err, /line 2: .*\n.*line 3: .*more than one type.*\n1 record written/);
+});
+
+Deno.test("produce: says how to finish only if the input is a terminal", async () => {
+  await using cli = await start();
+  assertEquals((await cli.produce("a\n")).err, "1 record written to t.\n");
+  const { prototype } = Deno.FsFile;
+  const { isTerminal } = prototype;
+  prototype.isTerminal = () => true;
+  const { err } = await cli.produce("a\n").finally(() => prototype.isTerminal = isTerminal);
+  assertMatch(err, /^Type one record per line\. Press Ctrl-.* to finish\.\n1 record written/);
 });

@@ -119,14 +119,14 @@ function normalize(args: readonly string[], options: Options): string[] {
   let i = 0;
   for (; i < args.length && args[i] !== "--"; i++) {
     const word = args[i];
-    rejectPastedOption(word);
+    rejectPastedOption(word, options);
     if (word === "-" || !word.startsWith("-")) {
       positional.push(word);
       continue;
     }
     const uses = word.startsWith("--") ? [longOption(word, options)] : shortOptions(word, options);
     for (const { name, attached } of uses) {
-      const text = attached ?? (takesNext(name, options[name], args[i + 1]) ? args[++i] : "true");
+      const text = attached ?? (takesNext(name, options, args[i + 1]) ? args[++i] : "true");
       named.push(`--${keyOf(name)}=${text}`);
     }
   }
@@ -140,41 +140,48 @@ const GAP = String.raw`[[\s\p{Default_Ignorable_Code_Point}]--\p{ASCII}]`;
 const PREFIX = String.raw`[\s${GAP}]*${DASH}[${DASH}${GAP}]*`;
 const NAME = String.raw`(?<name>\w[\w${DASH}]*)`;
 /** Excludes the value of a short option, as in `-K—`. */
-const LEADING_OPTION = new RegExp(String.raw`^(?!-\w[^${GAP}])${PREFIX}${NAME}?${GAP}?`, "v");
+const LEADING_OPTION = new RegExp(String.raw`^(?!-\w[^${GAP}])${PREFIX}${NAME}?${GAP}?`, "gv");
 /** A value may be a dash alone, such as a separator. */
-const OPTION_AS_VALUE = new RegExp(`^(?! +-)${PREFIX}${NAME}`, "v");
+const OPTION_AS_VALUE = new RegExp(`^(?! +-)${PREFIX}${NAME}`, "gv");
 /** Excludes a hyphen before a word, because an emoji can end in an invisible character. */
 const JOINED_OPTION = new RegExp(
   String.raw`${GAP}(?!-\w\w)(?:${DASH}${GAP}?){0,2}${DASH}${NAME}`,
-  "v",
+  "gv",
 );
 
 /**
  * Chat programs and wikis replace the hyphens and spaces of a command. Without this check, a pasted
  * `—dry-run` would be one more name to delete. `valueOf` is the option that precedes a value.
  */
-export function rejectPastedOption(word: string, valueOf?: string): void {
+export function rejectPastedOption(word: string, options: Options, valueOf?: string): void {
   for (const pattern of [JOINED_OPTION, valueOf ? OPTION_AS_VALUE : LEADING_OPTION]) {
-    const match = pattern.exec(word);
-    const character = match?.[0].match(/[^\w-]/u)?.[0];
-    if (!match || !character) continue;
-    const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
-    const name = (match.groups!.name ?? "").replace(/\W/gu, "-");
-    const option = /^\d|^.$/.test(name) ? `-${name}` : `--${name}`;
-    const escape = valueOf ? `write --${valueOf}=VALUE` : "put it after --";
-    throw new ArgumentError(
-      `${JSON.stringify(match[0])} contains the character U+${code}; retype it as ${option}` +
-        (pattern === JOINED_OPTION ? " after a plain space" : `, or ${escape} to use it as it is`),
-    );
+    for (const { 0: text, index, groups } of word.matchAll(pattern)) {
+      const character = text.match(/[^\w-]/u)?.[0];
+      const name = (groups!.name ?? "").replace(/\W/gu, "-");
+      const isKnown = name === "help" ||
+        Object.hasOwn(options, nameOfLetter(name, options) ?? name);
+      const isOption = isKnown && !/['’\p{L}]/u.test(word.charAt(index + text.length));
+      // Any other word in a value may be prose, or a password that must not be printed.
+      if (!character || (!isOption && pattern !== LEADING_OPTION)) continue;
+      const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
+      const option = name.length === 1 ? `-${name}` : `--${name}`;
+      const escape = valueOf ? `write --${valueOf}=VALUE` : "put it after --";
+      throw new ArgumentError(
+        `${JSON.stringify(text)} contains the character U+${code}; retype it as ${option}` +
+          (pattern === JOINED_OPTION
+            ? " after a plain space"
+            : `, or ${escape} to use it as it is`),
+      );
+    }
   }
 }
 
 /** Whether the next argument is the option's value. Throws if a required value is missing. */
-function takesNext(name: string, { value }: Option, next = ""): boolean {
+function takesNext(name: string, options: Options, next = ""): boolean {
   // Other boolean spellings are common arguments, as in `cluster drain --dry-run 1`.
-  if (value === undefined) return /^(?:true|false)$/i.test(next);
+  if (options[name].value === undefined) return /^(?:true|false)$/i.test(next);
   if (next === "") throw new ArgumentError(`--${name} needs a value`);
-  rejectPastedOption(next, name);
+  rejectPastedOption(next, options, name);
   if (!/^--?[a-z]|^--$/i.test(next)) return true;
   throw new ArgumentError(
     `--${name} needs a value; if the value starts with a dash, write --${name}=VALUE`,

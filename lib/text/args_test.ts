@@ -111,3 +111,15 @@ Deno.test("readArguments: no option name has a special meaning", () => {
     );
   }
 });
+
+Deno.test("arguments: text with a typographic dash is kept, unless it names an option", () => {
+  const texts = ["Il fait\u00a0-5 °C", '{"a":"oui\u202f—t\'es là"}', "pass\u00a0–word"];
+  assertEquals(read(...texts).positional, texts);
+  const long = ["\u00a0", "—", "\u00a0—", "\u00a0—a"].map((part) => part.repeat(100_000));
+  for (const text of [...texts, "—s3cret", "−5", ...long]) {
+    assertEquals(read("-H", text, `--header=${text}`).texts("header"), [text, text]);
+  }
+  for (const text of ["–v", "a\u00a0-o\u00a05", "a\u00a0—b\u00a0—verbose", "a\u00a0--help"]) {
+    assertThrows(() => read("-H", text), ArgumentError, "retype it");
+  }
+});

@@ -18,7 +18,11 @@ import { concatenate } from "../../lib/bytes.ts";
 import { RegistryError } from "./core/errors.ts";
 import { validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
-import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
+import {
+  AmbiguousDataError,
+  type EncodeOptions,
+  SchemaDataError,
+} from "./schemas/parsed_schema.ts";
 import type { Header } from "./schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "./serdes.ts";
 
@@ -89,7 +93,7 @@ function encodeText(
   encode: Encode,
 ): Uint8Array | SchemaDataError {
   const payload = tryEncode(() => encode(text, READABLE));
-  if (payload instanceof Uint8Array) return payload;
+  if (payload instanceof Uint8Array || payload instanceof AmbiguousDataError) return payload;
   // A JSON Schema without `type` accepts any string, so every invalid object would be stored as one.
   const isUntyped = () => tryEncode(() => parsed.fromJson("true")) instanceof Uint8Array;
   const isStructured = /^\s*[{[]/.test(text);
@@ -147,6 +151,14 @@ export class RegistrySchemas implements ImportSchemas {
     const key = await this.part(record, true, headers, warn);
     const value = await this.part(record, false, headers, warn);
     return { key, value, headers };
+  }
+
+  async decode(record: SerializedRecord, part: "key" | "value"): Promise<SchemaContent | null> {
+    const { serdes, topic, [part]: { schema } } = this.options;
+    const payload = record[part];
+    if (schema === undefined || payload === null) return null;
+    const headers = decodeHeaderNames(record.headers);
+    return await serdes.decode(payload, topic, part === "key", headers, { logicalTypes: true });
   }
 
   /** Updates the schema header in `headers` if necessary. */

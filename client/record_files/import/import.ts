@@ -40,8 +40,6 @@ export interface ImportOptions {
   readonly read: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
   /** Called at most once, for the first record that involves a schema. Null if bytes are written unchecked. */
   readonly openSchemas: (() => Promise<ImportSchemas>) | null;
-  /** Decodes a serialized value for the preview, which otherwise shows its bytes. */
-  readonly decodeValue?: (value: Uint8Array) => FileRecord["valueSource"];
   /** Set if `ImportSchemas` must see every record, because the user chose a schema. */
   readonly serializesAll?: boolean;
   readonly dryRun?: boolean;
@@ -277,8 +275,10 @@ export class RecordImport {
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
     if (report.preview.length < PREVIEW_RECORDS_MAX) {
-      const valueSource = (value && this.options.decodeValue?.(value)) ?? source.valueSource;
-      report.preview.push(previewRecord(line, partition, { ...source, valueSource }, serialized));
+      const keySource = await this.schemas?.decode(serialized, "key") ?? source.keySource;
+      const valueSource = await this.schemas?.decode(serialized, "value") ?? source.valueSource;
+      const decoded = { ...source, keySource, valueSource };
+      report.preview.push(previewRecord(line, partition, decoded, serialized));
     }
   }
 

@@ -1,6 +1,6 @@
 /** The errors of an import, and its interface to the schema registry, which is in a higher layer. */
 import type { CompleteRecord } from "../../../protocol/records/builder.ts";
-import type { FileRecord, OptionName } from "../types.ts";
+import type { FileRecord, OptionName, SchemaContent } from "../types.ts";
 
 /** The options that may resolve a problem. */
 export type ImportOptionName = OptionName | "keepPartitions" | "message" | "keyMessage";
@@ -33,6 +33,8 @@ export type SerializedRecord = Omit<CompleteRecord, "timestamp">;
 export interface ImportSchemas {
   /** Serializes JSON with its schema and checks the schema IDs in bytes. Throws `RejectedRecordError`. */
   serialize(record: FileRecord, warn: (message: string) => void): Promise<SerializedRecord>;
+  /** Decodes a part for the preview. Returns null unless the user chose its schema. */
+  decode(record: SerializedRecord, part: "key" | "value"): Promise<SchemaContent | null>;
   /** Throws `RejectedRecordError` if the broker's schema validation would reject the record. */
   validate(record: SerializedRecord, validation: SchemaValidation): Promise<void>;
 }

@@ -13,7 +13,6 @@ import {
 } from "../../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
-import { PREFIX_BYTES } from "../../../client/schema_registry/wire_format.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
@@ -128,10 +127,6 @@ export async function createImport(
       read: (chunks) => readRecordFile(chunks, readOptions),
       openSchemas: () => openSchemas(serviceHost, topic, query, schema),
       serializesAll: schema !== undefined,
-      decodeValue: schema && ((value) => ({
-        schemaId: schema.id,
-        json: schema.parsed.toJson(value.subarray(PREFIX_BYTES), { logicalTypes: true }),
-      })),
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
       keepPartitionsName: "keepPartitions=true",
       clock: serviceHost.clock,

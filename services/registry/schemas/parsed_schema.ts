@@ -151,3 +151,6 @@ export class InvalidSchemaError extends Error {
 export class SchemaDataError extends Error {
   override name = "SchemaDataError";
 }
+
+/** The data fits several branches of a union. */
+export class AmbiguousDataError extends SchemaDataError {}

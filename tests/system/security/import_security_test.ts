@@ -4,6 +4,7 @@ import { AclOperation } from "../../../security/acl.ts";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { createApiKey } from "../../../security/api_keys.ts";
+import { sharedSerdes } from "../../../services/registry/serdes.ts";
 import { StreamsFixture } from "../revocation/streams.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
@@ -12,10 +13,15 @@ const RECORD = { value: "a" };
 
 const basic = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${user}-secret`)}` });
 
-async function allow(fixture: StreamsFixture, principal: string, operation: number): Promise<void> {
+async function allow(
+  fixture: StreamsFixture,
+  principal: string,
+  operation: number,
+  topic = "t",
+): Promise<void> {
   const creations = [{
     resourceType: 2,
-    resourceName: "t",
+    resourceName: topic,
     resourcePatternType: 3,
     permissionType: 3,
     principal,
@@ -65,4 +71,19 @@ Deno.test("import: a revoked credential gets the counts and a resume token", asy
   assertEquals([response.status, written, unconfirmed], [401, 1, 0]);
   assert(resume !== null);
   assertEquals(await fixture.status(await bearer(), "GET", "/api/v1/imports/x"), 404);
+});
+
+Deno.test("import: schema= requires Read on the registry, even to learn that a subject exists", async () => {
+  await using fixture = await StreamsFixture.start();
+  await allow(fixture, "User:alice", AclOperation.WRITE);
+  await sharedSerdes(fixture.node.broker.serviceHost)
+    .resolve({ subject: "s", type: "AVRO", text: '"string"' });
+  const statuses = () =>
+    Array.fromAsync(
+      ["s", "s&dryRun=true", "none"],
+      (query) => fixture.status(basic("alice"), "POST", `${IMPORT}?schema=${query}`, RECORD),
+    );
+  assertEquals(await statuses(), [403, 403, 403]);
+  await allow(fixture, "User:alice", AclOperation.READ, "_schemas");
+  assertEquals(await statuses(), [200, 200, 404]);
 });

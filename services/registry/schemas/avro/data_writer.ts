@@ -10,7 +10,7 @@ import {
 } from "../../../../lib/avro/types.ts";
 import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { integerText } from "../integer_text.ts";
-import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
+import { AmbiguousDataError, type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { isObject, type Json, type JsonObject, numberText, parseJson } from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
 import { cellValue, defaultValue } from "./plain_values.ts";
@@ -34,12 +34,17 @@ export function writeData(type: AvroType, json: string, options: EncodeOptions =
   }
 }
 
-function fail(path: string, expected: string, found: Json | undefined): never {
+function fail(
+  path: string,
+  expected: string,
+  found: Json | undefined,
+  As = SchemaDataError,
+): never {
   const where = path === "" ? "The data" : `"${path}"`;
   if (found === undefined) throw new SchemaDataError(`${where} is missing: expected ${expected}`);
   const text = numberText(found) ?? JSON.stringify(found);
   const excerpt = text.length > 100 ? `${text.slice(0, 100)}...` : text;
-  throw new SchemaDataError(`${where} must be ${expected}, got ${excerpt}`);
+  throw new As(`${where} must be ${expected}, got ${excerpt}`);
 }
 
 const within = (path: string, name: string) => path === "" ? name : `${path}.${name}`;
@@ -146,7 +151,9 @@ class DataWriter extends AvroOutput {
 
   private field(field: Field, json: Json | undefined, path: string): void {
     if (json !== undefined || field.default === undefined || !this.options.plainValues) {
-      return this.value(field.type, json, path);
+      const isOptionalColumn = this.options.untypedColumns !== undefined && path === field.name &&
+        branchesOf(field.type).some(({ kind }) => kind === "null");
+      return this.value(field.type, isOptionalColumn ? json ?? null : json, path);
     }
     // A default has logical types in their raw form.
     const writer = new DataWriter({ plainValues: true });
@@ -187,7 +194,8 @@ class DataWriter extends AvroOutput {
     if (fitting.length === 0) fail(path, wrappedForms(branches), input);
     if (fitting.length > 1) {
       const column = this.options.untypedColumns?.has(path) ? " in a column of type json" : "";
-      fail(path, `${wrappedForms(fitting)}${column}, because it fits more than one type`, input);
+      const expected = `${wrappedForms(fitting)}${column}, because it fits more than one type`;
+      fail(path, expected, input, AmbiguousDataError);
     }
     const [branch] = fitting;
     if (type.kind === "union") this.long(branches.indexOf(branch));
@@ -225,7 +233,9 @@ class DataWriter extends AvroOutput {
       value = within;
       if (second === undefined) index = names.indexOf(name);
     }
-    if (index < 0) {
+    // In `{"city": "Oslo"}`, the name is a field of the record `city`, not its wrapper.
+    const isMember = ["record", "map"].includes(branches[index]?.kind) && !isObject(value);
+    if (index < 0 || (isMember && this.options.plainValues)) {
       if (json === undefined || !this.options.plainValues) fail(path, wrappedForms(branches), json);
       return this.plain(type, json, path, () => json);
     }

@@ -77,3 +77,18 @@ Deno.test("avro: an omitted field takes its default, but a misspelled one is rej
   assertThrows(() => stored(field, { A: 2 }, PLAIN), SchemaDataError, '"A" is not a field');
   assertThrows(() => stored(field, {}, { lenient: true }), SchemaDataError, "is missing");
 });
+
+Deno.test("avro: a plain record or map can have a single member with the name of its type", () => {
+  const city = { type: ["null", record("city", { name: "city", type: "string" })] };
+  assertEquals(stored(city, { a: { city: "x" } }, PLAIN), '{"city":{"city":"x"}}');
+  const map = { type: ["long", { type: "map", values: "string" }] };
+  assertEquals(stored(map, { a: { map: "x" } }, PLAIN), '{"map":{"map":"x"}}');
+  assertThrows(() => stored(map, { a: { long: "7" } }, PLAIN), SchemaDataError, "64-bit");
+});
+
+Deno.test("avro: a table needs no column for an optional field", () => {
+  const options = { ...PLAIN, untypedColumns: new Set<string>() };
+  assertEquals(stored({ type: ["int", "null"] }, {}, options), "null");
+  assertEquals(stored({ type: ["int", "null"], default: 1 }, {}, options), '{"int":1}');
+  assertThrows(() => stored({ type: "int" }, {}, options), SchemaDataError, "is missing");
+});
