@@ -18,7 +18,7 @@ export interface NodeUser {
   readonly isListed: boolean;
 }
 
-/** Until all nodes accept `next`, this node accepts both logins and falls back to `old` (ADR 18). */
+/** Until all nodes accept `next`, this node accepts both credentials and falls back to `old` (ADR 18). */
 export interface UserChange {
   readonly old: NodeUser;
   readonly next: NodeUser | null;

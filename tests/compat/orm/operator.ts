@@ -5,7 +5,7 @@ import { requireTrue } from "../report.ts";
 import type { Deployment } from "./deployment.ts";
 
 export const POLL_INTERVAL_MS = 500;
-/** A problem can end by itself with the source's next snapshot. */
+/** A problem can clear automatically with the source's next snapshot. */
 const POLLS_BEFORE_ACTION = 30;
 const DATABASES = { "shop-source": "shop", "shop-sink": "warehouse" };
 

@@ -1,4 +1,4 @@
-/** A source with `follow.migrations` and no superuser rights feeds a sink that creates its tables. */
+/** A source with `follow.migrations` and no superuser privileges feeds a sink that creates its tables. */
 import { assert, assertEquals } from "../../../../../lib/testing/assert.ts";
 import { LoopDeadline } from "../../../../../lib/testing/wait.ts";
 import { CdcDatabase, field } from "../../../../../tests/support/connect/cdc/cdc_database.ts";
