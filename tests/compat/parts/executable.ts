@@ -12,7 +12,12 @@ import { extractPayload, permissionFlags } from "../../executable/extract.ts";
 import { mustDownload, mustRun, run, succeeds } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
-import { CONNECT_GUIDE_TEST, requireNoneSkipped, SYSTEM_TESTS } from "./packages.ts";
+import {
+  CONNECT_GUIDE_TEST,
+  requireNoneSkipped,
+  SYSTEM_TESTS,
+  SYSTEM_TESTS_TIMEOUT_MS,
+} from "./packages.ts";
 
 /** Runs the command that follows in a network namespace that has only a loopback interface. */
 const WITHOUT_NETWORK = [
@@ -110,7 +115,8 @@ async function checkThisMachine(report: Report): Promise<void> {
   const runTests = async (files: readonly string[], prefix: readonly string[] = []) => {
     const command = [...prefix, Deno.execPath(), "task", "test", "--no-check", ...files];
     const env = { TEST_PROGRAM: program, NO_COLOR: "1" };
-    return requireNoneSkipped(decode(await mustRun(command, { env })));
+    const options = { env, timeoutMs: SYSTEM_TESTS_TIMEOUT_MS };
+    return requireNoneSkipped(decode(await mustRun(command, options)));
   };
   const subject = isReal ? "the executable" : "the extracted payload";
   await report.checkInOrder({

@@ -38,6 +38,9 @@ async function testsOf(page: string): Promise<[file: string, source: string][]> 
   });
 }
 
+/** The tests run next to other parts, and each has its own timeout. */
+export const SYSTEM_TESTS_TIMEOUT_MS = 3_600_000;
+
 /** Returns the totals in the output of `deno test`. CI's summary would not see a skip in a nested run. */
 export function requireNoneSkipped(output: string): string {
   const totals = output.match(/\d+ passed.*/g)?.at(-1);
@@ -66,9 +69,9 @@ export async function packages(report: Report): Promise<void> {
     const { command, options } = asUser(home, project, `npm install ${flags} ${what}`);
     await mustDownload(command, options);
   };
-  const runIn = async (directory: string, what: string) => {
+  const runIn = async (directory: string, what: string, timeoutMs?: number) => {
     const { command, options } = asUser(home, directory, what);
-    return decode(await mustRun(command, options));
+    return decode(await mustRun(command, { ...options, timeoutMs }));
   };
   // With an empty cache, the tasks would download and transpile the whole project again.
   const { denoDir } = JSON.parse(decode(await mustRun([Deno.execPath(), "info", "--json"])));
@@ -76,7 +79,7 @@ export async function packages(report: Report): Promise<void> {
   const files = [...report.sample(SYSTEM_TESTS, 1), ...report.sample([CONNECT_GUIDE_TEST], 0)];
   const systemTests = (program: string) => async () => {
     const command = `TEST_PROGRAM='${program}' ${task} test ${files.join(" ")}`;
-    return requireNoneSkipped(await runIn(PROJECT, command));
+    return requireNoneSkipped(await runIn(PROJECT, command, SYSTEM_TESTS_TIMEOUT_MS));
   };
   if (report.isSmall) report.notRun("the installation from a git URL");
   await report.checkInOrder({
