@@ -61,6 +61,8 @@ export interface PartEntry {
   readonly run: { readonly comparison: Part } | { readonly standalone: StandalonePart };
   /** The duration of a part that runs for a fixed time, whatever the number of rounds. */
   readonly minutes?: number;
+  /** Set if a round takes longer than those of other parts may. */
+  readonly roundMinutesMax?: number;
   /** Set if the part is included in a quick run. */
   readonly essential?: true;
   /** Set if the part runs only when it is named, and not in a full run. */
@@ -71,7 +73,7 @@ export interface PartEntry {
   readonly comparesCheckouts?: true;
 }
 
-type Flag = Exclude<keyof PartEntry, "summary" | "run" | "minutes">;
+type Flag = Exclude<keyof PartEntry, "summary" | "run" | "minutes" | "roundMinutesMax">;
 
 const entry = (summary: string, run: PartEntry["run"], flags: readonly Flag[]): PartEntry => ({
   summary,
@@ -148,7 +150,10 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
-  iceberg: part("the Iceberg sink: CPU per row and memory", iceberg, "extra"),
+  iceberg: {
+    ...part("the Iceberg sink: CPU per row and memory", iceberg, "extra"),
+    roundMinutesMax: 40,
+  },
   streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
   mirror: part("mirroring compared with MirrorMaker 2; 5,000 partitions", mirror, "extra"),
   client: standalone(

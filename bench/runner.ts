@@ -63,7 +63,8 @@ export class Runner implements AsyncDisposable {
     const entry = PARTS[name];
     if (!entry.sharesBrokers) await this.killBrokers();
     const directory = await Deno.makeTempDir({ dir: this.directory });
-    const minutesMax = ROUND_MINUTES_MAX * plan.rounds + (entry.minutes ?? plan.soakMinutes);
+    const { roundMinutesMax = ROUND_MINUTES_MAX } = entry;
+    const minutesMax = roundMinutesMax * plan.rounds + (entry.minutes ?? plan.soakMinutes);
     const watchdog = setTimeout(() => {
       console.error(`bench: ${name} did not finish within ${minutesMax} minutes`);
       Broker.killAll();
