@@ -200,12 +200,13 @@ export function readChunk(rows: Uint8Array, cursors: number[], leaf: Leaf): Chun
     input.position = cursors[row];
     let repetition = 0;
     do {
-      const definition = input.int();
+      // The library encodes levels several times faster if V8 stores them as integers.
+      const definition = input.int() | 0;
       chunk.definitionLevels.push(definition);
       chunk.values.push(definition === definitionMax ? read(input) : null);
       if (repetitionMax === 0) break;
       chunk.repetitionLevels.push(repetition);
-      repetition = input.int();
+      repetition = input.int() | 0;
     } while (repetition > 0);
     chunk.byteCount += input.position - cursors[row];
     cursors[row] = input.position;

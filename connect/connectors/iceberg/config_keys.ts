@@ -61,7 +61,12 @@ export const ICEBERG_KEYS = {
     default: "300000",
     min: 0,
   }),
-  "buffer.max.bytes": { ...S3_KEYS["buffer.max.bytes"], doc: "Buffer size for all tables." },
+  "buffer.max.bytes": {
+    ...S3_KEYS["buffer.max.bytes"],
+    default: String(16 * 1024 * 1024),
+    doc:
+      "Buffer size for all tables. A larger one gives larger files, and needs several times as much memory.",
+  },
 
   "iceberg.catalog.type": key.unsupported(ONLY_REST, "rest"),
   "iceberg.catalog.catalog-impl": key.unsupported(ONLY_REST, "org.apache.iceberg.rest.RESTCatalog"),

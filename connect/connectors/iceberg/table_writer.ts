@@ -177,6 +177,7 @@ export class TableWriter {
     const location = `${dataDirectory}/${crypto.randomUUID()}.parquet`;
     await files.write(location, file.bytes);
     this.dataFiles.push(dataFile(location, file));
+    this.buffer.release();
     this.buffer = null;
   }
 

@@ -31,6 +31,7 @@ export class ObjectBuffer {
     readonly firstOffset: number,
   ) {}
 
+  /** Valid until the next `append`. */
   get bytes(): Uint8Array {
     return this.buffer.subarray(0, this.length);
   }
@@ -42,6 +43,11 @@ export class ObjectBuffer {
     ));
   }
 
+  /** Frees the memory now, instead of while the next buffer grows. This object is unusable afterward. */
+  release(): void {
+    this.buffer.buffer.transfer(0);
+  }
+
   identify(offset: number, timestamp: number | null): void {
     this.fingerprint = mix(mix(this.fingerprint, offset), timestamp ?? -1);
   }
@@ -50,9 +56,9 @@ export class ObjectBuffer {
     const start = this.length;
     const end = start + record.length + separator.length;
     if (end > this.buffer.length) {
-      const larger = new Uint8Array(Math.max(end, Math.ceil(this.buffer.length * 1.5)));
-      larger.set(this.bytes);
-      this.buffer = larger;
+      const capacity = Math.max(end, Math.ceil(this.buffer.length * 1.5));
+      // Unlike a copy, a transfer frees the old memory without a garbage collection.
+      this.buffer = new Uint8Array(this.buffer.buffer.transfer(capacity));
     }
     this.buffer.set(record, start);
     if (separator.length > 0) this.buffer.set(separator, start + record.length);
