@@ -41,16 +41,16 @@ function commandList(commands: readonly CommandEntry[]): string {
 }
 
 /**
- * Runs the command that the leading arguments name. Returns the exit code. `overview` replaces the
+ * Runs the command that the leading arguments name. Returns the exit code. An overview replaces the
  * list of all commands in the top-level help.
  */
 export async function runProgram(
   commands: readonly CommandEntry[],
   args: readonly string[],
-  overview?: string,
+  loadOverview?: () => Promise<string>,
 ): Promise<number> {
   try {
-    return await runCommand(commands, args, overview);
+    return await runCommand(commands, args, loadOverview);
   } catch (error) {
     if (error instanceof OutputClosedError) return ExitCode.OK;
     if (
@@ -69,7 +69,7 @@ export async function runProgram(
 async function runCommand(
   commands: readonly CommandEntry[],
   args: readonly string[],
-  overview?: string,
+  loadOverview?: () => Promise<string>,
 ): Promise<number> {
   if (args[0] === "__complete") {
     return await (await import("./completion/respond.ts")).respond(commands, args.slice(1));
@@ -83,7 +83,8 @@ async function runCommand(
     const group = commands.filter(({ name }) => name.startsWith(`${words[0]} `));
     if (wantsHelp || args.length === 0) {
       if (group.length > 0) print(commandList(group));
-      else print(overview && !options.includes("--all") ? overview : commandList(commands));
+      else if (loadOverview && !options.includes("--all")) print(await loadOverview());
+      else print(commandList(commands));
       return args.length === 0 ? ExitCode.USAGE : ExitCode.OK;
     }
     throw new ArgumentError(unknownCommand(commands, args));

@@ -1,6 +1,5 @@
 /** Sends dead letters as Produce requests of this node, whichever broker leads their partition. */
 import type { ProduceBatch } from "../broker/share/dead_letters/dead_letter_writer.ts";
-import { requireEncryptingLeader } from "../client/admin/derived_topics.ts";
 import { type ClusterClient, requireNoError } from "../client/cluster.ts";
 import { ACKS_ALL } from "../cluster/replicas/partition.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
@@ -15,7 +14,11 @@ export function deadLetterProducer(host: () => NodeServiceHost): ProduceBatch {
   return async ({ name, id: topicId }, index, records, isEncrypted) => {
     if (client === null) host().share(client = host().internalClient("share-dead-letters"));
     try {
-      if (isEncrypted) await requireEncryptingLeader(client, name, index);
+      if (isEncrypted) {
+        // Few nodes need this check, so it is not loaded at startup.
+        const { requireEncryptingLeader } = await import("../client/admin/derived_topics.ts");
+        await requireEncryptingLeader(client, name, index);
+      }
       const { responses } = await client.sendToLeader(name, index, Produce, {
         acks: ACKS_ALL,
         timeoutMs: TIMEOUT_MS,

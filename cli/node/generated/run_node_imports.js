@@ -141,7 +141,6 @@ import "../../../broker/transactions/verification_rounds.ts";
 import "../../../broker/transactions/write_markers.ts";
 import "../../config/reload.ts";
 import "../../../client/admin/configs.ts";
-import "../../../client/admin/derived_topics.ts";
 import "../../../client/admin/node_report.ts";
 import "../../../client/admin/requests.ts";
 import "../../../client/cluster.ts";
