@@ -7,7 +7,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ConfigDef, ConfigProblem, RawConfig } from "../config/config_def.ts";
 import type { FileAccess } from "../config/file_access.ts";
-import type { NodeRole } from "../connectors/s3/node_role.ts";
+import type { NodeRole } from "../bucket/node_role.ts";
 import type {
   ConnectRecord,
   JsonObject,

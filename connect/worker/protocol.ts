@@ -9,7 +9,7 @@ import { ConnectionError } from "../../peers/connection.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import type { FileAccess } from "../config/file_access.ts";
-import type { RolePolicy, RoleRequest } from "../connectors/s3/node_role.ts";
+import type { RolePolicy, RoleRequest } from "../bucket/node_role.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { SourceOffset } from "../data/record.ts";
 import type { Restore } from "../data/restore.ts";

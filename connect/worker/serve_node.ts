@@ -6,7 +6,7 @@ import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
 import { forwardingLog } from "../../lib/logging/forwarding_log.ts";
 import { VERSION } from "../../lib/version.ts";
-import type { NodeRole } from "../connectors/s3/node_role.ts";
+import type { NodeRole } from "../bucket/node_role.ts";
 import { FatalError, registryError } from "../data/errors.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { hasBlockedThread } from "../plugins/typescript/blocked_threads.ts";

@@ -1,7 +1,7 @@
 /** Offers the node's AWS role to its workers, if the operator allows it (ADR 52). */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ROLE_LOCATIONS_KEY, roleLocations } from "../../config/s3_role.ts";
-import type { NodeRole, RolePolicy } from "../../connect/connectors/s3/node_role.ts";
+import type { NodeRole, RolePolicy } from "../../connect/bucket/node_role.ts";
 import type { Environment } from "../../lib/object_store/s3/settings.ts";
 import type { NodeParts } from "./node_parts.ts";
 

@@ -4,7 +4,8 @@ import {
   type NodeRole,
   type RolePolicy,
   type RoleRequest,
-} from "../../connect/connectors/s3/node_role.ts";
+} from "../../connect/bucket/node_role.ts";
+import { BUCKET_KEYS } from "../../connect/connectors/s3/bucket_settings.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -45,7 +46,8 @@ export class RoleSigner implements NodeRole {
     }
     if (request.operation === "LIST") checkPrefix(request.key);
     else checkKey(request.key);
-    const { url, region } = bucketSettings(authorize(this.policy, request), () => undefined);
+    const location = authorize(this.policy, request, BUCKET_KEYS);
+    const { url, region } = bucketSettings(location, () => undefined);
     const credentials = await this.credentials();
     const headers = await new Signer(region)
       .sign(unsignedRequest(url, request), credentials, this.clock.now());

@@ -1,4 +1,4 @@
-import type { RolePolicy, RoleRequest } from "../../connect/connectors/s3/node_role.ts";
+import type { RolePolicy, RoleRequest } from "../../connect/bucket/node_role.ts";
 import { createParts } from "../../connect/connectors/s3/s3_sink.ts";
 import { ConfigError, RetriableError } from "../../connect/data/errors.ts";
 import {

@@ -2,7 +2,7 @@
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import type { RawConfig } from "../../connect/config/config_def.ts";
 import { requireNoEmptyVariables } from "../../connect/config/security_options.ts";
-import type { NodeRole } from "../../connect/connectors/s3/node_role.ts";
+import type { NodeRole } from "../../connect/bucket/node_role.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { StoredProblem } from "../../connect/data/task_problem.ts";

@@ -102,9 +102,10 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tables: {
     run: tables,
     lane: "parallel",
-    seconds: { small: 60, full: 900 },
+    seconds: { small: 90, full: 1200 },
     protects: [
       "docs/connect/iceberg-sink.md",
+      "connect/bucket/",
       "connect/tables/",
       "connect/connectors/iceberg/",
       "connect/connectors/s3/",

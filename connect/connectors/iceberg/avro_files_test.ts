@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { zstdCompress } from "../../../lib/compression/zstd.ts";
-import { avroContainer } from "../s3/avro_container.ts";
+import { avroContainer } from "../../bucket/avro_container.ts";
 import { MANIFEST_LIST } from "./manifests.ts";
 
 /** Older writers use this name for `added_files_count`. */

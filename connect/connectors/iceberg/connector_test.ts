@@ -8,7 +8,7 @@ import { checkSecurityOptions } from "../../config/security_options.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import { Catalog } from "../../plugins/catalog.ts";
 import { validateConfig } from "../../validation/validate.ts";
-import type { NodeRole } from "../s3/node_role.ts";
+import type { NodeRole } from "../../bucket/node_role.ts";
 import { ICEBERG_SINK } from "./connector.ts";
 import { RestCatalog } from "./rest_catalog.ts";
 import { S3Files } from "./s3_files.ts";

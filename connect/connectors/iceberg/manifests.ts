@@ -4,7 +4,7 @@ import { parseAvroSchema } from "../../converters/avro/avro_text.ts";
 import { Output } from "../../converters/output.ts";
 import type { PrimitiveColumnType } from "../../tables/columns.ts";
 import type { ParquetFile } from "../../tables/parquet_file.ts";
-import { avroContainer } from "../s3/avro_container.ts";
+import { avroContainer } from "../../bucket/avro_container.ts";
 import { readContainer, writeDatum } from "./avro_files.ts";
 import type { Properties } from "./catalog.ts";
 

@@ -10,7 +10,7 @@ import { writeParquet } from "../../tables/parquet_file.ts";
 import { RowEncoder } from "../../tables/parquet_rows.ts";
 import { type RowConverter, rowConverter } from "../../tables/rows.ts";
 import { columnsOf } from "../../tables/schema_columns.ts";
-import { ObjectBuffer } from "../s3/object_buffer.ts";
+import { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { Catalog, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
 import { evolve } from "./evolution.ts";

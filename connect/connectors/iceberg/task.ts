@@ -76,7 +76,7 @@ export class IcebergSinkTask implements SinkTask {
       }
       input.nextOffset = origin.offset + 1;
       try {
-        if (record.value !== null && !this.tryAdd(input, record)) await this.add(input, record);
+        if (record.value !== null) await this.add(input, record);
       } catch (error) {
         if (error instanceof TaskProblemError && error.problem.code === "schema_incompatible") {
           incompatible = error;
@@ -149,25 +149,6 @@ export class IcebergSinkTask implements SinkTask {
       await this.context.commit(notedPosition(input));
     }
     return input;
-  }
-
-  /** The common case of `add`, without promises: one loaded table that the record fits. */
-  private tryAdd(input: InputPartition, record: SinkRecord): boolean {
-    const names = this.route(record.value);
-    const writer = names.length === 1 ? this.writers.get(names[0]) : undefined;
-    if (!writer?.exists) return false;
-    const { offset } = record.origin;
-    if (writer.skip(input, offset)) return true;
-    if (!writer.accepts(record.valueSchema)) return false;
-    try {
-      const row = writer.encode(record);
-      writer.add(input, offset, row);
-      this.byteCount += row.length;
-      return true;
-    } catch (error) {
-      if (error instanceof DataError) return false;
-      throw error;
-    }
   }
 
   /** Adds the record to all of its tables that lack it, or to none. Throws `DataError`. */

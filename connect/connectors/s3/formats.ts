@@ -9,8 +9,8 @@ import { JsonEncoder } from "../../converters/json/json_encoder.ts";
 import { ConfigError, DataError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
 import type { Schema } from "../../data/schema.ts";
-import { avroContainer } from "./avro_container.ts";
-import type { ObjectBuffer } from "./object_buffer.ts";
+import { avroContainer } from "../../bucket/avro_container.ts";
+import type { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { S3Config } from "./s3_config.ts";
 
 const PARQUET = new LazyModule(() => import("./parquet_format.ts"));

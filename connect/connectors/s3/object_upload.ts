@@ -4,7 +4,7 @@
  * object is either proven to hold the same records, or the new one gets another name.
  */
 import { FatalError } from "../../data/errors.ts";
-import type { Bucket, Existing, ObjectMetadata } from "./bucket.ts";
+import type { Bucket, Existing, ObjectMetadata } from "../../bucket/bucket.ts";
 
 /** The names of the object metadata. Earlier versions wrote only the first. */
 const TOPIC_ID = "kafka-topic-id";

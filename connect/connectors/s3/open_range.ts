@@ -1,6 +1,6 @@
 /** The consecutive records of one partition that are buffered, and that will be uploaded together. */
 import type { EncodedRecord } from "./formats.ts";
-import { ObjectBuffer } from "./object_buffer.ts";
+import { ObjectBuffer } from "../../bucket/object_buffer.ts";
 
 /** Charged to the byte budget, so that it also bounds the number of objects. */
 const OBJECT_OVERHEAD_BYTES = 2048;

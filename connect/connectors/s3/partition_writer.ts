@@ -2,9 +2,9 @@
 import type { SinkRecord } from "../../data/record.ts";
 import { survivingEnd } from "../../data/restore.ts";
 import type { SinkPosition, SinkTaskContext } from "../../plugins/plugin.ts";
-import type { Existing } from "./bucket.ts";
+import type { Existing } from "../../bucket/bucket.ts";
 import type { Format } from "./formats.ts";
-import type { ObjectBuffer } from "./object_buffer.ts";
+import type { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { ObjectKeys } from "./object_keys.ts";
 import {
   metadataOf,

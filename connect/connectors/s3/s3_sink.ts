@@ -3,7 +3,8 @@ import { awaitWithTimeout, type Clock } from "../../../lib/async/clock.ts";
 import { type ConfigProblem, parseConfig, type RawConfig } from "../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SinkConnector } from "../../plugins/plugin.ts";
-import { Bucket, type BucketContext } from "./bucket.ts";
+import { Bucket, type BucketContext } from "../../bucket/bucket.ts";
+import { bucketConfigOf } from "./bucket_settings.ts";
 import { createFormat, createLegacyFormat, loadFormat } from "./formats.ts";
 import { keyPrefixOf, ObjectKeys } from "./object_keys.ts";
 import type { WriterContext } from "./partition_writer.ts";
@@ -32,7 +33,7 @@ export function createParts(
   const partitioner = createPartitioner(config);
   const keys = new ObjectKeys(config, format.extension);
   const rotation = new Rotation(config, partitioner.usesTime, context.clock);
-  const bucket = new Bucket(config, keyPrefixOf(config), context);
+  const bucket = new Bucket(bucketConfigOf(config), keyPrefixOf(config), context);
   return { config, format, legacyFormat, partitioner, keys, rotation, bucket };
 }
 

@@ -5,7 +5,7 @@
  */
 import { z } from "zod";
 import { crc32c } from "../../../lib/crypto/crc32c.ts";
-import type { ObjectBuffer } from "./object_buffer.ts";
+import type { ObjectBuffer } from "../../bucket/object_buffer.ts";
 
 /** Keeps the plan within the default of `offset.metadata.max.bytes`, 4096. */
 const LISTED_OBJECTS_MAX = 100;

@@ -42,8 +42,6 @@ function unprefixedReader(schema: Schema): RecordReader {
 export class AvroDeserializer {
   /** By schema ID and topic, because the topic selects the subject. */
   private readonly readers = new LRUCache<string, RecordReader>({ max: CACHED_SCHEMAS_MAX });
-  /** A new key for each record would have to be hashed again. */
-  private last?: { readonly id: SchemaId; readonly topic: string; readonly key: string };
 
   constructor(
     private readonly config: AvroConfig,
@@ -64,10 +62,7 @@ export class AvroDeserializer {
       );
     }
     const input = new Input(schemaDataOf(bytes, header), 0);
-    if (this.last?.id !== id || this.last.topic !== topic) {
-      this.last = { id, topic, key: `${id} ${topic}` };
-    }
-    const { key } = this.last;
+    const key = `${id} ${topic}`;
     const reader = this.readers.get(key);
     if (reader !== undefined) return this.read(reader, input);
     return this.resolve(topic, id).then((reader) => {

@@ -1,13 +1,14 @@
 /** The requests to the connector's bucket, with retries and with errors that name its config keys. */
 import { Buffer } from "node:buffer";
-import { systemRandom } from "../../../lib/random.ts";
-import { sleep } from "../../../lib/async/clock.ts";
-import { isStoreError, StoreError } from "../../../lib/object_store/object_store.ts";
-import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
-import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
-import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
-import type { PluginContext } from "../../plugins/plugin.ts";
-import { bucketAccess, type BucketConfig, KEYS_BY_VARIABLE } from "./bucket_access.ts";
+import { systemRandom } from "../../lib/random.ts";
+import { sleep } from "../../lib/async/clock.ts";
+import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
+import { retryRequest } from "../../lib/object_store/retrying_store.ts";
+import { S3Store } from "../../lib/object_store/s3/s3_store.ts";
+import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
+import type { PluginContext } from "../plugins/plugin.ts";
+import { bucketAccess, SETTINGS_BY_VARIABLE } from "./bucket_access.ts";
+import type { BucketConfig } from "./bucket_config.ts";
 import type { NodeRole } from "./node_role.ts";
 
 /** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
@@ -24,25 +25,15 @@ export type ObjectMetadata = Readonly<Record<string, string>>;
 /** What is known of a key. An empty object is reported as absent. */
 export type Existing = ReadonlyMap<string, string> | "absent" | "denied";
 
-function translated(error: unknown): unknown {
+function translated(error: unknown, { configKeys, permissions }: BucketConfig): unknown {
   if (!(error instanceof StoreError)) return error;
   let message = error.message.replace(/ \(for a private CA.*\)$/, "")
-    .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", "s3:PutObject")
+    .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", permissions)
     .replace(NOT_IMPLEMENTED, "");
-  for (const [variable, key] of KEYS_BY_VARIABLE) message = message.replaceAll(variable, key);
-  return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
-}
-
-function putHeadersOf(config: BucketConfig): Record<string, string> {
-  if (config["s3.sse.kms.key.id"] !== "" && !config["s3.ssea.name"].startsWith("aws:kms")) {
-    throw new ConfigError("s3.sse.kms.key.id", "s3.sse.kms.key.id requires s3.ssea.name=aws:kms.");
+  for (const [variable, setting] of SETTINGS_BY_VARIABLE) {
+    message = message.replaceAll(variable, configKeys[setting]);
   }
-  const headers = [
-    ["x-amz-server-side-encryption", config["s3.ssea.name"]],
-    ["x-amz-server-side-encryption-aws-kms-key-id", config["s3.sse.kms.key.id"]],
-    ["x-amz-acl", config["s3.acl.canned"]],
-  ];
-  return Object.fromEntries(headers.filter(([, value]) => value !== ""));
+  return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
 }
 
 export type BucketContext = Pick<PluginContext, "clock" | "logger"> & {
@@ -57,16 +48,20 @@ export class Bucket {
   private supportsConditions = true;
 
   /** Sends no request. Throws `ConfigError`. */
-  constructor(config: BucketConfig, keyPrefix: string, private readonly context: BucketContext) {
+  constructor(
+    private readonly config: BucketConfig,
+    keyPrefix: string,
+    private readonly context: BucketContext,
+  ) {
     const { location, ...access } = bucketAccess(config, keyPrefix, context.nodeRole);
     this.probePrefix = keyPrefix + PROBE_PREFIX;
     const { clock } = context;
-    const putHeaders = putHeadersOf(config);
+    const { putHeaders, configKeys } = config;
     try {
       this.store = new S3Store(location, { clock, putHeaders, ...access });
     } catch (error) {
       throw error instanceof StoreError
-        ? new ConfigError("aws.access.key.id", error.message)
+        ? new ConfigError(configKeys.accessKeyId, error.message)
         : error;
     }
   }
@@ -78,7 +73,7 @@ export class Bucket {
     } catch (error) {
       // The sink itself does not need the permission to list.
       if (isStoreError(error, "misconfigured") && error.message.includes("AccessDenied")) return;
-      throw translated(error);
+      throw translated(error, this.config);
     }
   }
 
@@ -87,7 +82,7 @@ export class Bucket {
       return await this.retry(() => this.store.metadataOf(key)) ?? "absent";
     } catch (error) {
       // The permission to read is optional, and without that to list, S3 also denies a missing key.
-      if (!isStoreError(error, "misconfigured")) throw translated(error);
+      if (!isStoreError(error, "misconfigured")) throw translated(error, this.config);
       if (!this.hasWarned) this.context.logger.warn(UNCHECKED, { key });
       this.hasWarned = true;
       return "denied";
@@ -99,7 +94,7 @@ export class Bucket {
     try {
       return (await this.retry(() => this.store.get(key)))?.bytes ?? null;
     } catch (error) {
-      throw translated(error);
+      throw translated(error, this.config);
     }
   }
 
@@ -113,7 +108,7 @@ export class Bucket {
       return Buffer.compare(stored.bytes, bytes) === 0;
     } catch (error) {
       if (isStoreError(error, "corrupt")) return false;
-      throw translated(error);
+      throw translated(error, this.config);
     }
   }
 
@@ -131,7 +126,7 @@ export class Bucket {
       return "created";
     } catch (error) {
       if (isStoreError(error, "conflict")) return "conflict";
-      if (!String(error).includes(NOT_IMPLEMENTED)) throw translated(error);
+      if (!String(error).includes(NOT_IMPLEMENTED)) throw translated(error, this.config);
       this.supportsConditions = false;
       return "unsupported";
     }
@@ -141,7 +136,7 @@ export class Bucket {
     try {
       await this.retry(() => this.store.put(key, bytes, { metadata }));
     } catch (error) {
-      throw translated(error);
+      throw translated(error, this.config);
     }
   }
 

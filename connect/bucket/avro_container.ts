@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { crc32, deflateRaw } from "node:zlib";
-import { writeBytes, writeInt, writeString } from "../../converters/avro/avro_binary.ts";
-import { Output } from "../../converters/output.ts";
+import { writeBytes, writeInt, writeString } from "../converters/avro/avro_binary.ts";
+import { Output } from "../converters/output.ts";
 import type { Block } from "./object_buffer.ts";
 
 export type AvroCodec = "null" | "deflate" | "snappy";
@@ -13,7 +13,7 @@ const MAGIC = "Obj\x01";
 async function compress(bytes: Uint8Array, codec: AvroCodec): Promise<Uint8Array> {
   if (codec === "null") return bytes;
   if (codec === "deflate") return await promisify(deflateRaw)(bytes);
-  const { snappyCompress } = await import("../../../lib/compression/snappy.ts");
+  const { snappyCompress } = await import("../../lib/compression/snappy.ts");
   const compressed = snappyCompress(bytes);
   const block = new Uint8Array(compressed.length + 4);
   block.set(compressed);

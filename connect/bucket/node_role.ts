@@ -2,10 +2,11 @@
  * The rules for using the node's AWS credentials (ADR 52). The sink applies them to report a config
  * error early, and the node enforces them on each request that it signs.
  */
-import { ROLE_LOCATIONS_KEY, type S3Location } from "../../../config/s3_role.ts";
-import type { SignableRequest, Signature } from "../../../lib/object_store/s3/authenticator.ts";
-import type { BucketLocation } from "../../../lib/object_store/s3/settings.ts";
-import { ConfigError } from "../../data/errors.ts";
+import { ROLE_LOCATIONS_KEY, type S3Location } from "../../config/s3_role.ts";
+import type { SignableRequest, Signature } from "../../lib/object_store/s3/authenticator.ts";
+import type { BucketLocation } from "../../lib/object_store/s3/settings.ts";
+import { ConfigError } from "../data/errors.ts";
+import type { BucketConfigKeys } from "./bucket_config.ts";
 
 /** Set by the operator. It contains no secret. */
 export interface RolePolicy {
@@ -30,18 +31,24 @@ export interface NodeRole {
   invalidate(accessKeyId: string): void;
 }
 
-export const USE_KEYS = "set aws.access.key.id and aws.secret.access.key";
+export const useKeysAdvice = ({ accessKeyId, secretAccessKey }: BucketConfigKeys): string =>
+  `set ${accessKeyId} and ${secretAccessKey}`;
 
 /** The region is part of the host name, where a label such as `s3-us-west-2` selects another bucket. */
 const AWS_REGION = /^[a-z]{2,4}(?:-[a-z]+){1,2}-\d{1,2}$/;
 
 const PRIVATE_ACLS = ["", "private", "bucket-owner-read", "bucket-owner-full-control"];
 
-export function notAllowed(configKey: string, bucket: string, key: string): ConfigError {
+export function notAllowed(
+  configKeys: BucketConfigKeys,
+  setting: keyof BucketConfigKeys,
+  bucket: string,
+  key: string,
+): ConfigError {
   return new ConfigError(
-    configKey,
+    configKeys[setting],
     `The node's AWS role is not allowed for s3://${bucket}/${key}. Add the location to ` +
-      `${ROLE_LOCATIONS_KEY} on all brokers, or ${USE_KEYS}.`,
+      `${ROLE_LOCATIONS_KEY} on all brokers, or ${useKeysAdvice(configKeys)}.`,
   );
 }
 
@@ -49,19 +56,23 @@ export function notAllowed(configKey: string, bucket: string, key: string): Conf
 export function authorize(
   { locations, endpoint, addressingStyle }: RolePolicy,
   { bucket, region, key, headers }: Omit<RoleRequest, "operation">,
+  configKeys: BucketConfigKeys,
 ): BucketLocation {
   const inBucket = locations.filter((location) => location.bucket === bucket);
   if (!inBucket.some(({ prefix }) => key.startsWith(prefix))) {
-    throw notAllowed(inBucket.length === 0 ? "s3.bucket.name" : "topics.dir", bucket, key);
+    throw notAllowed(configKeys, inBucket.length === 0 ? "bucket" : "prefix", bucket, key);
   }
   if (endpoint === null && !AWS_REGION.test(region)) {
-    throw new ConfigError("s3.region", "s3.region must be an AWS region, such as us-east-1.");
+    throw new ConfigError(
+      configKeys.region,
+      `${configKeys.region} must be an AWS region, such as us-east-1.`,
+    );
   }
   if (!PRIVATE_ACLS.includes(headers?.["x-amz-acl"] ?? "")) {
     throw new ConfigError(
       "s3.acl.canned",
       "The node's AWS role can share objects only with the bucket's owner. " +
-        `Remove s3.acl.canned, or ${USE_KEYS}.`,
+        `Remove s3.acl.canned, or ${useKeysAdvice(configKeys)}.`,
     );
   }
   return {
