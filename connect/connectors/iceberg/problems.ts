@@ -37,6 +37,9 @@ const REMEDIES = {
   table_ahead_of_topic: (connector, table) =>
     `To keep these rows, run ${dismissCommand(connector, table)}. To rebuild the table from the ` +
     `topics, drop it, run ${replay(connector)}.`,
+  migration_unverified: (connector, table) =>
+    `If the table has each earlier record once, run ${dismissCommand(connector, table)}. To ` +
+    `rebuild it from the records that the topics still have, drop it, run ${replay(connector)}.`,
 } satisfies Record<string, Remedy>;
 
 export type ProblemCode = keyof typeof REMEDIES;

@@ -197,6 +197,7 @@ export class TableWriter {
     if (this.isSame(offsets, withEnds(this.offsets, ends, context.restore?.id))) return;
     if (table === null || !this.isSame(offsets, this.offsets)) throw this.stale();
     this.checkHistory(table);
+    if (offsets.length === 0) await this.checkMigration(table);
     const sequence = nextSequence(table);
     const topics = withEnds(offsets, ends, context.restore?.id);
     const properties = { [this.key]: JSON.stringify({ sequence, topics }) };
@@ -218,6 +219,18 @@ export class TableWriter {
     if (bytes < HISTORY_BYTES_WARNING) return warnings.remove("too_many_snapshots", name);
     const cause = `The table has ${snapshotCount} snapshots. Twice as many can block the task.`;
     warnings.add("too_many_snapshots", name, cause);
+  }
+
+  /** The Java connector commits a record's offset before its row, which waits in a control topic. */
+  private async checkMigration(table: TableMetadata): Promise<void> {
+    const { name, parts: { catalog, warnings, settings: { branch } } } = this;
+    const isCompacted = historyOf(table, branch).at(0)?.summary?.operation === "replace";
+    const loaded = isCompacted ? await catalog.loadTable(name, "all") ?? table : table;
+    const last = historyOf(loaded, branch).find(({ summary }) => summary?.operation !== "replace");
+    if (last?.summary?.["kafka.connect.commit-id"] === undefined) return;
+    const cause = "The Java connector wrote the previous rows. Rows are missing if it stopped " +
+      "during a commit, and repeated if this connector did not resume from its offsets.";
+    warnings.add("migration_unverified", name, cause);
   }
 
   private async send(commit: TableCommit): Promise<void> {

@@ -389,6 +389,32 @@ Deno.test("new records of a truncated log are not reported as already written", 
   assertEquals(cluster.warnings, ["table_ahead_of_topic"]);
 });
 
+Deno.test("the first commit after the Java connector's reports that rows may be missing", async () => {
+  const append = { operation: "append" };
+  const java = { ...append, "kafka.connect.commit-id": crypto.randomUUID() };
+  const compaction = { operation: "replace" };
+  for (
+    const summaries of [[java], [java, compaction, compaction], [append], [append, compaction]]
+  ) {
+    const earlier = new Cluster();
+    for (const id of summaries.keys()) await earlier.sync(id);
+    const { lake } = earlier;
+    const snapshots = lake.history(A).reverse().map((each, i) => ({
+      ...each,
+      summary: summaries[i],
+    }));
+    lake.change(A, { snapshots, properties: {} });
+
+    const cluster = new Cluster({}, lake);
+    await cluster.sync(10);
+    assertEquals(cluster.warnings, summaries.includes(java) ? ["migration_unverified"] : []);
+    cluster.context.reportProblems([]);
+    await cluster.sync(11);
+    assertEquals(cluster.warnings, []);
+    assertEquals(await lake.ids(A), [...summaries.keys(), 10, 11]);
+  }
+});
+
 Deno.test("a warning does not replace those of an earlier run", async () => {
   const cluster = new Cluster(DYNAMIC);
   for (const [id, to] of [A, B].entries()) cluster.produce(row({ id, to }), id);
