@@ -13,18 +13,38 @@ export class PatternStepsError extends Error {
   override name = "PatternStepsError";
 }
 
+/** The text that each group has matched. */
+type Captures = ReadonlyMap<AST.CapturingGroup, string>;
+
 interface Run {
   readonly text: string;
   steps: number;
-  /** The start and end of each group's match. */
-  readonly groups: Map<AST.CapturingGroup, readonly [number, number]>;
+  captures: Captures;
 }
 
-/** Tries to match at `at`, then calls the continuation `next` with the end of the match. */
+/**
+ * Tries to match at `at`, then calls the continuation `next` with the end of the match. A failure
+ * leaves the captures unchanged.
+ */
 type Matcher = (run: Run, at: number, next: (at: number) => boolean) => boolean;
 
 function step(run: Run): void {
   if (++run.steps > STEPS_MAX) throw new PatternStepsError("matching this text takes too long");
+}
+
+/** Calls `next` with other captures, and restores the current ones if it fails. */
+function withCaptures(run: Run, captures: Captures, next: () => boolean): boolean {
+  const before = run.captures;
+  run.steps += before.size;
+  run.captures = captures;
+  if (next()) return true;
+  run.captures = before;
+  return false;
+}
+
+/** Each repetition starts without the captures of the previous one. */
+function capturesOutside(captures: Captures, { start, end }: AST.Element): Captures {
+  return new Map([...captures].filter(([group]) => group.start < start || group.start >= end));
 }
 
 /** Throws `SyntaxError`. */
@@ -39,14 +59,14 @@ export function compileBounded(source: string): { test(text: string): boolean } 
     unicode = false;
     pattern = parse();
   }
-  const match = new Compiler(unicode).alternatives(pattern.alternatives);
+  const match = new Compiler(unicode ? "uy" : "y", 1).alternatives(pattern.alternatives);
   return {
     test(text) {
-      const run: Run = { text, steps: 0, groups: new Map() };
+      const run: Run = { text, steps: 0, captures: new Map() };
       try {
         for (let at = 0; at <= text.length; at++) {
-          run.groups.clear();
           if (match(run, at, () => true)) return true;
+          if (unicode && text.codePointAt(at)! > 0xffff) at++;
         }
       } catch (error) {
         if (error instanceof RangeError) {
@@ -59,11 +79,12 @@ export function compileBounded(source: string): { test(text: string): boolean } 
   };
 }
 
-/** Returns the length of the character at `at` if it is in a set, and 0 otherwise. */
+/** Returns the length of the next character if it is in a set, and 0 otherwise. */
 type CharacterTest = (text: string, at: number) => number;
 
 class Compiler {
-  constructor(readonly unicode: boolean) {}
+  /** A lookbehind matches from right to left, which is direction -1. */
+  constructor(readonly flags: string, readonly direction: 1 | -1) {}
 
   alternatives(alternatives: readonly AST.Alternative[]): Matcher {
     const matchers = alternatives.map(({ elements }) => this.sequence(elements));
@@ -73,7 +94,7 @@ class Compiler {
 
   sequence(elements: readonly AST.Element[]): Matcher {
     let rest: Matcher = (_, at, next) => next(at);
-    for (const element of elements.toReversed()) {
+    for (const element of this.direction > 0 ? elements.toReversed() : elements) {
       const [match, after] = [this.element(element), rest];
       rest = (run, at, next) => {
         step(run);
@@ -90,50 +111,66 @@ class Compiler {
       case "Quantifier":
         return this.quantifier(element);
       case "Group":
-        return this.alternatives(element.alternatives);
-      case "CapturingGroup": {
-        const match = this.alternatives(element.alternatives);
-        return (run, at, next) => {
-          const before = run.groups.get(element);
-          const isMatch = match(run, at, (end) => {
-            run.groups.set(element, [at, end]);
-            return next(end);
-          });
-          if (!isMatch && before !== undefined) run.groups.set(element, before);
-          return isMatch;
-        };
-      }
-      case "Backreference": {
-        const groups = [element.resolved].flat();
-        return (run, at, next) => {
-          const [start, end] = groups.map((group) => run.groups.get(group)).find(Boolean) ?? [0, 0];
-          const text = run.text.slice(start, end);
-          run.steps += text.length;
-          return run.text.startsWith(text, at) && next(at + text.length);
-        };
-      }
+        return this.withModifiers(element.modifiers).alternatives(element.alternatives);
+      case "CapturingGroup":
+        return this.capture(element);
+      case "Backreference":
+        return this.backreference(element);
       default: {
         const test = this.character(element);
         return (run, at, next) => {
           const length = test(run.text, at);
-          return length > 0 && next(at + length);
+          return length > 0 && next(at + this.direction * length);
         };
       }
     }
   }
 
+  withModifiers(modifiers: AST.Modifiers | null): Compiler {
+    const flags = new Set(this.flags + (modifiers?.add.raw ?? ""));
+    for (const flag of modifiers?.remove?.raw ?? "") flags.delete(flag);
+    return new Compiler([...flags].join(""), this.direction);
+  }
+
+  capture(group: AST.CapturingGroup): Matcher {
+    const match = this.alternatives(group.alternatives);
+    if (group.references.length === 0) return match;
+    return (run, at, next) =>
+      match(run, at, (end) => {
+        const captures = new Map(run.captures).set(group, run.text.substring(at, end));
+        return withCaptures(run, captures, () => next(end));
+      });
+  }
+
+  backreference({ resolved }: AST.Backreference): Matcher {
+    const groups = [resolved].flat();
+    const fold = (text: string): string => this.flags.includes("i") ? text.toUpperCase() : text;
+    return (run, at, next) => {
+      const text = groups.map((group) => run.captures.get(group)).find(Boolean) ?? "";
+      const end = at + this.direction * text.length;
+      run.steps += text.length;
+      return fold(run.text.substring(at, end)) === fold(text) && next(end);
+    };
+  }
+
   /** The built-in engine is safe for matching a single character. */
-  character(element: AST.Element): CharacterTest {
-    const expression = new RegExp(element.raw, this.unicode ? "uy" : "y");
+  character({ raw }: AST.Element): CharacterTest {
+    const expression = new RegExp(this.direction > 0 ? raw : `(?<=${raw})`, this.flags);
+    const { unicode } = expression;
     return (text, at) => {
       expression.lastIndex = at;
-      return expression.test(text) ? expression.lastIndex - at : 0;
+      if (!expression.test(text)) return 0;
+      return unicode && text.codePointAt(this.direction > 0 ? at : at - 2)! > 0xffff ? 2 : 1;
     };
   }
 
   quantifier({ element, min, max, greedy }: AST.Quantifier): Matcher {
     if (/^Character/.test(element.type)) return this.run(this.character(element), min, max, greedy);
-    const match = this.element(element);
+    const once = this.element(element);
+    const match: Matcher = (run, at, next) =>
+      run.captures.size === 0
+        ? once(run, at, next)
+        : withCaptures(run, capturesOutside(run.captures, element), () => once(run, at, next));
     const repeat = (
       run: Run,
       at: number,
@@ -144,7 +181,7 @@ class Compiler {
       const more = () =>
         count < max &&
         // A repetition that consumes nothing would loop forever.
-        match(run, at, (end) => (end > at || count < min) && repeat(run, end, count + 1, next));
+        match(run, at, (end) => (end !== at || count < min) && repeat(run, end, count + 1, next));
       if (count < min) return more();
       return greedy ? more() || next(at) : next(at) || more();
     };
@@ -159,7 +196,7 @@ class Compiler {
         step(run);
         const end = ends.at(-1)!;
         const length = ends.length <= max ? test(run.text, end) : 0;
-        if (length > 0) ends.push(end + length);
+        if (length > 0) ends.push(end + this.direction * length);
         return length > 0;
       };
       while (ends.length <= min) if (!consume()) return false;
@@ -174,21 +211,17 @@ class Compiler {
   }
 
   assertion(assertion: AST.Assertion): Matcher {
-    if (assertion.kind === "lookahead") {
-      const match = this.alternatives(assertion.alternatives);
-      return (run, at, next) => match(run, at, () => true) !== assertion.negate && next(at);
+    if (assertion.kind === "lookahead" || assertion.kind === "lookbehind") {
+      const direction = assertion.kind === "lookahead" ? 1 : -1;
+      const match = new Compiler(this.flags, direction).alternatives(assertion.alternatives);
+      return (run, at, next) =>
+        withCaptures(
+          run,
+          run.captures,
+          () => match(run, at, () => true) !== assertion.negate && next(at),
+        );
     }
-    if (assertion.kind === "lookbehind") {
-      const match = this.alternatives(assertion.alternatives);
-      return (run, at, next) => {
-        let isFound = false;
-        for (let start = at; start >= 0 && !isFound; start--) {
-          isFound = match(run, start, (end) => end === at);
-        }
-        return isFound !== assertion.negate && next(at);
-      };
-    }
-    const expression = new RegExp(assertion.raw, this.unicode ? "uy" : "y");
+    const expression = new RegExp(assertion.raw, this.flags);
     return (run, at, next) => {
       expression.lastIndex = at;
       return expression.test(run.text) && next(at);

@@ -40,6 +40,36 @@ Deno.test("compileBounded() matches the same input as RegExp", () => {
   );
 });
 
+Deno.test("compileBounded() matches as RegExp does with nested groups, backreferences and modifiers", () => {
+  const openers = ["(", "(", "(", "(?:", "(?=", "(?!", "(?<=", "(?<!", "(?i:", "(?-i:", "(?ms:"];
+  const { sequence } = fc.letrec<{ sequence: string; atom: string }>((tie) => ({
+    atom: fc.oneof(
+      { maxDepth: 2 },
+      fc.constantFrom("a", "b", ".", "a*", ".+?", "\\1", "\\1", "\\2", "^", "$", "|"),
+      fc.tuple(fc.constantFrom(...openers), tie("sequence"), fc.constantFrom("", "*", "?", "{2}"))
+        .map(([opener, body, times]) => `(?:${opener}${body}))${times}`),
+    ),
+    sequence: fc.array(tie("atom"), { minLength: 1, maxLength: 3 }).map((all) => all.join("")),
+  }));
+  const text = fc.string({ unit: fc.constantFrom("a", "a", "b", "A", "\n", "😀"), maxLength: 4 });
+  const examples: [string, string[]][] = [
+    ["(?:(b)\\1)*(b)\\1", ["b"]],
+    ["(?:(a)|b)*\\1", ["ab", "aba"]],
+    ["(?:(?=(a))b|a)\\1", ["a"]],
+    ["..(?<=\\1(a))", ["aa", "ba"]],
+    ["(a)(?i:\\1)", ["aA"]],
+  ];
+  fc.assert(
+    fc.property(sequence, fc.array(text, { minLength: 10 }), (body, texts) => {
+      // The empty groups make every backreference valid.
+      const pattern = `^(?:${body})$()()`;
+      const [actual, expected] = [compileBounded(pattern), new RegExp(pattern, "u")];
+      for (const text of texts) assertEquals(actual.test(text), expected.test(text), text);
+    }),
+    { numRuns: scaled(500), seed: 7, examples },
+  );
+});
+
 Deno.test("compileBounded() aborts catastrophic backtracking", () => {
   const evil = compileBounded("^(?!x)(a+)+$");
   assert(evil.test("a".repeat(1000)));
