@@ -5,7 +5,7 @@
 import { ignoresCase } from "../lib/fs/letter_case.ts";
 import { Controller } from "../cluster/controller/controller.ts";
 import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
-import { spansRecovery } from "../cluster/metadata/metadata_recovery.ts";
+import { spansRecovery } from "../cluster/metadata/recovery_gaps.ts";
 import { SnapshotGenerator } from "../cluster/metadata/snapshot_generator.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";

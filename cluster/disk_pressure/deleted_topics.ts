@@ -8,7 +8,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionDirectories } from "../../storage/manager/partition_directories.ts";
 import type { ImageChanges } from "../image/apply.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-import { spansRecovery } from "../metadata/metadata_recovery.ts";
+import { spansRecovery } from "../metadata/recovery_gaps.ts";
 
 /** Beyond this many, the oldest deletions are dropped, and their directories stay as strays. */
 const TOPIC_IDS_MAX = 100_000;

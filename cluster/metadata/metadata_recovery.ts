@@ -19,36 +19,12 @@ import { applyRecords } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { incarnationOf, successionRecords } from "../image/incarnation.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
+import { GAPS, type RecoveryGaps } from "./recovery_gaps.ts";
 import { intactImage } from "./stored_image.ts";
 import { requireSupportedDirectory } from "./supported_directory.ts";
 
-/** How far recovery advances each counter. Each must exceed what the lost majority can have used. */
-export interface RecoveryGaps {
-  readonly raftEpoch: number;
-  /** Broker epochs are offsets of the metadata log, so this advances them too. */
-  readonly offset: number;
-  /** Applies to the leader epoch and the partition epoch of every partition. */
-  readonly partitionEpoch: number;
-  readonly producerId: number;
-}
-
-const GAPS: RecoveryGaps = {
-  raftEpoch: 1_000_000,
-  offset: 10_000_000_000,
-  partitionEpoch: 1_000_000,
-  producerId: 1_000_000_000,
-};
-
 /** Epochs are 32-bit integers. Recovery leaves half of their range for normal operation. */
 const EPOCH_MAX = 2 ** 30;
-
-/**
- * Whether a recovery happened between two images. Elections alone do not advance the epoch that
- * far.
- */
-export function spansRecovery(before: MetadataImage, after: MetadataImage): boolean {
-  return after.epoch - before.epoch > GAPS.raftEpoch / 2;
-}
 
 function advanceEpoch(epoch: number, gap: number): number {
   if (epoch + gap <= EPOCH_MAX) return epoch + gap;
