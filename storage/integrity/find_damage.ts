@@ -2,7 +2,13 @@
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { type BatchFault, faultOf } from "../recovery/batch_check.ts";
-import { findBatchAfter, findBatchFrom, type FoundBatch, isZero } from "../recovery/find_batch.ts";
+import {
+  findBatchAfter,
+  findBatchFrom,
+  type FoundBatch,
+  isZero,
+  ZERO_RUN_BYTES,
+} from "../recovery/find_batch.ts";
 import { type ExpectedBatches, hasOtherEpoch } from "../segment/read_checks.ts";
 import {
   addRange,
@@ -152,7 +158,10 @@ class DamageScan {
       if (isValid) found = { position, baseOffset: batch.baseOffset };
       return false;
     });
-    return found;
+    if (found === null) return null;
+    // Zeros may also have changed the base offset, which the search checks.
+    const before = await this.reader.read(Math.max(0, position - ZERO_RUN_BYTES), ZERO_RUN_BYTES);
+    return isZero(before) ? null : found;
   }
 
   private async findNext(fault: BatchFault, nextOffset: number): Promise<FoundBatch | null> {

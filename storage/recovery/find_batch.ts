@@ -24,6 +24,8 @@ const FIRST_SEARCH_BYTES = 64 * 1024;
 const PAGE_BYTES = 4096;
 /** A file that ends in at least this many zero bytes is assumed not to do so by chance. */
 const ZEROS_MIN = 64;
+/** An intact batch rarely ends in this many zero bytes. */
+export const ZERO_RUN_BYTES = 16;
 /** Maximum size of a tail that is checked as a single batch with a corrupt length. */
 const ONE_BATCH_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -50,9 +52,9 @@ export function findBatchAfter(
   const { end, kind } = fault;
   if (end !== null) {
     const next = batchAt(bytes, end, limits);
-    if (next !== null) return next;
+    if (next !== null && !mayHaveZeroedOffset(bytes, fault.position, end)) return next;
     // If the batch's CRC was not the problem, no other batch starts inside it.
-    if (kind !== "checksum" || end === bytes.size) return search(bytes, end, limits);
+    if (kind !== "checksum" || end === bytes.size) return search(bytes, end + 1, limits);
   }
   return search(bytes, fault.position + 1, limits);
 }
@@ -81,7 +83,7 @@ function search(bytes: BatchBytes, from: number, limits: SearchLimits): FoundBat
       const end = position + batch.size;
       if (end > bytes.size || !isBoundary(bytes, end, batch.nextOffset, limits)) continue;
       const found = batchAt(bytes, position, limits);
-      if (found !== null) return found;
+      if (found !== null && !mayHaveZeroedOffset(bytes, from, position)) return found;
     }
     limits.onProgress(last + 1);
     at += last + 1;
@@ -110,6 +112,24 @@ function isBoundary(
   const header = new Uint8Array(BATCH_HEADER_BYTES);
   if (bytes.readInto(header, position) < BATCH_HEADER_BYTES) return true;
   return isZero(header) || isPlausible(new BatchView(header), { ...limits, nextOffset });
+}
+
+/**
+ * Whether zeros in the corrupt bytes since `from` may extend into the base offset of the batch at
+ * `position`, which no CRC covers. The next batch must then leave room for the erased digits.
+ */
+function mayHaveZeroedOffset(bytes: BatchBytes, from: number, position: number): boolean {
+  const start = position - ZERO_RUN_BYTES;
+  if (start < from || !isZeroFrom(bytes, start, ZERO_RUN_BYTES)) return false;
+  const header = new BatchView(new Uint8Array(BATCH_HEADER_BYTES));
+  bytes.readInto(header.bytes, position);
+  const { baseOffset, nextOffset, size } = header;
+  // Only the first batch of a log has offset 0.
+  if (baseOffset === 0) return true;
+  if (bytes.readInto(header.bytes, position + size) < BATCH_HEADER_BYTES) return false;
+  let erasedMin = 256;
+  while (erasedMin <= baseOffset) erasedMin *= 256;
+  return header.magic === MAGIC_V2 && header.baseOffset - nextOffset >= erasedMin;
 }
 
 /** Returns the batch at `position` if it is complete and valid. */

@@ -107,17 +107,37 @@ Deno.test("findBatchAfter: finds the intact batches around any corruption, and n
   );
 });
 
+Deno.test("findBatchAfter: zeros that end in a base offset do not move the batch to another offset", () => {
+  for (const offset of [1, 255, 256, 300, 70_000, 2 ** 24 + 5]) {
+    for (let zeros = 0; zeros <= 11; zeros++) {
+      const bytes = batches([200, 200, 200]);
+      const batch = new BatchView(bytes);
+      batch.moveTo(400).baseOffset = offset + 1;
+      batch.moveTo(200).baseOffset = offset;
+      bytes.fill(0, 100, 200 + zeros);
+      const expected = batch.baseOffset === offset
+        ? { position: 200, baseOffset: offset }
+        : { position: 400, baseOffset: offset + 1 };
+      for (const [kind, end] of [["header", null], ["checksum", 200], ["format", 200]] as const) {
+        const fault = { kind, position: 0, end };
+        const found = findBatchAfter(bytesOf(bytes), fault, { ...limits, offsetLimit: 2 ** 31 });
+        assertEquals(found, expected, `${zeros} zeros in offset ${offset}`);
+      }
+    }
+  }
+});
+
 /** The bytes of the leader epoch, which the checksum does not cover. */
 const isEpoch = (at: number) => at >= 12 && at < 16;
 
 Deno.test("findBatchFrom: finds a distant batch across search block boundaries", () => {
-  const batch = batches([100]);
+  const batch = batches([100, 100]).subarray(100);
   for (const distance of [1_048_560, 1_048_576, 1_048_600, 2_097_100, 5_000_000]) {
     for (const filling of [0, 2]) {
       const bytes = new Uint8Array(distance + batch.length).fill(filling);
       bytes.set(batch, distance);
       const found = findBatchFrom(bytesOf(bytes), 0, limits);
-      assertEquals(found, { position: distance, baseOffset: 0 });
+      assertEquals(found, { position: distance, baseOffset: 1 });
     }
   }
 });
