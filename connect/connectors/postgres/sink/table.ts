@@ -75,12 +75,21 @@ export interface Table {
   readonly filteredCommands: string;
 }
 
+/** `pg_partition_tree` locks the partitions before their table, so it can deadlock with ALTER TABLE. */
+const withPartitions = (oid: string): string =>
+  `ARRAY(
+  WITH RECURSIVE tree(relid) AS (
+    SELECT ${oid} UNION ALL
+    SELECT inhrelid FROM tree JOIN pg_catalog.pg_inherits ON inhparent = relid
+      JOIN pg_catalog.pg_class child ON child.oid = inhrelid AND child.relispartition
+  ) SELECT relid FROM tree)`;
+
 /** Omits a partition's clones of its parent's triggers, and well-known triggers that change no values. */
 const DISABLE_TRIGGERS = `
   SELECT string_agg(format('ALTER TABLE %s DISABLE TRIGGER %I',
     (pg_identify_object('pg_class'::regclass, tgrelid, 0)).identity, tgname), '; ' ORDER BY t.oid)
   FROM pg_catalog.pg_trigger t
-  WHERE tgrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
+  WHERE tgrelid = ANY (${withPartitions("c.oid")})
     AND c.relkind <> 'v' AND NOT tgisinternal AND tgenabled IN ('A',
       CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END::"char")
     AND tgfoid <> 'suppress_redundant_updates_trigger'::regproc AND tgname <> 'ts_insert_blocker'
@@ -107,7 +116,7 @@ const TABLE_QUERY = `
       AS other_key,
     EXISTS (
       SELECT FROM pg_catalog.pg_class p
-      WHERE p.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
+      WHERE p.oid = ANY (${withPartitions("c.oid")})
         AND (p.relhastriggers OR p.relhasrules OR p.relkind NOT IN ('r', 'p'))
     ) AS ordered,
     EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = c.oid) AS referenced,
@@ -119,7 +128,7 @@ const CASCADE_QUERY = `
     confdeltype IN ('c', 'n', 'd') AS on_delete, confupdtype IN ('c', 'n', 'd') AS on_update,
     (SELECT indisprimary FROM pg_catalog.pg_index WHERE indexrelid = conindid) AS on_key
   FROM pg_catalog.pg_constraint
-  WHERE confrelid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))
+  WHERE confrelid = ANY (${withPartitions("$1::oid")})
     AND current_setting('session_replication_role') <> 'replica'`;
 
 /** Follows each column's type through domains and arrays to its base type. */
