@@ -48,6 +48,7 @@ import { extractNewRecordState } from "../../../transforms/debezium/new_record_s
 import { generatedColumnHeader } from "../generated_columns.ts";
 import { FOLLOWS_HEADER, SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
+import { readTable } from "./table.ts";
 
 type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
 type Field = [Schema, Value];
@@ -355,11 +356,24 @@ const MIGRATIONS: Cases = {
       assertEquals(await db.rows(), ["(1,x1x)"]);
     }
   },
-  async "a snapshot does not store a retyped timestamp as a number"(db) {
-    await db.reset("CREATE TABLE t (id int PRIMARY KEY, v bigint)");
-    const records = inSnapshot(1, change("t", 0), change("r", 1, { v: [MICROS, 1_000_000n] }));
-    await remedied(db, "column_too_narrow", EVOLVE, records);
-    assertEquals(await db.rows(), ['(1,"1970-01-01 00:00:01")']);
+  async "a snapshot does not store a retyped timestamp as a number or as JSON"(db) {
+    for (const type of ["bigint", "json", "jsonb"]) {
+      await db.reset(`CREATE TABLE t (id int PRIMARY KEY, v ${type})`);
+      const records = inSnapshot(1, change("t", 0), change("r", 1, { v: [MICROS, 1_000_000n] }));
+      await remedied(db, "column_too_narrow", EVOLVE, records);
+      assertEquals(await db.rows(), ['(1,"1970-01-01 00:00:01")']);
+    }
+  },
+  async "reading a definition locks no partition, which would deadlock with ALTER TABLE"(db) {
+    await db.reset(`CREATE TABLE t (id int PRIMARY KEY REFERENCES t) PARTITION BY LIST (id);
+      CREATE TABLE part PARTITION OF t DEFAULT`);
+    await db.connection.query("BEGIN");
+    await readTable(db.connection, "t");
+    const locks = await db.connection.query(
+      "SELECT mode FROM pg_locks WHERE relation = 'part'::regclass",
+    );
+    await db.connection.query("ROLLBACK");
+    assertEquals(locks.rows, []);
   },
   async "a retyped column is widened, or the task names the statement"(db) {
     for (const [before, after, text] of RETYPES) {

@@ -3,7 +3,7 @@ import { compareDecimals } from "../../../../../lib/text/decimals.ts";
 import { floatToString } from "../../../../data/java_numbers.ts";
 import type { Schema } from "../../../../data/schema.ts";
 import { numericLimits, numericModifier, typeOfField, typeSql } from "../values/column_types.ts";
-import type { ColumnType } from "../values/literals.ts";
+import { type ColumnType, isJson } from "../values/literals.ts";
 
 /** The types that store every value of a type, narrowest first. */
 const WIDER_TYPES: ReadonlyMap<string, readonly string[]> = new Map([
@@ -68,7 +68,8 @@ export function areUnrelated(schema: Schema, type: ColumnType): boolean {
     schemaFamilies.set(schema, FAMILIES.get(name));
   }
   const family = schemaFamilies.get(schema);
-  return family !== undefined && family !== (FAMILIES.get(type.name) ?? family);
+  if (family === undefined) return false;
+  return isJson(type) || family !== (FAMILIES.get(type.name) ?? family);
 }
 
 const unlessNumber = (text: string): string | null => NOT_FINITE.test(text) ? null : "text";

@@ -41,7 +41,7 @@ const INFINITIES: ReadonlyMap<string, string> = new Map([
   ["NEGATIVE_INFINITY", "-Infinity"],
 ]);
 
-const isJson = ({ name }: ColumnType): boolean => name === "json" || name === "jsonb";
+export const isJson = ({ name }: ColumnType): boolean => name === "json" || name === "jsonb";
 const isBits = ({ name }: ColumnType): boolean => name === "bit" || name === "varbit";
 const quoted = (text: string): string => `"${text.replace(/["\\]/g, "\\$&")}"`;
 
