@@ -61,6 +61,8 @@ export class ModelLog {
   startMax = 0;
   /** The checkpointed log start offset, which is the minimum after a crash. */
   checkpointedStart = 0;
+  /** The offset to which the empty log last skipped ahead without an fsync. */
+  skippedTo: number | null = null;
   highWatermark = 0;
   /** Records below this offset are written to the file and survive a crash. */
   flushedEnd = 0;

@@ -174,6 +174,7 @@ export class ModeledLog {
     if (environment.isDead) return;
     this.endRestart(offset);
     if (mayBeUndone) model.checkpointedStart = checkpointedStart;
+    model.skippedTo = mayBeUndone ? offset : null;
   }
 
   /** Allows records at or after `offset` to be missing from now on. */
@@ -341,7 +342,8 @@ export class ModeledLog {
     model.highWatermark = log.highWatermark;
     model.flushedEnd = end;
     // An empty log skips ahead without an fsync, and a kill does not make that durable.
-    if (shutdown !== "killed" || start < end) model.checkpointedStart = start;
+    const mayBeUndone = start === end || (start === model.skippedTo && model.syncedEnd <= start);
+    if (shutdown !== "killed" || !mayBeUndone) model.checkpointedStart = start;
     model.resetKnownBatches();
     this.leaderEpoch++;
   }
