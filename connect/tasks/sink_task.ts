@@ -181,13 +181,13 @@ class SinkRunner {
         const fetched = await control.unlessStopped(
           consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
         );
-        if (fetched.length > 0) await this.call(() => this.receive(fetched));
+        if (fetched.length > 0) await this.call((task) => this.receive(task, fetched));
         else if (this.offsets.partitions.length === 0) control.counters.lagRecords = 0;
       }
     }
   }
 
-  private async receive(fetched: readonly FetchedPartition[]): Promise<void> {
+  private async receive(task: SinkTask, fetched: readonly FetchedPartition[]): Promise<void> {
     const { control, consumer, offsets } = this;
     const budget = { bytes: DECODED_BYTES_MAX };
     for (const response of fetched) {
@@ -202,8 +202,9 @@ class SinkRunner {
       );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       if (!offsets.acceptTopicId(response)) {
-        // Unlike a throw, this lets the sink flush records that it can never read again.
-        return control.fail(new RetriableError(`topic ${topic} was deleted and created again`));
+        // The buffered records can never be read again, so the stop timeout must not limit this flush.
+        const error = new RetriableError(`topic ${topic} was deleted and created again`);
+        return await this.commit(task, { isRevoking: true }).finally(() => control.fail(error));
       }
       offsets.setFetched(response, nextOffset, this.startsAtEnd, control.clock.now());
       this.pending.add(response, records, nextOffset);

@@ -4,7 +4,9 @@ import { TransactionalProducer } from "../../../client/producer/transactional_pr
 import { DataError, RetriableError } from "../../../connect/data/errors.ts";
 import type { SinkRecord } from "../../../connect/data/record.ts";
 import type { SinkPosition, SinkTask, SinkTaskContext } from "../../../connect/plugins/plugin.ts";
+import type { TaskControl } from "../../../connect/tasks/task_control.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
 import { Compression } from "../../../protocol/records/compression/codecs.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import {
@@ -283,6 +285,31 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     slow.releaseAll();
     await stopped;
     assertEquals(await f.committed(), null);
+  },
+
+  async "the flush of a recreated topic's last records is not cut short by the stop timeout"(f) {
+    await produceValues(f.cluster, f.name, ["old"]);
+    const recreated = Promise.withResolvers<void>();
+    let hasRecords = false;
+    let wasStopping: boolean | undefined;
+    const sink = new RecordingSink(() => ({
+      put() {
+        hasRecords = true;
+        return recreated.promise;
+      },
+      flush(_, isRevoking) {
+        if (isRevoking) wasStopping ??= (task as TaskControl).isStopping;
+        return Promise.resolve([]);
+      },
+    }));
+    const task = f.startSink(sink.open);
+    await f.until(task, () => hasRecords);
+    await f.cluster.request(DeleteTopics, { topics: [{ name: f.name }], timeoutMs: 30_000 });
+    f.cluster.invalidateTopic(f.name);
+    await produceValues(f.cluster, f.name, ["a", "b", "c"]);
+    recreated.resolve();
+    await waitUntil(() => wasStopping !== undefined, "the last flush");
+    assertEquals(wasStopping, false);
   },
 
   async "highly compressed batches are decoded a few at a time, and no partition starves"(f) {

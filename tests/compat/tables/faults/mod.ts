@@ -115,7 +115,9 @@ const INCIDENTS: Scenarios = {
     await pipeline.produce([0]);
     await pipeline.consume();
     await node.waitFor(name, "buffered rows", isBuffering);
-    await (await pipeline.hold("catalog commit", () => recreateTopic(pipeline))).forward();
+    const first = await pipeline.hold("catalog commit", () => recreateTopic(pipeline));
+    // A config change would stop the task, and interrupt a slow commit of the second table.
+    await (await pipeline.hold("catalog commit", () => first.forward())).forward();
     await pipeline.configure();
   },
 
