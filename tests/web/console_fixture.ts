@@ -7,6 +7,9 @@ import { cutCells } from "./cut_cells.ts";
 /** The timeout for any page action, generous enough for a busy machine. */
 const PAGE_TIMEOUT_MS = 20_000;
 
+/** The first page also waits for the console's process, which starts on demand at low priority. */
+const NAVIGATION_TIMEOUT_MS = 120_000;
+
 const SIZE = { width: 1280, height: 800 };
 
 export interface PageOptions {
@@ -38,6 +41,7 @@ export async function newPage(browser: Browser, options: PageOptions): Promise<P
     permissions: ["clipboard-read", "clipboard-write"],
   });
   context.setDefaultTimeout(PAGE_TIMEOUT_MS);
+  context.setDefaultNavigationTimeout(NAVIGATION_TIMEOUT_MS);
   return await context.newPage();
 }
 
