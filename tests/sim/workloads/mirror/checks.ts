@@ -1,4 +1,5 @@
 /** Compares the clusters at the end of each phase. The checks read the replicas, and do not use `mirror verify`. */
+import type { Finding } from "../../../../client/mirror/cutover.ts";
 import type { TopicPartition } from "../../../../storage/topic_partition.ts";
 import { InvariantViolationError } from "../../core/simulation.ts";
 import {
@@ -158,8 +159,32 @@ export async function checkOffsetsInRange(pair: Pair): Promise<void> {
   requireNone("a group offset is beyond the promotion", describeOffsets(beyond)[0] ?? null);
 }
 
+/** After a total power loss, the mirror may have copies of commits that the source has lost. */
+export interface CommitLoss {
+  /** The source's offsets before the rollback. */
+  readonly before: readonly GroupOffset[];
+  readonly warnings: readonly Finding[];
+}
+
+/** A lost commit looks like a reset or a deletion, so the source may keep its state if the rollback warns. */
+function expectedAfterLoss(ours: GroupOffset, { before, warnings }: CommitLoss): GroupOffset[] {
+  const { groupId, topic, partition, offset, metadata } = ours;
+  if (!metadata?.startsWith("source")) return [ours];
+  const theirs = before.filter((each) =>
+    each.groupId === groupId && each.topic === topic && each.partition === partition
+  );
+  const isReported = warnings.some(({ resource, message }) =>
+    resource === `group:${groupId}` && message.includes(`of ${topic}-${partition} in the source`)
+  );
+  return isReported || theirs[0]?.offset === offset ? theirs : [ours];
+}
+
 /** The source has the records that were committed after the promotion, once and in order, and groups resume exactly. */
-export async function checkRolledBack(pair: Pair, topics: readonly string[]): Promise<void> {
+export async function checkRolledBack(
+  pair: Pair,
+  topics: readonly string[],
+  loss?: CommitLoss,
+): Promise<void> {
   const isStray = ({ key }: Entry): boolean => key?.startsWith(pair.source.name) ?? false;
   const tailOf = (site: Site, each: TopicPartition): Entry[] => {
     const { highWatermark } = site.leaderOf(each)!.partition.log;
@@ -188,5 +213,6 @@ export async function checkRolledBack(pair: Pair, topics: readonly string[]): Pr
     if (hasStrays) pair.sim.count("group resumed before a stray record");
     return { ...each, offset: hasStrays ? offset : offset + copied.length };
   });
-  await checkOffsets(pair.source, translated);
+  const expected = loss ? translated.flatMap((each) => expectedAfterLoss(each, loss)) : translated;
+  await checkOffsets(pair.source, expected);
 }

@@ -1,5 +1,6 @@
 /** One mirror history: copying under faults, a promotion, new writes, and a rollback. */
 import { loadMirrorRules } from "../../../../broker/configs/mirror_configs.ts";
+import type { Finding } from "../../../../client/mirror/cutover.ts";
 import { rollBackTopics } from "../../../../client/mirror/rollback.ts";
 import { writeMirrorSettings } from "../../../../client/mirror/state.ts";
 import { loadMirror } from "../../../../server/mirror_host.ts";
@@ -177,10 +178,22 @@ async function leaveSource(
 }
 
 /** Forgotten producers may write to the source beforehand, and here while the command makes the topics read-only. */
-async function rollBack(pair: Pair, topics: readonly string[]): Promise<void> {
+async function rollBack(
+  pair: Pair,
+  topics: readonly string[],
+  scenario: MirrorScenario,
+): Promise<void> {
   const { sim, source, mirror } = pair;
   const options = { topics, execute: true, appends: sim.chance(40) };
-  const command: Command = (client, to) => rollBackTopics(client, to, options);
+  const warnings: Finding[] = [];
+  const loss = scenario === "totalPowerLoss"
+    ? { before: await new Groups(source).read(topics), warnings }
+    : undefined;
+  const command: Command = async (client, to) => {
+    const report = await rollBackTopics(client, to, options);
+    warnings.push(...report.warnings);
+    return report;
+  };
   if (options.appends) {
     const transactionVersion = sim.pick([null, 1, 2] as const);
     const writer = pair.createWriter(source, { name: "stray", topics, transactionVersion });
@@ -200,7 +213,7 @@ async function rollBack(pair: Pair, topics: readonly string[]): Promise<void> {
   }
   await runToSuccess(pair, "rollback", command);
   await Promise.all([source.untilReplicated(TOPICS), mirror.untilReplicated(topics)]);
-  await checkRolledBack(pair, topics);
+  await checkRolledBack(pair, topics, loss);
 }
 
 async function runScenario(pair: Pair, scenario: MirrorScenario): Promise<void> {
@@ -226,7 +239,7 @@ async function runScenario(pair: Pair, scenario: MirrorScenario): Promise<void> 
 
   await usePromotedTopics(pair, early);
   await stopMirrorLoad();
-  if (planned.length > 0) await rollBack(pair, planned);
+  if (planned.length > 0) await rollBack(pair, planned, scenario);
   await mirror.untilReplicated(TOPICS);
   checkAcknowledged(pair, mirror, TOPICS);
   checkRetained(pair);
