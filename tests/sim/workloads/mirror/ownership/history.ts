@@ -52,6 +52,9 @@ class OwnershipHistory {
   constructor(private readonly pair: Pair) {
     this.sim = pair.sim;
     this.models = createResources(pair.sim).map((each) => new ResourceModel(pair, each));
+    for (const each of this.models) {
+      each.deny = this.models.find(({ resource }) => resource === each.resource.restrictedBy);
+    }
   }
 
   async run(promotions: readonly Promotion[]): Promise<void> {

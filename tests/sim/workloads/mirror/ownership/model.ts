@@ -4,7 +4,7 @@ import type { SimulatedClient } from "../../../clients/simulated_client.ts";
 import { InvariantViolationError } from "../../../core/simulation.ts";
 import type { Pair } from "../pair.ts";
 import type { Site } from "../site.ts";
-import type { Resource, Value } from "./resources.ts";
+import { PRESENT, type Resource, type Value } from "./resources.ts";
 
 /** A node fault or a delayed request causes these, although clients do not retry them. */
 const TRANSIENT_CODES: readonly number[] = [
@@ -15,6 +15,8 @@ const TRANSIENT_CODES: readonly number[] = [
 export class ResourceModel {
   /** Only commands change it. With `either`, the model requires only that local changes last. */
   owner: "source" | "mirror" | "either" = "source";
+  /** The model of `resource.restrictedBy`. */
+  deny: ResourceModel | undefined;
   /** The value that the mirror must retain, or null while it follows the source. */
   private retained: { readonly value: Value; readonly isLocalChange: boolean } | null = null;
   /** The values of local requests that may have taken effect. */
@@ -83,6 +85,13 @@ export class ResourceModel {
     this.copied.clear();
   }
 
+  /** For a DENY, whether a promotion has moved it and only the source has it. The ALLOWs that it restricts then wait. */
+  private isWithheld(sentSince = this.sentToSource.length): boolean {
+    const { resource, pair: { source, mirror } } = this;
+    return this.owner !== "source" && resource.read(mirror) === null &&
+      [resource.read(source), ...this.sentToSource.slice(sentSince)].includes(PRESENT);
+  }
+
   /** Returns null unless the resource must follow the source, and differs. */
   async copyProblem(): Promise<string | null> {
     const { resource, pair: { sim, source, mirror } } = this;
@@ -93,6 +102,7 @@ export class ResourceModel {
       sim.count(`${resource.kind} followed the source`);
     }
     if (actual === expected || this.unknown.has(actual)) return null;
+    if (actual === null && this.deny?.isWithheld()) return null;
     return `${this.subject} does not follow the source: it is ${actual}, not ${expected}`;
   }
 
@@ -114,9 +124,11 @@ export class ResourceModel {
   async expectFinalCopy(): Promise<(acceptedGroups: readonly string[]) => Promise<void>> {
     const { resource, pair: { source, mirror } } = this;
     const [before, sentBefore] = [await resource.read(source), this.sentToSource.length];
+    const [wasWithheld, deniesBefore] = [this.deny?.isWithheld(), this.deny?.sentToSource.length];
     return async (acceptedGroups) => {
       const [expected, actual] = await Promise.all([resource.read(source), resource.read(mirror)]);
       if ([before, ...this.sentToSource.slice(sentBefore), expected].includes(actual)) return;
+      if (actual === null && (wasWithheld || this.deny?.isWithheld(deniesBefore))) return;
       const mayDiffer = resource.groupId === undefined || expected === null ||
         acceptedGroups.includes(resource.groupId);
       if (mayDiffer && (this.retained !== null || this.unknown.has(actual))) return;

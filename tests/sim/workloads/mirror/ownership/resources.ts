@@ -43,6 +43,8 @@ export interface Resource {
   /** False for an ACL that can also apply to other topics, or to their clients. */
   readonly isPartOfTopic: boolean;
   readonly groupId?: string;
+  /** For an ALLOW of a group or transactional ID, the DENY that restricts it. */
+  readonly restrictedBy?: Resource;
   /** The cluster must be healthy, or the value may be stale. */
   read(site: Site): Value | Promise<Value>;
   nextValue(site: Site): Value;
@@ -144,10 +146,13 @@ function aclResources(): Resource[] {
       const entry = { principal: `User:${user}`, host: "*", operation, permissionType };
       return { resourceType, patternType, resourceName, ...entry };
     };
+    const isTopic = resourceType === TOPIC;
+    const admin = aclResource(acl(`${team ?? "shared"}-admin`, AclOperation.ALL, ALLOW), team);
+    const deny = aclResource(acl("*", AclOperation.WRITE, DENY), isTopic ? team : null);
     return [
-      aclResource(acl(`${team ?? "shared"}-admin`, AclOperation.ALL, ALLOW), team),
+      isTopic ? admin : { ...admin, restrictedBy: deny },
       aclResource(acl(`${team ?? "shared"}-reader`, AclOperation.READ, ALLOW), team),
-      aclResource(acl("*", AclOperation.WRITE, DENY), resourceType === TOPIC ? team : null),
+      deny,
     ];
   });
 }
