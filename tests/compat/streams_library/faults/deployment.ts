@@ -49,6 +49,8 @@ export class Deployment implements AsyncDisposable {
   readonly instances = new Map<InstanceName, RunningProgram>();
   readonly cluster: ClusterClient;
   private readonly starting = new Set<InstanceName>();
+  /** By node ID, the position in the broker's output of the last failure that caused a restart. */
+  private readonly handledFailures = new Map<number, number>();
 
   private constructor(
     private readonly directory: string,
@@ -131,6 +133,7 @@ export class Deployment implements AsyncDisposable {
   /** Without the preferred leaders, a broker that has failed once would lead nothing in the next fault. */
   awaitReplication(): Promise<void> {
     return this.until("all replicas are in sync and the preferred ones lead", async () => {
+      await this.restartStuckKafkaFollowers();
       const { brokers, topics } = await this.cluster.metadata(null);
       if (brokers.length < this.sites.length) return `${brokers.length} brokers`;
       return topics.find(({ partitions }) =>
@@ -139,6 +142,22 @@ export class Deployment implements AsyncDisposable {
         )
       )?.name ?? null;
     });
+  }
+
+  /**
+   * Kafka 4.4 misses that a deposed leader has diverged if the application has purged a repartition topic exactly up
+   * to that replica's log end offset. If the offset is inside a batch of the new leader, the replica stops fetching.
+   * Takhin must recover without a restart (`hasUnverifiableRecords`).
+   */
+  private async restartStuckKafkaFollowers(): Promise<void> {
+    for (const [id, broker] of this.brokers) {
+      const output = await Deno.readTextFile(`${broker.site.config}.log`);
+      const position = output.lastIndexOf("UnexpectedAppendOffsetException");
+      if (position <= (this.handledFailures.get(id) ?? -1)) continue;
+      this.handledFailures.set(id, position);
+      await broker.kill();
+      await this.startBroker(id);
+    }
   }
 
   awaitFencing(id: number): Promise<void> {
