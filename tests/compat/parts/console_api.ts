@@ -8,7 +8,7 @@ import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { addTopic } from "../../support/topics.ts";
-import { dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
+import { compatFile, dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
 import { CheckError, type Report } from "../report.ts";
 
 /** The duration of the run. */
@@ -40,6 +40,7 @@ export async function consoleApi(report: Report): Promise<void> {
       const { code, stdout } = await run([
         "env",
         `--chdir=${directory}`,
+        `SCHEMATHESIS_HOOKS=${compatFile("clients/schemathesis_hooks.py")}`,
         PYTHON,
         "-m",
         "schemathesis.cli",
