@@ -4,7 +4,8 @@ import { RunningProgram } from "../../../support/processes/running_program.ts";
 import { ProgramError } from "../../../support/processes/spawn.ts";
 import type { Case, Outcome } from "./case.ts";
 
-const HEAP_MIB = 512;
+/** Chained joins multiply their inputs: seed 69645671 has over a million output records. */
+const HEAP_MIB = 4096;
 const CASE_TIMEOUT_MS = 120_000;
 
 /** By default, Kafka runs unmodified, with in-memory stores and without its record cache. */
