@@ -1,4 +1,5 @@
 /** The entry point of the `takhin` command. */
+import { guardOpIds } from "./lib/os/op_id_guard.ts";
 import { addonProblem, runtimeProblem } from "./lib/os/runtime.ts";
 
 function exitWith(problem: string): never {
@@ -9,6 +10,7 @@ function exitWith(problem: string): never {
 const problem = runtimeProblem();
 if (problem !== null) exitWith(problem);
 if (Deno.args[0] === "start") (await import("./lib/os/heap_limit.ts")).fitHeapToContainer();
+guardOpIds();
 // Import only after the version check, because an older runtime lacks APIs that these modules use.
 const commands = Deno.args[0] === "--service-process"
   ? import("./cli/node/service_process.ts")

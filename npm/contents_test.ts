@@ -208,3 +208,8 @@ Deno.test("the documented alias does not print Deno's command line", () => {
     assertEquals(/^alias takhin=.* task (.*)'$/m.exec(read(page))?.[1], "-q takhin", page);
   }
 });
+
+Deno.test("the program and every worker install the operation ID guard", () => {
+  const entries = Object.values({ ...PROGRAM, ...WORKERS });
+  assertEquals(entries.filter((path) => !/^guardOpIds\(\);$/m.test(read(path))), []);
+});

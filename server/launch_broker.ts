@@ -10,6 +10,7 @@ import { LogAreas } from "../lib/logging/log_areas.ts";
 import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
+import { guardOpIds } from "../lib/os/op_id_guard.ts";
 import { Broker } from "./broker.ts";
 import { guardDynamicSecurity } from "./dynamic_security.ts";
 import { LOG_AREAS } from "../broker/configs/loggers.ts";
@@ -20,6 +21,7 @@ import {
 } from "../broker/configs/node_config.ts";
 import { http2Module } from "./http/node_http.ts";
 import { isLoopback } from "./http/request_origin.ts";
+import { runtimeProblems } from "./monitoring/runtime_health.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
@@ -143,6 +145,9 @@ async function startNode(
   const { config, settings, specs, ignored, security } = await prepareNode(configs, environment);
   for (const { key, reason, isNotable } of ignored) {
     if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
+  }
+  for (const { problem, remedy } of runtimeProblems(guardOpIds())) {
+    environment.logger.warn("failed to install the operation ID guard", { problem, remedy });
   }
   guardDynamicSecurity(config, specs, environment);
   config.onValidate(async (proposed, written) => await security.tls?.validate(proposed, written));

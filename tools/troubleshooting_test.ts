@@ -26,6 +26,7 @@ const PROBLEM_SOURCES = [
   "memory_monitor",
   "metadata_health",
   "repair_health",
+  "runtime_health",
 ];
 
 /** Marks a variable part of a message on the page. */

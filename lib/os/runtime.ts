@@ -4,7 +4,7 @@
  */
 
 /** The oldest Deno version that passes the broker, network and client tests. */
-const DENO_VERSION_MIN = "2.9.0";
+export const DENO_VERSION_MIN = "2.9.0";
 
 /** Whether a version, such as `2.9.0` or `2.10.0-rc.1`, is older than another. */
 function isOlder(version: string, than: string): boolean {

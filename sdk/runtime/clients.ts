@@ -3,6 +3,7 @@ import { createPrivateKey } from "node:crypto";
 import { connectionChecker } from "../../client/checked_connection.ts";
 import { ClusterClient, type ClusterOptions, parseAddress } from "../../client/cluster.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
+import { guardOpIds, OP_ID_GUARD_REMEDY } from "../../lib/os/op_id_guard.ts";
 import { systemRandom } from "../../lib/random.ts";
 import {
   authenticateClient,
@@ -12,6 +13,7 @@ import {
 import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
 import { portableClock } from "./clock.ts";
+import { logOf } from "./logger.ts";
 import { nodeConnect } from "./node_connect.ts";
 import { requireKnownOptions, requireNotBlank } from "./options.ts";
 
@@ -37,6 +39,21 @@ export interface SocketOptions {
   /** The sockets do not keep the process alive, so the caller must while it waits for them. */
   readonly unref?: boolean;
   readonly onConnectError?: (error: unknown) => void;
+}
+
+let isGuardAttempted = false;
+
+/** A busy client wraps the operation IDs of the application's thread within days (ADR 66). */
+function guardDeno({ logger }: ConnectionOptions): void {
+  if (isGuardAttempted) return;
+  isGuardAttempted = true;
+  const failure = guardOpIds();
+  if (failure === null) return;
+  logOf(logger).warn(
+    "This process can crash after 2^31 I/O operations, because the workaround for Deno's " +
+      `operation ID wrap failed to install: ${failure}. ${OP_ID_GUARD_REMEDY}`,
+    "TAKHIN_OP_ID_GUARD",
+  );
 }
 
 function denoConnect(tls: TlsOptions | null, unref: boolean): Connect {
@@ -179,6 +196,7 @@ export function clientFactory(
   const tls = options.tls === true ? {} : requireNotBlank("tls", options.tls) || null;
   if (tls !== null) requireValidTls(tls);
   if (sasl !== undefined) requireValidSasl(sasl);
+  if (typeof Deno !== "undefined") guardDeno(options);
   const transport = (typeof Deno === "undefined" ? nodeConnect : denoConnect)(
     tls && withDecryptedKey(tls),
     unref,

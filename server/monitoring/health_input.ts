@@ -2,6 +2,7 @@
 import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { COMMIT } from "../../lib/commit.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
+import { guardOpIds } from "../../lib/os/op_id_guard.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { clockHealthInput } from "./clock_health.ts";
@@ -111,6 +112,7 @@ export function* healthInput(view: NodeView) {
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
     memory: view.memory.facts,
+    opIdGuardFailure: guardOpIds(),
     droppedLogLines: view.logging.droppedLines,
     eventLoopDelayMs: eventLoop.recentDelayMs,
   };

@@ -10,6 +10,7 @@ import type { Problem } from "../../services/host.ts";
 import { metadataProblems } from "./metadata_health.ts";
 import type { NodeView } from "./node_view.ts";
 import { lostStartProblems, repairProblems } from "./repair_health.ts";
+import { runtimeProblems } from "./runtime_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
 import { transactionProblems } from "./transaction_health.ts";
 
@@ -37,6 +38,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...deadLetterProblems(facts),
     ...facts.connect === null ? [] : connectProblems(facts.connect),
     ...memoryProblems(facts.memory),
+    ...runtimeProblems(facts.opIdGuardFailure),
     ...loadProblems(facts),
   ];
 }

@@ -4,6 +4,7 @@ import { sleep, systemClock as clock } from "../../lib/async/clock.ts";
 import { systemFiles as files } from "../../lib/fs/files.ts";
 import type { RequestObserver, StoreLocation } from "../../lib/object_store/object_store.ts";
 import { openStore } from "../../lib/object_store/open_store.ts";
+import { guardOpIds } from "../../lib/os/op_id_guard.ts";
 import { lowerThreadPriority } from "../../lib/os/thread_priority.ts";
 import { systemRandom as random } from "../../lib/random.ts";
 import { DirectIo } from "./direct_io.ts";
@@ -26,6 +27,7 @@ const run: StoreCalls["run"] = async (location, operation, args) => {
   return await Reflect.apply(io[operation], io, args);
 };
 
+guardOpIds();
 if (globalThis.name === "remote-upload") lowerThreadPriority();
 
 const parent = serveParent<{ observe: RequestObserver }>({ run }, STORE_ERRORS);

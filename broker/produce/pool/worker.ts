@@ -1,6 +1,7 @@
 /** The entry point of a batch thread, which runs jobs from shared memory until it is stopped. */
 import { inNextIteration } from "../../../lib/async/clock.ts";
 import { retainLargeOutputBuffer } from "../../../lib/compression/output_buffer.ts";
+import { guardOpIds } from "../../../lib/os/op_id_guard.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { runBatchJob } from "./batch_job.ts";
 import {
@@ -62,5 +63,6 @@ async function serve({ memory, stop }: ThreadStart): Promise<void> {
   }
 }
 
+guardOpIds();
 // A rejection is reported to the event loop as an error of this worker.
 receive<ThreadStart>().then(serve);

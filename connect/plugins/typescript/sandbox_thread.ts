@@ -3,6 +3,7 @@ import { pathToFileURL } from "node:url";
 import { type Calls, serveParent } from "../../../lib/async/calls.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
+import { guardOpIds } from "../../../lib/os/op_id_guard.ts";
 import type * as api from "../../../sdk/connect/api.d.ts";
 import { parseValues } from "../../../sdk/connect/config.ts";
 import { checkDefinition, type Definition } from "../../../sdk/connect/define.ts";
@@ -171,4 +172,5 @@ class PluginThread implements SandboxCalls {
   }
 }
 
+guardOpIds();
 const host: Calls<HostCalls> = serveParent(new PluginThread(), PLUGIN_ERRORS);

@@ -13,6 +13,7 @@ import { mustDownload, mustRun, run, succeeds } from "../../support/processes/ru
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import {
+  AGED_TEST,
   CONNECT_GUIDE_TEST,
   requireNoneSkipped,
   SYSTEM_TESTS,
@@ -133,7 +134,8 @@ async function checkThisMachine(report: Report): Promise<void> {
     [`${subject} passes the smoke test`]: () =>
       runTests(["tests/executable/smoke.ts"], isOffline ? WITHOUT_NETWORK : []),
     ...report.isSmall ? {} : {
-      [`${subject} passes the system tests`]: () => runTests([...SYSTEM_TESTS, CONNECT_GUIDE_TEST]),
+      [`${subject} passes the system tests`]: () =>
+        runTests([...SYSTEM_TESTS, CONNECT_GUIDE_TEST, ...isReal ? [] : [AGED_TEST]]),
     },
   });
 }

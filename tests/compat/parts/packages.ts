@@ -23,6 +23,9 @@ export const SYSTEM_TESTS = [
   "tests/system/connect/plugin_test.ts",
 ];
 
+/** It preloads a script, so it needs a distribution that uses `deno run`. */
+export const AGED_TEST = "tests/system/aging/aged_cluster_test.ts";
+
 /** Runs the Connect guide, whose connectors need the bundled PostgreSQL driver and Avro. */
 export const CONNECT_GUIDE_TEST = "tests/system/connect/guide_test.ts";
 
@@ -76,7 +79,10 @@ export async function packages(report: Report): Promise<void> {
   // With an empty cache, the tasks would download and transpile the whole project again.
   const { denoDir } = JSON.parse(decode(await mustRun([Deno.execPath(), "info", "--json"])));
   const task = `DENO_DIR='${denoDir}' '${Deno.execPath()}' task`;
-  const files = [...report.sample(SYSTEM_TESTS, 1), ...report.sample([CONNECT_GUIDE_TEST], 0)];
+  const files = [
+    ...report.sample([...SYSTEM_TESTS, AGED_TEST], 1),
+    ...report.sample([CONNECT_GUIDE_TEST], 0),
+  ];
   const systemTests = (program: string) => async () => {
     const command = `TEST_PROGRAM='${program}' ${task} test ${files.join(" ")}`;
     return requireNoneSkipped(await runIn(PROJECT, command, SYSTEM_TESTS_TIMEOUT_MS));

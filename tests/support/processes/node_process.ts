@@ -176,6 +176,10 @@ export class NodeProcess implements AsyncDisposable {
     this.program.signal("SIGKILL");
   }
 
+  get stderrSoFar(): string {
+    return this.program.stderr;
+  }
+
   /** Resolves with the node's standard error output once it exits. */
   get stderr(): Promise<string> {
     return this.program.exited.then(() => this.program.stderr);

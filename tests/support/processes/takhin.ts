@@ -3,9 +3,10 @@
  * permissions from `deno.json`.
  *
  * Set `TEST_PROGRAM=PATH` to test a packaged build instead: the npm package's command, or the
- * output of `deno task bundle` or `deno task compile`.
+ * output of `deno task bundle` or `deno task compile`. Set `TEST_AGED=1` to make its operation IDs wrap.
  */
 import { resolve } from "node:path";
+import { agedEnvironment } from "../aging/aged_environment.ts";
 import { EMPTY_CONFIG_HOME } from "../config_home.ts";
 import { type ProgramResult, runText } from "./run.ts";
 import { PROJECT, spawn, type SpawnOptions } from "./spawn.ts";
@@ -13,6 +14,8 @@ import { PROJECT, spawn, type SpawnOptions } from "./spawn.ts";
 const RUN_TIMEOUT_MS = 60_000;
 
 const packagedProgram = Deno.env.get("TEST_PROGRAM");
+
+const aging = Deno.env.get("TEST_AGED") === "1" ? agedEnvironment() : {};
 
 /** Whether a packaged build is tested instead of the source. */
 export const isPackagedProgram = packagedProgram !== undefined;
@@ -56,7 +59,7 @@ export function takhinInvocation(
   args: readonly string[],
   { environment, cwd, stdin = "null", wrapper = [] }: ProgramOptions = {},
 ): [command: string[], options: SpawnOptions] {
-  const env = { ...TAKHIN_ENV, ...environment };
+  const env = { ...TAKHIN_ENV, ...aging, ...environment };
   return [[...wrapper, ...takhinCommand(...args)], { cwd, env, stdin }];
 }
 

@@ -103,6 +103,13 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "为限制内存，已清除空闲生产者的状态。它们的重试会产生重复消息。",
     remedy: "请复用生产者，或调低 producer.id.expiration.ms。",
   }),
+  opIdGuardMissing: (_, english) => ({
+    message: `未能启用针对 Deno 操作 ID 回绕的防护，节点可能在 2^31 次 I/O 操作后崩溃。${
+      causeOf(english)
+    }`,
+    remedy:
+      "请使用本版本自带的 Deno，且不要冻结或加固 Promise.prototype。在此之前，每处理 5 亿个请求至少重启一次节点。",
+  }),
   directoryOffline: () => ({
     message: "有日志目录已离线。",
     remedy: "修复磁盘或更正权限，然后重启 Broker。",

@@ -1,0 +1,171 @@
+/** Three nodes keep working while the operation IDs of all their processes wrap (ADR 66). */
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { Kafka, logLevel, Partitioners } from "kafkajs";
+import { systemRandom } from "../../../lib/random.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
+import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
+import { HTTP_PORT_STEP } from "../../../server/local_cluster/node_configs.ts";
+import type { NodeHealthInput } from "../../../server/monitoring/health_input.ts";
+import { TopicService } from "../../../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
+import { agedEnvironment } from "../../support/aging/aged_environment.ts";
+import { ConnectApi } from "../../support/connect/connect_api.ts";
+import { fileSink, waitForLines } from "../../support/connect/connect_node.ts";
+import { launchThreeNodes } from "../../support/processes/node_cluster.ts";
+import type { NodeProcess } from "../../support/processes/node_process.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+
+const WRAPS = 10;
+const TOPIC = "orders";
+
+/** A path that each HTTP listener serves. */
+const PATHS = {
+  http: "/api/v1/topics",
+  metrics: "/metrics",
+  health: "/health/ready",
+  registry: "/subjects",
+  proxy: "/topics",
+  connect: "/connectors",
+};
+
+type Listener = keyof typeof PATHS | "grpc";
+
+const LISTENERS = [...Object.keys(PATHS), "grpc"] as Listener[];
+
+class AgedCluster implements AsyncDisposable {
+  readonly nodes = new Map<number, NodeProcess>();
+  private readonly ports = ReservedPorts.find(
+    Array.from({ length: 3 * HTTP_PORT_STEP }, (_, i) => i),
+    systemRandom,
+  );
+
+  start(directory: TemporaryDirectory): Promise<void> {
+    const addresses = LISTENERS.map((name) => [`takhin.${name}.address`, this.url(1, name).host]);
+    const configs = {
+      ...Object.fromEntries(addresses),
+      "listeners": "PLAINTEXT://127.0.0.1:0",
+      "log.dirs": directory.join("data"),
+      "offsets.topic.num.partitions": "3",
+      "group.initial.rebalance.delay.ms": "0",
+      "takhin.connect.file.dirs": directory.path,
+      "takhin.connect.plugin.dirs": directory.join("plugins"),
+    };
+    return launchThreeNodes(configs, this.nodes, { environment: agedEnvironment(WRAPS) });
+  }
+
+  url(id: number, listener: Listener, path = "/"): URL {
+    const port = this.ports.first + (id - 1) * HTTP_PORT_STEP + LISTENERS.indexOf(listener);
+    return new URL(path, `http://127.0.0.1:${port}`);
+  }
+
+  async health(id: number): Promise<NodeHealthInput> {
+    return await (await fetch(this.url(id, "health", "/health"))).json();
+  }
+
+  assertNoCrash(): void {
+    const lines = [...this.nodes.values()].flatMap(errorLines);
+    assertEquals(lines.filter((line) => line.includes("Missing promise")), []);
+  }
+
+  /** Returns on how many nodes a thread has wrapped often enough. */
+  countAged(thread: string): number {
+    const report = `${thread} wrapped ${WRAPS} times`;
+    return [...this.nodes.values()].filter((node) => errorLines(node).includes(report)).length;
+  }
+
+  async callListeners(id: number): Promise<void> {
+    await this.nodes.get(id)!.withClient((client) => client.metadata(null));
+    for (const [listener, path] of Object.entries(PATHS)) {
+      await until(async () => {
+        this.assertNoCrash();
+        const response = await fetch(this.url(id, listener as Listener, path));
+        await response.bytes();
+        return response.ok;
+      }, `${path} on node ${id}`);
+    }
+    const baseUrl = this.url(id, "grpc").origin;
+    using stack = new DisposableStack();
+    const sessionManager = stack.adopt(new Http2SessionManager(baseUrl), (it) => it.abort());
+    await createClient(TopicService, createGrpcTransport({ baseUrl, sessionManager })).listTopics(
+      {},
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    using _ports = this.ports;
+    await Promise.all(this.nodes.values().map((node) => node.kill()));
+  }
+}
+
+/** A node restarts a crashed child process or worker, so only its log shows the crash. */
+function errorLines(node: NodeProcess): string[] {
+  const logged = node.log.map((entry) => String(entry.line ?? JSON.stringify(entry)));
+  return [...node.stderrSoFar.split("\n"), ...logged];
+}
+
+/** A plugin runs in a worker thread of the connector's process. Returns the connector's configs. */
+async function installTransform(directory: TemporaryDirectory): Promise<Record<string, string>> {
+  const plugin = directory.join("plugins", "same");
+  await Deno.mkdir(plugin, { recursive: true });
+  const manifest = { name: "same", version: "1", type: "transform" };
+  await Deno.writeTextFile(`${plugin}/plugin.json`, JSON.stringify(manifest));
+  const source = 'export default { type: "transform", create: () => (record) => record };';
+  await Deno.writeTextFile(`${plugin}/plugin.js`, source);
+  return { "transforms": "same", "transforms.same.type": "same" };
+}
+
+Deno.test({
+  name: "aged cluster: after ten wraps, it fails over, serves every listener, reloads and stops",
+  // Windows has no SIGHUP.
+  ignore: Deno.build.os === "windows",
+}, async () => {
+  await using directory = await TemporaryDirectory.create();
+  const transform = await installTransform(directory);
+  await using cluster = new AgedCluster();
+  await cluster.start(directory);
+  const { nodes } = cluster;
+  const producer = new Kafka({
+    brokers: [...nodes.values()].map(({ address }) => address),
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 100, initialRetryTime: 100, maxRetryTime: 500 },
+  }).producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await using stack = new AsyncDisposableStack();
+  stack.defer(() => producer.disconnect());
+  await producer.connect();
+  const acknowledged = new Set<string>();
+  const produce = async () => {
+    const value = String(acknowledged.size);
+    await producer.send({ topic: TOPIC, acks: -1, messages: [{ value }] });
+    acknowledged.add(value);
+  };
+  await produce();
+  await Promise.all(nodes.keys().map((id) => cluster.callListeners(id)));
+  const output = directory.join("output");
+  const connect = new ConnectApi(cluster.url(1, "connect").origin);
+  await connect.put("sink", { ...fileSink(output, TOPIC), ...transform });
+  await connect.waitForTask("sink", "RUNNING");
+
+  await until(async () => {
+    cluster.assertNoCrash();
+    await produce();
+    const onEachNode = ["process start", "process --service-process"];
+    const onOneNode = ["process --connect-worker", "worker same"];
+    return onEachNode.every((thread) => cluster.countAged(thread) === 3) &&
+      onOneNode.every((thread) => cluster.countAged(thread) > 0);
+  }, `${WRAPS} wraps in every process`);
+
+  const killed = (await cluster.health(1)).controller.id;
+  await nodes.get(killed)!.kill();
+  const survivors = new Map([...nodes].filter(([id]) => id !== killed));
+  for (const [id, node] of survivors) {
+    await until(async () => survivors.has((await cluster.health(id)).controller.id));
+    await produce();
+    await cluster.callListeners(id);
+    Deno.kill(node.pid, "SIGHUP");
+    await node.logged("finished reloading credentials");
+  }
+  await waitForLines(output, (lines) => acknowledged.isSubsetOf(new Set(lines)));
+  assertEquals(await Promise.all(survivors.values().map((node) => node.stop())), [0, 0]);
+  cluster.assertNoCrash();
+});
