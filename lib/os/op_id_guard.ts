@@ -41,9 +41,11 @@ function install(): () => boolean {
   }
 
   // A probe stays pending, but only in JavaScript, so it does not keep the process alive.
+  // Deno selects the stub by the function's length, so the unused parameter is required.
   const startProbe = core.setUpAsyncStub("probe", (_id) => {});
   const probe = startProbe();
   if (!hasPromise(probe[promiseIdSymbol])) throw new Error("pending operations are not visible");
+  // Skipping a free ID lets the second probe verify that the counter can be moved.
   const expectedId = freeIdAfter(freeIdAfter(probe[promiseIdSymbol]));
   setNextId(expectedId);
 

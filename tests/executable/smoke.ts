@@ -12,6 +12,7 @@ import {
   fileSource,
   waitForLines,
 } from "../support/connect/connect_node.ts";
+import { installTransform } from "../support/connect/transform_plugin.ts";
 import { NodeProcess } from "../support/processes/node_process.ts";
 import { runProgram } from "../support/processes/takhin.ts";
 import { sleep } from "../support/sleep.ts";
@@ -182,13 +183,10 @@ Deno.test("the HTTP server loads its assets, the search worker and the schema ty
 
 Deno.test("a Connect worker loads every connector, and runs Avro and a TypeScript plugin", async () => {
   await using directory = await TemporaryDirectory.create();
-  const plugin = directory.join("plugins", "upper");
-  await Deno.mkdir(plugin, { recursive: true });
-  const manifest = { name: "upper", version: "1", type: "transform" };
-  await Deno.writeTextFile(`${plugin}/plugin.json`, JSON.stringify(manifest));
-  await Deno.writeTextFile(
-    `${plugin}/plugin.js`,
-    'export default { type: "transform", create: () => (r) => ({ ...r, value: r.value.toUpperCase() }) };',
+  const upper = await installTransform(
+    directory.join("plugins"),
+    "upper",
+    "(r) => ({ ...r, value: r.value.toUpperCase() })",
   );
   await using node = await startNode(directory, {
     "takhin.http.address": "127.0.0.1:0",
@@ -205,7 +203,6 @@ Deno.test("a Connect worker loads every connector, and runs Avro and a TypeScrip
   await appendLines(input, "a", "b");
   await api.put("source", { ...fileSource(input, "lines"), ...avro });
   await api.waitForTask("source", "RUNNING");
-  const upper = { "transforms": "upper", "transforms.upper.type": "upper" };
   await api.put("sink", { ...fileSink(output, "lines"), ...avro, ...upper });
   await api.waitForTask("sink", "RUNNING");
   assertEquals(await waitForLines(output, (lines) => lines.length >= 2), ["A", "B"]);

@@ -12,6 +12,7 @@ import { TopicService } from "../../../services/console/grpc/generated/takhin/co
 import { agedEnvironment } from "../../support/aging/aged_environment.ts";
 import { ConnectApi } from "../../support/connect/connect_api.ts";
 import { fileSink, waitForLines } from "../../support/connect/connect_node.ts";
+import { installTransform } from "../../support/connect/transform_plugin.ts";
 import { launchThreeNodes } from "../../support/processes/node_cluster.ts";
 import type { NodeProcess } from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
@@ -104,24 +105,13 @@ function errorLines(node: NodeProcess): string[] {
   return [...node.stderrSoFar.split("\n"), ...logged];
 }
 
-/** A plugin runs in a worker thread of the connector's process. Returns the connector's configs. */
-async function installTransform(directory: TemporaryDirectory): Promise<Record<string, string>> {
-  const plugin = directory.join("plugins", "same");
-  await Deno.mkdir(plugin, { recursive: true });
-  const manifest = { name: "same", version: "1", type: "transform" };
-  await Deno.writeTextFile(`${plugin}/plugin.json`, JSON.stringify(manifest));
-  const source = 'export default { type: "transform", create: () => (record) => record };';
-  await Deno.writeTextFile(`${plugin}/plugin.js`, source);
-  return { "transforms": "same", "transforms.same.type": "same" };
-}
-
 Deno.test({
   name: "aged cluster: after ten wraps, it fails over, serves every listener, reloads and stops",
   // Windows has no SIGHUP.
   ignore: Deno.build.os === "windows",
 }, async () => {
   await using directory = await TemporaryDirectory.create();
-  const transform = await installTransform(directory);
+  const transform = await installTransform(directory.join("plugins"), "same", "(r) => r");
   await using cluster = new AgedCluster();
   await cluster.start(directory);
   const { nodes } = cluster;
