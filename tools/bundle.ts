@@ -33,15 +33,18 @@ async function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
   return bytes;
 }
 
-async function header(directory: string, archived: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", archived)).toHex();
+/** Returns one of the shell scripts, with the values for the program in `directory`. */
+async function script(name: string, directory: string): Promise<string> {
   const flags: string[] = JSON.parse(await Deno.readTextFile(`${directory}dist/flags.json`));
-  const template = await Deno.readTextFile(new URL("./bundle_header.sh", import.meta.url));
-  const text = template
+  return (await Deno.readTextFile(new URL(name, import.meta.url)))
     .replaceAll("@VERSION@", project.version)
     .replaceAll("@TARGET@", Deno.build.target)
-    .replaceAll("@HASH@", hash.slice(0, 32))
     .replaceAll("@FLAGS@", flags.join(" "));
+}
+
+async function header(directory: string, archived: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", archived)).toHex();
+  const text = (await script("bundle_header.sh", directory)).replace("@HASH@", hash.slice(0, 32));
   // The offset depends on the length of the text that contains it, so pad it to the placeholder's
   // width.
   const placeholder = "@OFFSET@";
@@ -52,25 +55,22 @@ async function header(directory: string, archived: Uint8Array<ArrayBuffer>): Pro
   return new TextEncoder().encode(text.replaceAll(placeholder, offset));
 }
 
+/** Writes the executable for `directory`, which has `deno` and `dist/`. Its path ends with a slash. */
+export async function pack(directory: string, output: string): Promise<void> {
+  const launcher = await script("bundle_launcher.sh", directory);
+  await Deno.writeTextFile(`${directory}takhin`, launcher, { mode: 0o755 });
+  const archived = await archive(directory);
+  const parts = [await header(directory, archived), archived];
+  await Deno.writeFile(output, ReadableStream.from(parts), { mode: 0o755 });
+}
+
 async function bundle(output: string, commit?: string): Promise<void> {
   const temporary = await Deno.makeTempDir({ prefix: "takhin_bundle_" });
   try {
     const directory = await stage(temporary, findTarget(Deno.build.target), commit);
     await Deno.copyFile(Deno.execPath(), `${directory}deno`);
     await Deno.chmod(`${directory}deno`, 0o755);
-    const archived = await archive(directory);
-    const file = await Deno.open(output, {
-      write: true,
-      create: true,
-      truncate: true,
-      mode: 0o755,
-    });
-    for (const part of [await header(directory, archived), archived]) {
-      for (let written = 0; written < part.length;) {
-        written += await file.write(part.subarray(written));
-      }
-    }
-    file.close();
+    await pack(directory, output);
     const megabytes = ((await Deno.stat(output)).size / 1e6).toFixed(1);
     console.log(`wrote ${output}: ${megabytes} MB for ${Deno.build.target}`);
   } finally {
