@@ -36,7 +36,8 @@ async function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
 /** Returns one of the shell scripts, with the values for the program in `directory`. */
 async function script(name: string, directory: string): Promise<string> {
   const flags: string[] = JSON.parse(await Deno.readTextFile(`${directory}dist/flags.json`));
-  return (await Deno.readTextFile(new URL(name, import.meta.url)))
+  const read = (file: string): string => Deno.readTextFileSync(new URL(file, import.meta.url));
+  return read(name).replace("@RUN@\n", () => read("bundle_run.sh"))
     .replaceAll("@VERSION@", project.version)
     .replaceAll("@TARGET@", Deno.build.target)
     .replaceAll("@FLAGS@", flags.join(" "));

@@ -21,7 +21,7 @@ extract() {
   touch "$new/pending" && chmod u+x "$new/pending" || fail "$full"
   [ -x "$new/pending" ] || fail "cannot execute programs in $base (mounted noexec?); $remedy"
   # A pipeline's status omits that of gzip, which verifies the checksum.
-  tail -c +@OFFSET@ "$0" | { gzip -dc && rm "$new/pending"; } | tar -xof - -C "$new" &&
+  tail -c +@OFFSET@ "$0" | { gzip -dc && rm "$new/pending"; } | tar -xmof - -C "$new" &&
     [ ! -e "$new/pending" ] && [ -e "$new/complete" ] ||
     fail "failed to extract: this file is corrupt or $base is full; copy the file again or free disk space"
   chmod -R "$1" "$new"
@@ -74,5 +74,5 @@ home=$base/@HASH@ remedy="set XDG_CACHE_HOME to another directory"
 is_intact || fill_cache
 [ -O "$home" ] || fail "$home is owned by another user; $remedy"
 
-export DENO_DIR="$home/cache" DENO_NO_UPDATE_CHECK=1
-exec "$home/deno" run @FLAGS@ "$home/dist/main.js" "$@"
+export DENO_DIR="$home/cache"
+@RUN@

@@ -6,5 +6,5 @@ self=$(readlink -f "$0")
 home=${self%/*}
 
 # Deno caches compiled code there if it can. Users must not share that cache.
-export DENO_DIR="${XDG_CACHE_HOME:-${HOME:-$home}/.cache}/takhin/deno" DENO_NO_UPDATE_CHECK=1
-exec "$home/deno" run @FLAGS@ "$home/dist/main.js" "$@"
+export DENO_DIR="${XDG_CACHE_HOME:-${HOME:-$home}/.cache}/takhin/deno"
+@RUN@
