@@ -148,7 +148,7 @@ export class Server {
     this.admission = new PeerAdmission({
       identity: this.peers,
       limits: this.limits,
-      listeners: () => this.listeners.map(({ spec }) => spec),
+      listeners: () => [...new Set(this.listeners.map(({ spec }) => spec))],
       descriptors,
       clock,
       logger,
@@ -196,7 +196,26 @@ export class Server {
       for (const { socket } of this.listeners.splice(0)) socket.close();
       throw error;
     }
-    return [...this.listeners];
+    const bound = [...this.listeners];
+    for (const listener of bound) this.bindOtherLoopback(listener);
+    return bound;
+  }
+
+  /**
+   * `localhost` has two addresses. The runtime binds the resolver's first, which is usually `::1`,
+   * whereas Kafka binds 127.0.0.1, and some clients try only one of them.
+   */
+  private bindOtherLoopback({ spec, socket, port }: OpenListener): void {
+    if (spec.host !== "localhost") return;
+    const host = socket.addr.hostname === "127.0.0.1" ? "::1" : "127.0.0.1";
+    try {
+      this.listeners.push({ spec, port, socket: this.listen({ ...spec, host, port }) });
+    } catch (error) {
+      // Many machines have no IPv6.
+      const level = host === "::1" ? "debug" : "warn";
+      const fields = { listener: spec.name, host, error: (error as Error).message };
+      this.options.logger[level]("failed to bind one address of localhost", fields);
+    }
   }
 
   private listen(spec: ListenerSpec): ListeningSocket {

@@ -267,3 +267,34 @@ Deno.test("server: delayed and throttled connections are closed with the listene
   await served[Symbol.asyncDispose]();
   for (const each of [refused, delayed, queued]) assertEquals(await each.respond(), null);
 });
+
+for (const addresses of [["::1", "127.0.0.1"], ["127.0.0.1", "::1"], ["127.0.0.1"]]) {
+  Deno.test(`server: a listener on localhost binds ${addresses.join(" and ")}`, () => {
+    const config = new BrokerConfig(checkBrokerConfigs([["listeners", "PLAINTEXT://localhost:0"]]));
+    const open = new Set<string>();
+    const server = new Server({
+      config,
+      clock: new ManualClock(),
+      logger: new LogRecorder(),
+      rates: createRates(),
+      descriptors: 1000,
+      mayPipeline: () => true,
+      process: () => null,
+      listen(options) {
+        const hostname = options.hostname === "localhost" ? addresses[0] : options.hostname;
+        if (!addresses.includes(hostname)) throw new Deno.errors.AddrNotAvailable();
+        const port = options.port || 4000 + open.size;
+        open.add(`${hostname} ${port}`);
+        return {
+          addr: { transport: "tcp", hostname, port },
+          accept: () => Promise.reject(new Error("the server was not started")),
+          close: () => void open.delete(`${hostname} ${port}`),
+        };
+      },
+    });
+    assertEquals(server.bind(listenerSpecs(config)).map(({ port }) => port), [4000]);
+    assertEquals([...open], addresses.map((address) => `${address} 4000`));
+    server.stopListening();
+    assertEquals([...open], []);
+  });
+}
