@@ -15,6 +15,7 @@ import {
 import { finishSwaps, repairLog } from "../../storage/recovery/repair_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../command.ts";
+import { preserveOwner } from "../directory_owner.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { OutputClosedError, printError, printLine } from "../format/output.ts";
 import { printJson, printResult } from "../format/result.ts";
@@ -94,11 +95,17 @@ function repair(args: Arguments, inspection: LogInspection): object {
   return { ...inspectionJson(inspection), repaired, savedFiles };
 }
 
+/** Applies to one partition at a time, because a repair of all partitions may be interrupted. */
+function withOwnerPreserved(args: Arguments, directory: string): Disposable | null {
+  return args.has("apply") ? { [Symbol.dispose]: preserveOwner(directory) } : null;
+}
+
 function repairPartition(args: Arguments, directory: string): number {
   const inspection = inspect(args, directory);
   if (inspection.segments.length === 0) {
     throw new ArgumentError(`${directory} is not a partition directory: it contains no segments`);
   }
+  using _owner = withOwnerPreserved(args, directory);
   const result = repair(args, inspection);
   const remainsCorrupt = isCorrupt(inspection) && !args.has("apply");
   if (args.has("json")) printJson(result);
@@ -116,6 +123,7 @@ function repairAll(args: Arguments, root: string): number {
   const failed: { directory: string; error: string }[] = [];
   for (const directory of names.map((name) => joinPath(root, name))) {
     try {
+      using _owner = withOwnerPreserved(args, directory);
       const inspection = inspect(args, directory, `${directory}: `);
       // A repair would discard the inventory, from which the node knows the offsets that were used.
       if (!inspection.segments.some(({ path }) => systemFiles.exists(path))) {

@@ -35,6 +35,7 @@ import { configFrom } from "../config/load.ts";
 import { CONFIG_OPTIONS } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { DEFAULT_BOOTSTRAP_SERVERS } from "../connection/target.ts";
+import { linkableInto, preserveOwner } from "../directory_owner.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import {
   type OnBytes,
@@ -227,6 +228,10 @@ async function create(args: Arguments): Promise<number> {
       );
     }, DEFAULT_BOOTSTRAP_SERVERS);
   }
+  // Locking creates a file if it is missing.
+  const restoreOwners = [...new Set([...settings.logDirs, settings.metadataLogDir])].map(
+    preserveOwner,
+  );
   try {
     printError("The node is stopped; reading end offsets from its log directories.");
     const node = new StoppedNode({
@@ -241,6 +246,7 @@ async function create(args: Arguments): Promise<number> {
     });
     return await takeSnapshot(args, node, config, owner, directory);
   } finally {
+    for (const restoreOwner of restoreOwners) restoreOwner();
     for (const lock of locks) lock.release();
   }
 }
@@ -427,6 +433,7 @@ async function restore(args: Arguments): Promise<number> {
     ),
   });
   warnOfInterruption(`a node cannot use ${dataDirectory}; delete it and start again`);
+  const restoreOwner = preserveOwner(dataDirectory);
   const restored = await withProgress((onStep, onBytes) =>
     restoreSnapshot({
       ...SYSTEM,
@@ -435,12 +442,14 @@ async function restore(args: Arguments): Promise<number> {
       release: config.string("takhin.initial.release.version"),
       snapshotDirectory,
       dataDirectory,
+      isLinkable: linkableInto(dataDirectory),
       nodeId,
       clusterId,
       onStep,
       onBytes,
     })
   );
+  restoreOwner();
   const { createdAt } = snapshot.manifest;
   const { omitted, expiring, firstSchemaId } = plan;
   const warnings = [...plan.warnings, ...restored.warnings];

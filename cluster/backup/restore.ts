@@ -34,6 +34,8 @@ export interface RestoreOptions {
   /** Needed only to roll back a streams application that has encrypted topics. */
   readonly cipher?: BatchCipher;
   readonly snapshotDirectory: string;
+  /** Whether a file of the snapshot may be hard-linked instead of copied (default: true). */
+  readonly isLinkable?: (path: string) => boolean;
   /** The topics to restore. The snapshot must have been verified. */
   readonly topics: readonly SnapshotTopic[];
   /** The group configs to restore. */

@@ -6,7 +6,7 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
-import { isNodeFile } from "../../storage/backup/target_directory.ts";
+import { contentsOf, isNodeFile } from "../../storage/backup/target_directory.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { MANIFEST_NAME } from "../../storage/remote/layout.ts";
@@ -41,9 +41,6 @@ interface LivenessOptions {
 /** Lists the topics while a restore is writing to the directory, so that the next one may remove them. */
 const INCOMPLETE_MARKER = "restore.incomplete";
 
-/** These do not make a directory nonempty. */
-const IGNORED_NAMES: readonly string[] = [".lock", "lost+found"];
-
 export interface RestoreOptions
   extends PlanOptions, RestoreLogsOptions, Decisions, LivenessOptions {
   readonly io: RemoteIo;
@@ -63,11 +60,6 @@ export interface RestoreResult {
   readonly offsetResets: readonly OffsetReset[];
   readonly groupWarnings: readonly string[];
   readonly firstSchemaId: number | null;
-}
-
-function contentsOf(files: FileSystem, directory: string): string[] {
-  const entries = files.exists(directory) ? files.list(directory) : [];
-  return entries.map(({ name }) => name).filter((name) => !IGNORED_NAMES.includes(name));
 }
 
 /** Throws `RestoreError` unless each directory is empty or holds an interrupted restore. */

@@ -42,6 +42,8 @@ export interface RestoreLogsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly snapshotDirectory: string;
+  /** Whether a file of the snapshot may be hard-linked instead of copied (default: true). */
+  readonly isLinkable?: (path: string) => boolean;
   /** The destination for the partition directories and checkpoints. */
   readonly dataDirectory: string;
   /** The topics of a verified snapshot. */
@@ -154,10 +156,10 @@ class LogRestoration {
   }
 
   private restoreFile({ name, length }: SnapshotFile, mayLink: boolean): void {
-    const { files, snapshotDirectory } = this.options;
+    const { files, snapshotDirectory, isLinkable = () => true } = this.options;
     const from = joinPath(joinPath(snapshotDirectory, this.name), name);
     const to = joinPath(this.directory, name);
-    if (mayLink && tryLink(files, from, to)) {
+    if (mayLink && isLinkable(from) && tryLink(files, from, to)) {
       this.linkedBytes += length;
       return;
     }

@@ -13,6 +13,15 @@ export function isNodeFile(name: string): boolean {
   return name === `${CLUSTER_METADATA_TOPIC}-0` || NODE_FILE.test(name);
 }
 
+/** A failed start leaves a lock file, and a new file system can have `lost+found`. */
+const IGNORED_NAMES: readonly string[] = [".lock", "lost+found"];
+
+/** Returns the names of the entries that keep a directory from counting as empty. */
+export function contentsOf(files: FileSystem, directory: string): string[] {
+  const entries = files.exists(directory) ? files.list(directory) : [];
+  return entries.map(({ name }) => name).filter((name) => !IGNORED_NAMES.includes(name));
+}
+
 export interface TargetDirectory {
   readonly files: FileSystem;
   readonly random: Random;
@@ -28,12 +37,12 @@ export async function fillDirectory<T>(
   fill: () => Promise<T>,
 ): Promise<T> {
   files.createDirectory(directory);
-  if (files.list(directory).length > 0) throw notEmptyError();
+  if (contentsOf(files, directory).length > 0) throw notEmptyError();
   const marker = joinPath(directory, `${random.bytes(MARKER_ID_BYTES).toHex()}.incomplete`);
   using _marker = { [Symbol.dispose]: () => files.remove(marker) };
   files.writeFile(marker, new Uint8Array(0));
   // Of two processes that both found the directory empty, at least one sees the other's marker.
-  if (files.list(directory).length > 1) throw notEmptyError();
+  if (contentsOf(files, directory).length > 1) throw notEmptyError();
   try {
     return await fill();
   } catch (error) {

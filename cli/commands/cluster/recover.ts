@@ -3,11 +3,12 @@ import { MetadataRecovery } from "../../../cluster/metadata/metadata_recovery.ts
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { lockFile } from "../../../lib/fs/file_lock.ts";
-import { systemFiles } from "../../../lib/fs/files.ts";
+import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { MalformedFileError } from "../../../storage/text_formats.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../../command.ts";
+import { preserveOwner } from "../../directory_owner.ts";
 import { printResult } from "./result.ts";
 
 const WARNING =
@@ -64,9 +65,11 @@ export const clusterRecover: Command = {
     if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);
     try {
       const lock = lockDirectory(systemFiles, lockFile, directory);
+      const restoreOwner = preserveOwner(directory);
       try {
         return await recover(directory, args);
       } finally {
+        if (systemFiles.exists(joinPath(directory, "meta.properties"))) restoreOwner();
         lock.release();
       }
     } catch (error) {

@@ -1,4 +1,5 @@
 /** `remote restore`: rebuilds a cluster from its object store after all disks were lost. */
+import { fileURLToPath } from "node:url";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { obstaclesOf } from "../../../cluster/remote_restore/obstacles.ts";
 import { CheckedObjects } from "../../../cluster/remote_restore/partition/recovery.ts";
@@ -13,6 +14,7 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { nodeSettings } from "../../../config/node_settings.ts";
 import { lockFile } from "../../../lib/fs/file_lock.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
+import { parseStoreUrl } from "../../../lib/object_store/store_url.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { initialUserRecords, parseInitialUsers } from "../../../security/initial_users.ts";
 import { applyStoredConfigs } from "../../../server/dynamic_configs.ts";
@@ -21,6 +23,7 @@ import { NodeEncryption } from "../../../server/node_encryption.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
 import type { RemoteIo } from "../../../storage/remote/remote_io.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, PROGRAM } from "../../command.ts";
+import { preserveOwner } from "../../directory_owner.ts";
 import { printError, printLine, warnOfInterruption, withProgress } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { nodeCount } from "../../node/start_options.ts";
@@ -156,7 +159,12 @@ function restoreOptions(
   };
 }
 
-async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Promise<number> {
+async function restore(
+  args: Arguments,
+  config: BrokerConfig,
+  io: RemoteIo,
+  url: string,
+): Promise<number> {
   const target = targetOf(args, config);
   const options = restoreOptions(args, config, io, target);
   requireEmpty(target);
@@ -174,9 +182,17 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
     report(`Nothing was changed. Add --apply to restore ${node} to ${target.logDirs[0]}.`);
     return ExitCode.OK;
   }
-  using locks = new DisposableStack();
+  using cleanup = new DisposableStack();
+  const store = parseStoreUrl(url);
+  if (typeof store !== "string" && store.kind === "directory") {
+    cleanup.defer(preserveOwner(fileURLToPath(store.url)));
+  }
   for (const directory of new Set([...target.logDirs, target.metadataLogDir])) {
-    locks.adopt(lockDirectory(SYSTEM.files, lockFile, directory), (lock) => lock.release());
+    const restoreOwner = preserveOwner(directory);
+    cleanup.adopt(lockDirectory(SYSTEM.files, lockFile, directory), (lock) => lock.release());
+    cleanup.defer(restoreOwner);
+    // A repeated command could not tell who should own a directory that an interrupted one created.
+    restoreOwner();
   }
   warnOfInterruption("the node cannot start until you run it again");
   const result = await withProgress((onStep, onBytes) =>
@@ -242,7 +258,7 @@ export const remoteRestore: Command = {
   async run(args) {
     const config = storeConfig(args);
     try {
-      return await withStore(config, (io) => restore(args, config, io));
+      return await withStore(config, (io, { url }) => restore(args, config, io, url));
     } catch (error) {
       const isOperatorError = error instanceof RestoreError ||
         error instanceof DirectoryUnusableError;
