@@ -160,10 +160,18 @@ async function startNode(
     lock: options.lock ?? lockFile,
     nowMs: clock.now(),
     release: config.string("takhin.initial.release.version"),
+    identityFile: config.string("takhin.identity.file"),
     initialRecords: () => security.initialRecords(),
   });
   let broker: Broker | null = null;
   try {
+    if (directories.isNew) {
+      const created = settings.membership.isMultiNode ? "node" : "cluster";
+      environment.logger.info(`found no data; creating a new ${created}`, {
+        clusterId: directories.clusterId,
+        data: settings.logDirs,
+      });
+    }
     explainCrash(directories.logDirectories, environment.logger);
     security.authorization.audit.requireWritable();
     disks.start(directories.logDirectories, directories.metadataDirectory);

@@ -4,6 +4,7 @@
  */
 import { isReservedDirectory } from "../cluster/directory_ids.ts";
 import { hasOtherCompleteReplica, type MetadataImage } from "../cluster/image/metadata_image.ts";
+import { diskFailureRemedy, type FileSystem, parentPath } from "../lib/fs/files.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 
 /**
@@ -52,4 +53,50 @@ export function requireNoReplacedDirectory(
       `and it holds the only copy of ${count} partition(s); mount its disk or, if it is lost, ` +
       `${fix}`,
   );
+}
+
+/**
+ * Holds the ID of the metadata log's directory on another disk. Without it, a node whose only disk is
+ * not mounted cannot be distinguished from a new one (ADR 68). Methods throw `DirectoryUnusableError`.
+ */
+export class IdentityFile {
+  private readonly recordedId: string | null;
+
+  constructor(private readonly files: FileSystem, private readonly path: string) {
+    this.recordedId = this.access(() =>
+      files.status(path) === null ? null : new TextDecoder().decode(files.readFile(path)).trim()
+    );
+  }
+
+  /** Any directory may have the ID, because the metadata log can be moved to another one. */
+  requireAmong(directoryIds: readonly (string | null)[], metadataDirectory: string): void {
+    if (this.recordedId === null || directoryIds.includes(this.recordedId)) return;
+    const problem = directoryIds.length === 0
+      ? "is empty, but this node has stored data before"
+      : "is not the directory that this node used before";
+    throw new DirectoryUnusableError(
+      `log.dirs: ${metadataDirectory} ${problem}; mount its disk or correct log.dirs. If you ` +
+        `replaced or restored the directory on purpose, delete ${this.path}`,
+    );
+  }
+
+  record(directoryId: string): void {
+    if (directoryId === this.recordedId) return;
+    const { files, path } = this;
+    this.access(() => {
+      files.createDirectory(parentPath(path));
+      files.writeFileAtomic(path, new TextEncoder().encode(`${directoryId}\n`), true);
+    });
+  }
+
+  private access<T>(use: () => T): T {
+    try {
+      return use();
+    } catch (error) {
+      throw new DirectoryUnusableError(
+        `takhin.identity.file: ${this.path} cannot be used: ${(error as Error).message}; ` +
+          diskFailureRemedy(error),
+      );
+    }
+  }
 }

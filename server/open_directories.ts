@@ -44,6 +44,7 @@ import {
 import { isUnreadable } from "../storage/checked_file.ts";
 import { MalformedFileError } from "../storage/text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
+import { IdentityFile } from "./missing_directories.ts";
 
 /** Used if neither the configuration nor a directory specifies a node ID. */
 const DEFAULT_NODE_ID = 1;
@@ -53,6 +54,8 @@ const METADATA_LOG = `${CLUSTER_METADATA_TOPIC}-0`;
 export interface OpenDirectories {
   readonly nodeId: number;
   readonly clusterId: string;
+  /** Whether none of the directories was formatted before. */
+  readonly isNew: boolean;
   /** In the order of `log.dirs`. At least one is online. */
   readonly logDirectories: readonly LogDirectory[];
   /**
@@ -74,6 +77,8 @@ export interface OpenOptions {
   readonly nowMs: number;
   /** The Kafka release whose feature levels a new cluster gets (default: the latest). */
   readonly release?: string;
+  /** The value of `takhin.identity.file`. */
+  readonly identityFile?: string;
   /** Initial records of a new cluster in addition to its feature levels. */
   readonly initialRecords?: () => readonly MetadataRecord[];
 }
@@ -128,6 +133,8 @@ class DirectoryOpener {
     requireDistinctIds(directories);
     for (const { path } of directories) this.attempt(path, () => this.requireNoOtherMetadata(path));
     requireMetadata(directories, metadataLogDir);
+    const identity = options.identityFile ? new IdentityFile(files, options.identityFile) : null;
+    identity?.requireAmong(formatted.map(({ directoryId }) => directoryId), metadataLogDir);
     const nodeId = formatted[0]?.nodeId ?? settings.nodeId ?? DEFAULT_NODE_ID;
     const clusterId = formatted[0]?.clusterId ?? settings.clusterId ?? this.newClusterId();
     const properties = new Map<string, MetaProperties>();
@@ -144,13 +151,16 @@ class DirectoryOpener {
         LogDirectory.offline(files, path, this.failures.get(path)!)
     );
     this.requireUsable();
+    const metadataDirectoryId = properties.get(metadataLogDir)!.directoryId!;
+    identity?.record(metadataDirectoryId);
     return {
       nodeId,
       clusterId,
+      isNew: formatted.length === 0,
       logDirectories,
       metadataLog: joinPath(metadataLogDir, METADATA_LOG),
       metadataDirectory: metadataLogDir,
-      metadataDirectoryId: properties.get(metadataLogDir)!.directoryId!,
+      metadataDirectoryId,
       bootstrap: bootstrap!,
       release: () => this.release(),
     };

@@ -33,6 +33,7 @@ class Machine {
       lock: (path) => this.lock(path),
       random: new SeededRandom(this.seed++),
       nowMs: 1_700_000_000_000,
+      identityFile: config.string("takhin.identity.file"),
     });
   }
 
@@ -320,4 +321,28 @@ Deno.test("openDirectories() rejects one directory that is listed under two path
   const machine = new Machine();
   const message = machine.openError({ "log.dirs": "/a,/b,/x/../a" });
   assert(message.startsWith("log.dirs: /a and /x/../a are the same directory"), message);
+});
+
+Deno.test("openDirectories() accepts only the directory in the identity file, until that is deleted", () => {
+  const machine = new Machine();
+  const withIdentity = (logDirs: string) => ({
+    "log.dirs": logDirs,
+    "takhin.identity.file": "/state/id",
+  });
+  const opensAsNew = (logDirs: string): boolean => {
+    const directories = machine.open(withIdentity(logDirs));
+    directories.release();
+    return directories.isNew;
+  };
+  machine.format("/a");
+  assertEquals([opensAsNew("/a"), opensAsNew("/a,/added")], [false, false]);
+  assertMatch(machine.openError(withIdentity("/empty")), /\/empty is empty.*delete \/state\/id/);
+  assertEquals(readMetaProperties(machine.files, "/empty"), null);
+  machine.format("/other", { "directory.id": DIRECTORY });
+  assertMatch(machine.openError(withIdentity("/other")), /\/other is not the directory/);
+  // The metadata log moves to the added disk, and the first disk is removed.
+  assertEquals([opensAsNew("/added,/a"), opensAsNew("/added")], [false, false]);
+  machine.files.remove("/state/id");
+  assertEquals([opensAsNew("/empty"), opensAsNew("/empty")], [true, false]);
+  assertMatch(machine.openError(withIdentity("/added")), /\/added is not the directory/);
 });

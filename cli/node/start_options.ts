@@ -29,6 +29,17 @@ export const START_OPTIONS = {
 
 const PORT_MAX = 65535;
 
+const IDENTITY_KEY = "takhin.identity.file";
+
+/**
+ * The systemd unit requests this with `StateDirectory=`. It cannot set the key, because an earlier
+ * release would reject that after a rollback.
+ */
+function identityDirectory(): string | undefined {
+  const directories = Deno.env.get("STATE_DIRECTORY")?.split(":");
+  return directories?.find((path) => path.endsWith("/takhin-identity"));
+}
+
 /** Returns the value of `--nodes`. Throws `ArgumentError`. */
 export function nodeCount(args: Arguments): number {
   const count = args.integer("nodes", 1) ?? 1;
@@ -58,6 +69,8 @@ export function startConfig(args: Arguments, collect: Collector): RawConfig {
   };
   const protectedPaths = withProtectedPaths((key) => rawConfig.get(key)?.value, files);
   if (protectedPaths) set(PROTECTED_PATHS_KEY, protectedPaths, "--config");
+  const identity = rawConfig.has(IDENTITY_KEY) ? undefined : identityDirectory();
+  if (identity !== undefined) set(IDENTITY_KEY, `${identity}/directory.id`, "StateDirectory=");
   const data = args.text("data");
   if (data !== undefined) set("log.dirs", data, "--data");
   const port = args.integer("port", 0);

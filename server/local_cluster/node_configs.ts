@@ -73,7 +73,7 @@ const DIRECTORY_KEYS: readonly BrokerConfigName[] = [
  * Files that a node writes exclusively. Each node's file is in a subdirectory next to the
  * configured path.
  */
-const FILE_KEYS: readonly BrokerConfigName[] = ["takhin.audit.log"];
+const FILE_KEYS: readonly BrokerConfigName[] = ["takhin.audit.log", "takhin.identity.file"];
 
 /**
  * The distance between the HTTP ports of consecutive nodes. The ports after 8080 have conventional
