@@ -6,12 +6,16 @@ import { type Check, Report, Totals } from "../compat/report.ts";
 import { mustRun } from "../support/processes/run.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
+import { cluster } from "./cluster.ts";
 import { Guest } from "./guest.ts";
+import { power } from "./power.ts";
+import { server } from "./server.ts";
+import { upgrade } from "./upgrade.ts";
 
 /** Returns checks that run in order. The guest has the bundle and `deploy/` in `/root`. */
 type Part = (guest: Guest) => Readonly<Record<string, Check>>;
 
-const PARTS: Readonly<Record<string, Part>> = {};
+const PARTS: Readonly<Record<string, Part>> = { server, power, cluster, upgrade };
 
 const running = new Set<Guest>();
 
