@@ -1,4 +1,6 @@
 /** The artifacts of a release, and the names under which they are published. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import project from "../../deno.json" with { type: "json" };
 import { TARGETS } from "../targets.ts";
 
@@ -24,18 +26,43 @@ export interface Artifact {
   readonly file: string;
   /** The target of an executable, or the architecture of an image. */
   readonly platform?: string;
+  /** The task that builds an executable. */
+  readonly task?: "bundle" | "compile";
+  /** A release requires the artifacts that docs/reference/maturity.md lists as stable. */
+  readonly isStable?: boolean;
 }
 
 export const ARTIFACTS: readonly Artifact[] = [
+  ...TARGETS.filter(({ os }) => os === "linux").map(({ name, cpu }): Artifact => ({
+    name: `bundle-${name}`,
+    kind: "executable",
+    file: `takhin-bundle-${name}.tar.gz`,
+    platform: name,
+    task: "bundle",
+    isStable: cpu === "x64",
+  })),
   ...TARGETS.map(({ name }): Artifact => (
-    { name, kind: "executable", file: `takhin-${name}.tar.gz`, platform: name }
+    { name, kind: "executable", file: `takhin-${name}.tar.gz`, platform: name, task: "compile" }
   )),
   ...IMAGE_ARCHITECTURES.map((platform): Artifact => (
     { name: `image-${platform}`, kind: "image", file: imageFile(platform), platform }
   )),
-  { name: "npm", kind: "npm", file: NPM_FILE },
+  { name: "npm", kind: "npm", file: NPM_FILE, isStable: true },
   { name: "chart", kind: "chart", file: CHART_FILE },
 ];
+
+/** Returns the artifacts in a directory that can be published. Throws if a stable one is missing. */
+export function findArtifacts(directory: string): Artifact[] {
+  const found = ARTIFACTS.filter(({ file }) => existsSync(join(directory, file)));
+  const missing = ARTIFACTS.filter((artifact) => artifact.isStable && !found.includes(artifact));
+  if (missing.length > 0) {
+    const files = missing.map(({ file }) => file).join(", ");
+    throw new Error(`${directory} lacks ${files}; check the build and its smoke test`);
+  }
+  // The chart would install an image that does not exist.
+  const hasImage = found.some(({ kind }) => kind === "image");
+  return found.filter(({ kind }) => kind !== "chart" || hasImage);
+}
 
 /** Registries reject uppercase letters, which GitHub allows in `OWNER/NAME`. */
 export function imageRepository(repository: string): string {

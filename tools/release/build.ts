@@ -22,11 +22,11 @@ export async function archiveExecutable(directory: string, output: string): Prom
   await execute(["tar", "-czf", output, "-C", directory, ...files], { env });
 }
 
-async function buildExecutable(target: string, work: string, output: string): Promise<void> {
-  if (target !== Deno.build.target) {
-    throw new Error(`the build runs the executable, so it needs a ${target} machine`);
+async function buildExecutable({ platform, task }: Artifact, work: string, output: string) {
+  if (platform !== Deno.build.target) {
+    throw new Error(`the build runs the executable, so it needs a ${platform} machine`);
   }
-  await execute([Deno.execPath(), "task", "compile", "--output", join(work, "takhin")]);
+  await execute([Deno.execPath(), "task", task!, "--output", join(work, "takhin")]);
   await archiveExecutable(work, output);
 }
 
@@ -48,10 +48,22 @@ async function buildImage(architecture: string, work: string, output: string, re
   await Deno.copyFile(`${archive}.gz`, output);
 }
 
+/** Returns `package.json` with the `repository.url` that trusted publishing requires. */
+export function withSourceRepository(manifest: string, repository: string): string {
+  const source = { type: "git", url: `git+https://github.com/${repository}.git` };
+  return `${JSON.stringify({ ...JSON.parse(manifest), repository: source }, null, 2)}\n`;
+}
+
 /** Packs a clone, so that the build's dependencies and output stay out of the working tree. */
-async function buildPackage(work: string, output: string): Promise<void> {
+async function buildPackage(work: string, output: string, repository?: string): Promise<void> {
   const cwd = join(work, "clone");
   await execute(["git", "-c", "advice.detachedHead=false", "clone", "--quiet", PROJECT, cwd]);
+  if (repository !== undefined) {
+    // Otherwise, the package would report its commit as dirty.
+    await execute(["git", "update-index", "--assume-unchanged", "package.json"], { cwd });
+    const path = join(cwd, "package.json");
+    await Deno.writeTextFile(path, withSourceRepository(await Deno.readTextFile(path), repository));
+  }
   await execute(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], { cwd });
   await execute(["npm", "pack", "--loglevel=warn", `--pack-destination=${work}`], { cwd });
   await Deno.copyFile(join(work, `takhin-${VERSION}.tgz`), output);
@@ -74,18 +86,19 @@ async function buildChart(work: string, output: string, repository: string): Pro
   await Deno.copyFile(join(work, `takhin-${VERSION}.tgz`), output);
 }
 
-/** Writes the artifact into a directory. Only the image and the chart call `repository`. */
+/** Writes the artifact into a directory. Only the image and the chart require `repository`. */
 export async function build(
-  { kind, file, platform }: Artifact,
+  artifact: Artifact,
   directory: string,
-  repository: () => string,
+  repository?: string,
 ): Promise<void> {
+  const { kind, file, platform } = artifact;
   await using work = await TemporaryDirectory.create();
   await Deno.mkdir(directory, { recursive: true });
   const output = join(directory, file);
-  if (kind === "executable") await buildExecutable(platform!, work.path, output);
-  else if (kind === "image") await buildImage(platform!, work.path, output, repository());
-  else if (kind === "npm") await buildPackage(work.path, output);
-  else await buildChart(work.path, output, repository());
+  if (kind === "executable") await buildExecutable(artifact, work.path, output);
+  else if (kind === "image") await buildImage(platform!, work.path, output, repository!);
+  else if (kind === "npm") await buildPackage(work.path, output, repository);
+  else await buildChart(work.path, output, repository!);
   console.log(`wrote ${output}`);
 }

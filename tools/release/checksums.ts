@@ -1,8 +1,7 @@
 /** Computes the checksums of a release's files. */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ARTIFACTS, CHECKSUMS_FILE, NPM_FILE } from "./artifacts.ts";
+import { CHECKSUMS_FILE, NPM_FILE } from "./artifacts.ts";
 
 async function digest(path: string, algorithm: string, encoding: "hex" | "base64") {
   const hash = createHash(algorithm);
@@ -10,11 +9,8 @@ async function digest(path: string, algorithm: string, encoding: "hex" | "base64
   return hash.digest(encoding);
 }
 
-/** Writes the checksums in the format of `sha256sum`, and returns them. Throws if an artifact is missing. */
-export async function writeChecksums(directory: string): Promise<string> {
-  const files = ARTIFACTS.map(({ file }) => file);
-  const missing = files.filter((file) => !existsSync(join(directory, file)));
-  if (missing.length > 0) throw new Error(`${directory} lacks ${missing.join(", ")}`);
+/** Writes the checksums in the format of `sha256sum`, and returns them. */
+export async function writeChecksums(directory: string, files: readonly string[]): Promise<string> {
   let text = "";
   for (const file of files) {
     text += `${await digest(join(directory, file), "sha256", "hex")}  ${file}\n`;

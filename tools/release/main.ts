@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { ArgumentError, type Arguments, readArguments } from "../../lib/text/args.ts";
 import { runText } from "../../tests/support/processes/run.ts";
-import { ARTIFACTS, VERSION } from "./artifacts.ts";
+import { ARTIFACTS, findArtifacts, VERSION } from "./artifacts.ts";
 import { build } from "./build.ts";
 import { npmIntegrity, writeChecksums } from "./checksums.ts";
 import { execute } from "./execute.ts";
@@ -28,20 +28,20 @@ ${
 
 Artifacts: ${ARTIFACTS.map(({ name }) => name).join(", ")}`;
 
-function repositoryOf(args: Arguments): string {
-  const repository = args.text("repository") ?? Deno.env.get("GITHUB_REPOSITORY") ?? "";
+function requireRepository(repository = ""): string {
   if (/^[\w-]+\/[\w.-]+$/.test(repository)) return repository;
   throw new ArgumentError(`--repository must be OWNER/NAME, got "${repository}"`);
 }
 
 async function publish(directory: string, repository: string, isDryRun: boolean): Promise<void> {
-  const checksums = await writeChecksums(directory);
+  const artifacts = findArtifacts(directory);
+  const omitted = ARTIFACTS.filter((each) => !artifacts.includes(each)).map(({ name }) => name);
+  if (omitted.length > 0) console.log(`::warning::The release omits ${omitted.join(", ")}.`);
+  const files = artifacts.map(({ file }) => file);
+  const checksums = await writeChecksums(directory, files);
   console.log(checksums);
-  // A secret that is not set reaches the workflow as an empty string.
-  const includesNpm = isDryRun || Boolean(Deno.env.get("NODE_AUTH_TOKEN"));
-  if (!includesNpm) console.log("::warning::Not publishing to npm, because there is no token.");
-  const integrity = includesNpm ? await npmIntegrity(directory) : null;
-  const release = { version: VERSION, repository, directory, checksums, npmIntegrity: integrity };
+  const content = { files, checksums, npmIntegrity: await npmIntegrity(directory) };
+  const release = { version: VERSION, repository, directory, ...content };
   const published = isDryRun ? NOTHING_PUBLISHED : await findPublished(release, runText);
   const commands = planPublication(release, published);
   for (const command of commands) {
@@ -55,13 +55,15 @@ async function main(args: Arguments): Promise<void> {
   const [command, operand] = args.positional;
   const operands = args.positional.length - 1;
   const directory = resolve(args.text("directory") ?? DEFAULT_DIRECTORY);
+  const repository = args.text("repository") ?? Deno.env.get("GITHUB_REPOSITORY");
   const artifact = ARTIFACTS.find(({ name }) => name === operand);
   if (args.has("help")) console.log(USAGE);
   else if (command === "verify" && operands === 1) verifyTag(operand, declaredVersions());
   else if (command === "build" && operands === 1 && artifact !== undefined) {
-    await build(artifact, directory, () => repositoryOf(args));
+    const usesRepository = repository || artifact.kind === "image" || artifact.kind === "chart";
+    await build(artifact, directory, usesRepository ? requireRepository(repository) : undefined);
   } else if (command === "publish" && operands === 0) {
-    await publish(directory, repositoryOf(args), args.has("dry-run"));
+    await publish(directory, requireRepository(repository), args.has("dry-run"));
   } else throw new ArgumentError(`invalid command "${args.positional.join(" ")}"\n${USAGE}`);
 }
 

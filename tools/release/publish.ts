@@ -1,6 +1,6 @@
 /**
  * Plans the commands that publish a release. A run can fail after any of them, so the plan starts from
- * what is already published. The GitHub release is completed last, and then it never changes.
+ * what is already published. A completed GitHub release never changes.
  */
 import { join } from "node:path";
 import type { ProgramResult } from "../../tests/support/processes/run.ts";
@@ -22,22 +22,24 @@ export interface Release {
   readonly repository: string;
   /** The directory with the artifacts. */
   readonly directory: string;
+  /** The artifacts to publish. */
+  readonly files: readonly string[];
   /** The content of the checksum file. */
   readonly checksums: string;
-  /** The checksum of the npm package. Null if the package is not to go to the npm registry. */
-  readonly npmIntegrity: string | null;
+  /** The checksum of the npm package. */
+  readonly npmIntegrity: string;
 }
 
 export interface Published {
-  /** Whether the tag has a GitHub release, which may be a draft. */
-  readonly hasRelease: boolean;
+  /** The files of the tag's GitHub release, which may be a draft. Null if there is no release. */
+  readonly files: readonly string[] | null;
   /** The checksum file of a completed GitHub release. */
   readonly checksums: string | null;
   readonly npmIntegrity: string | null;
 }
 
 export const NOTHING_PUBLISHED: Published = {
-  hasRelease: false,
+  files: null,
   checksums: null,
   npmIntegrity: null,
 };
@@ -65,42 +67,54 @@ export async function findPublished(release: Release, query: Query): Promise<Pub
     view.assets.some(({ name }) => name === CHECKSUMS_FILE);
   const download = gh(release, "download", `--pattern=${CHECKSUMS_FILE}`, "--output=-");
   const npmView = ["npm", "view", `takhin@${release.version}`, "dist.integrity"];
-  const integrity = release.npmIntegrity === null ? null : await read(npmView, /\bE404\b/);
+  const integrity = await read(npmView, /\bE404\b/);
   return {
-    hasRelease: view !== null,
+    files: view?.assets.map(({ name }) => name) ?? null,
     checksums: isComplete ? await read(download) : null,
     npmIntegrity: integrity?.trim() || null,
   };
 }
 
-function pushImage({ version, repository, directory }: Release): Command[] {
+/** These commands can be repeated, so the registry is not queried. */
+function pushImageAndChart({ version, repository, directory, files }: Release): Command[] {
+  const architectures = IMAGE_ARCHITECTURES.filter((each) => files.includes(imageFile(each)));
+  if (architectures.length === 0) return [];
+  const pushChart = ["helm", "push", join(directory, CHART_FILE), chartRegistry(repository)];
   const image = `${imageRepository(repository)}:${version}`;
   const tagOf = (architecture: string) => `${image}-${architecture}`;
   return [
-    ...IMAGE_ARCHITECTURES.flatMap((architecture) => [
+    ...architectures.flatMap((architecture) => [
       ["docker", "load", `--input=${join(directory, imageFile(architecture))}`],
       ["docker", "tag", localImage(architecture), tagOf(architecture)],
       ["docker", "push", tagOf(architecture)],
     ]),
-    ["docker", "buildx", "imagetools", "create", "--tag", image, ...IMAGE_ARCHITECTURES.map(tagOf)],
+    ["docker", "buildx", "imagetools", "create", "--tag", image, ...architectures.map(tagOf)],
+    ...files.includes(CHART_FILE) ? [pushChart] : [],
   ];
 }
 
 /** Returns the remaining commands. Throws if they would mix these artifacts with those of another build. */
 export function planPublication(release: Release, published: Published): Command[] {
-  const { version, repository, directory } = release;
+  const { version, repository, directory, files } = release;
   for (const key of ["checksums", "npmIntegrity"] as const) {
-    if (published[key] === null || published[key] === release[key]) continue;
+    // A rerun can have more lines, for previews that have passed since the release was completed.
+    const lines = release[key].split("\n");
+    if (published[key]?.split("\n").every((line) => lines.includes(line)) ?? true) continue;
     throw new Error(
       `${key === "checksums" ? "GitHub" : "npm"} has version ${version} from another build; ` +
         "release a new version",
     );
   }
   const isPrerelease = version.includes("-");
-  const npm = release.npmIntegrity === null || published.npmIntegrity !== null ? [] : [
-    ["npm", "publish", join(directory, NPM_FILE), `--tag=${isPrerelease ? "next" : "latest"}`],
+  const tag = isPrerelease ? "next" : "latest";
+  // npm logs the reason for a failed OIDC token exchange only at this level.
+  const npm = published.npmIntegrity !== null ? [] : [
+    ["npm", "publish", join(directory, NPM_FILE), `--tag=${tag}`, "--loglevel=verbose"],
   ];
-  if (published.checksums !== null) return npm;
+  const uploaded = ARTIFACTS.map(({ file }) => file).filter((it) => published.files?.includes(it));
+  if (published.checksums !== null) {
+    return [...npm, ...pushImageAndChart({ ...release, files: uploaded })];
+  }
   const notes = `See https://github.com/${repository}/blob/v${version}/CHANGELOG.md`;
   const draft = [
     ...["--draft", "--verify-tag", `--prerelease=${isPrerelease}`],
@@ -109,13 +123,15 @@ export function planPublication(release: Release, published: Published): Command
   const upload = (...files: string[]) =>
     gh(release, "upload", "--clobber", ...files.map((file) => join(directory, file)));
   return [
-    ...published.hasRelease ? [] : [gh(release, "create", ...draft)],
-    upload(...ARTIFACTS.map(({ file }) => file)),
-    ...pushImage(release),
-    ["helm", "push", join(directory, CHART_FILE), chartRegistry(repository)],
-    // npm never accepts a version twice, so it follows the steps that can be repeated.
+    ...published.files === null ? [gh(release, "create", ...draft)] : [],
+    // Only publishing verifies npm's trusted publisher, so nothing may be public before it.
     ...npm,
+    ...uploaded.filter((file) => !files.includes(file))
+      .map((file) => gh(release, "delete-asset", "--yes", file)),
+    upload(...files),
     upload(CHECKSUMS_FILE),
     gh(release, "edit", "--draft=false"),
+    // These are previews, so their failure must not block the release.
+    ...pushImageAndChart(release),
   ];
 }

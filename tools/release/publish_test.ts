@@ -9,14 +9,22 @@ import {
   type Release,
 } from "./publish.ts";
 
+const FILES = ARTIFACTS.map(({ file }) => file);
+const STABLE_FILES = ARTIFACTS.filter(({ isStable }) => isStable).map(({ file }) => file);
+
+function buildOf(hash: string, files: readonly string[]) {
+  const checksums = files.map((file) => `${hash}  ${file}\n`).join("");
+  return { files, checksums, npmIntegrity: `sha512-${hash}` };
+}
+
 const RELEASE: Release = {
   version: "1.2.3",
   repository: "Example/Takhin",
   directory: "artifacts",
-  checksums: "checksums of the first build\n",
-  npmIntegrity: "sha512-first",
+  ...buildOf("first", FILES),
 };
-const REBUILT: Release = { ...RELEASE, checksums: "others\n", npmIntegrity: "sha512-second" };
+const REBUILT: Release = { ...RELEASE, ...buildOf("second", FILES) };
+const STABLE_ONLY: Release = { ...RELEASE, ...buildOf("first", STABLE_FILES) };
 const PLAN = planPublication(RELEASE, NOTHING_PUBLISHED);
 
 /** Models GitHub releases and the npm registry. Pushes to the container registry can always be repeated. */
@@ -35,8 +43,8 @@ class Registries {
     return found(JSON.stringify({ isDraft: github.isDraft, assets }));
   };
 
-  /** Runs at most `limit` commands, and returns their number. */
-  async publish(release: Release, limit = Infinity): Promise<number> {
+  /** Runs at most `limit` commands, and returns their programs. */
+  async publish(release: Release, limit = Infinity): Promise<Set<string>> {
     const plan = planPublication(release, await findPublished(release, this.query)).slice(0, limit);
     for (const [program, , verb, ...args] of plan) {
       if (program === "npm") {
@@ -48,14 +56,14 @@ class Registries {
       } else if (program === "gh" && verb === "upload") {
         const files = args.filter((arg) => arg.startsWith(release.directory));
         for (const file of files) this.github!.assets.set(basename(file), release.checksums);
-      } else if (program === "gh") this.github!.isDraft = false;
+      } else if (verb === "delete-asset") assert(this.github!.assets.delete(args.at(-1)!));
+      else if (program === "gh") this.github!.isDraft = false;
     }
-    return plan.length;
+    return new Set(plan.map(([program]) => program));
   }
 
-  assertComplete({ checksums, npmIntegrity }: Release): void {
-    const files = [...ARTIFACTS.map(({ file }) => file), CHECKSUMS_FILE];
-    const assets = new Map(files.map((file) => [file, checksums]));
+  assertComplete({ files, checksums, npmIntegrity }: Release): void {
+    const assets = new Map([...files, CHECKSUMS_FILE].map((file) => [file, checksums]));
     assertEquals([this.github, this.npm], [{ isDraft: false, assets }, npmIntegrity]);
   }
 }
@@ -64,10 +72,10 @@ Deno.test("publish: a second run completes a release that failed after any comma
   for (let limit = 0; limit < PLAN.length; limit++) {
     const registries = new Registries();
     await registries.publish(RELEASE, limit);
-    assert(registries.github?.isDraft !== false, `the release is public after ${limit} commands`);
+    if (registries.github?.isDraft === false) registries.assertComplete(RELEASE);
     await registries.publish(RELEASE);
     registries.assertComplete(RELEASE);
-    assertEquals(await registries.publish(RELEASE), 0);
+    assertEquals(await registries.publish(RELEASE), new Set(["docker", "helm"]));
   }
 });
 
@@ -82,13 +90,19 @@ Deno.test("publish: another build replaces a draft only until npm has the packag
   }
 });
 
-Deno.test("publish: without an npm token, a later run adds only the package of the same build", async () => {
+Deno.test("publish: a preview that passes later does not change a completed release", async () => {
   const registries = new Registries();
-  await registries.publish({ ...RELEASE, npmIntegrity: null });
-  registries.assertComplete({ ...RELEASE, npmIntegrity: null });
+  await registries.publish(STABLE_ONLY);
+  registries.assertComplete(STABLE_ONLY);
+  assertEquals(await registries.publish(RELEASE), new Set());
   await assertRejects(() => registries.publish(REBUILT), Error, "GitHub has version 1.2.3");
-  assertEquals(await registries.publish(RELEASE), 1);
-  registries.assertComplete(RELEASE);
+});
+
+Deno.test("publish: a preview that fails in a rerun is deleted from the draft", async () => {
+  const registries = new Registries();
+  await registries.publish(RELEASE, PLAN.findIndex((command) => command.includes("edit")));
+  await registries.publish(STABLE_ONLY);
+  registries.assertComplete(STABLE_ONLY);
 });
 
 Deno.test("publish: a release that was created on the website receives the files", async () => {
