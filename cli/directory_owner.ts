@@ -63,3 +63,11 @@ export function linkableInto(directory: string): (file: string) => boolean {
   const { uid } = ownerOf(resolve(directory));
   return (file) => statSync(file).uid === uid;
 }
+
+/** Returns a note if restored files still belong to root, because the node's user is unknown. */
+export function rootOwnerNotes(directory: string): string[] {
+  if (Deno.uid() !== ROOT_UID || ownerOf(resolve(directory)).uid !== ROOT_UID) return [];
+  return [
+    `The files belong to root. If the node has another user, run: chown -R USER: ${directory}`,
+  ];
+}

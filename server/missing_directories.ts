@@ -7,6 +7,9 @@ import { hasOtherCompleteReplica, type MetadataImage } from "../cluster/image/me
 import { diskFailureRemedy, type FileSystem, parentPath } from "../lib/fs/files.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 
+/** Stored data is missing, so the operator must mount, restore or replace a directory. */
+export class DataMissingError extends DirectoryUnusableError {}
+
 /**
  * Returns the directories to which the metadata assigns the node's replicas, each with the number
  * of partitions that have no copy on another node. All other partitions can be replicated again.
@@ -48,7 +51,7 @@ export function requireNoReplacedDirectory(
       "directories"
     : `run "takhin cluster unregister ${nodeId}" and restart: the partitions will be recreated ` +
       "empty, or wait for an unclean leader election if they have other replicas";
-  throw new DirectoryUnusableError(
+  throw new DataMissingError(
     `log.dirs: ${newDirectory.path} is new, but the directory with directory.id ${id} is missing, ` +
       `and it holds the only copy of ${count} partition(s); mount its disk or, if it is lost, ` +
       `${fix}`,
@@ -74,7 +77,7 @@ export class IdentityFile {
     const problem = directoryIds.length === 0
       ? "is empty, but this node has stored data before"
       : "is not the directory that this node used before";
-    throw new DirectoryUnusableError(
+    throw new DataMissingError(
       `log.dirs: ${metadataDirectory} ${problem}; mount its disk or correct log.dirs. If you ` +
         `replaced or restored the directory on purpose, delete ${this.path}`,
     );

@@ -44,7 +44,7 @@ import {
 import { isUnreadable } from "../storage/checked_file.ts";
 import { MalformedFileError } from "../storage/text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
-import { IdentityFile } from "./missing_directories.ts";
+import { DataMissingError, IdentityFile } from "./missing_directories.ts";
 
 /** Used if neither the configuration nor a directory specifies a node ID. */
 const DEFAULT_NODE_ID = 1;
@@ -189,6 +189,7 @@ class DirectoryOpener {
       if (!isDiskFailure(error) && !isOutOfSpace(error)) {
         throw new DirectoryUnusableError(
           `log.dirs: ${path} cannot be used: ${error instanceof Error ? error.message : error}`,
+          { cause: error },
         );
       }
       this.failures.set(path, error as Error);
@@ -327,7 +328,7 @@ function requireMetadata(directories: readonly LockedDirectory[], metadataDir: s
   const metadata = directories.find(({ path }) => path === metadataDir)!;
   const other = directories.find(({ found }) => found !== null);
   if (metadata.found !== null || other === undefined) return;
-  throw new DirectoryUnusableError(
+  throw new DataMissingError(
     `metadata.log.dir: ${metadataDir} has no meta.properties, but ${other.path} belongs to ` +
       `node ${other.found!.nodeId}, so its metadata log is missing; restore the directory`,
   );
@@ -337,7 +338,7 @@ function requireMetadata(directories: readonly LockedDirectory[], metadataDir: s
 function requireEmpty(files: FileSystem, path: string): void {
   const [partition] = listPartitionDirectories(files, path);
   if (partition === undefined) return;
-  throw new DirectoryUnusableError(
+  throw new DataMissingError(
     `log.dirs: ${path} contains ${partition} but no meta.properties to identify its node; ` +
       "restore that file, or use an empty directory",
   );

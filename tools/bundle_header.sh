@@ -12,6 +12,12 @@ fail() {
 # The shell runs an empty file successfully, so the files must not merely exist.
 is_intact() { [ -e "$home/complete" ] && [ -s "$home/deno" ] && [ -s "$home/dist/main.js" ]; }
 
+# The lock proves that partial directories are the remains of a crash. macOS has no flock.
+lock_base() {
+  exec 9<"$base"
+  if flock 9 2>/dev/null; then rm -rf "$base"/.takhin-partial.*; fi
+}
+
 # Extracts into $new, a temporary directory in $base, and gives the files mode $1.
 extract() {
   full="$base is full or read-only; free 120 MB there, or $remedy"
@@ -21,11 +27,14 @@ extract() {
   touch "$new/pending" && chmod u+x "$new/pending" || fail "$full"
   [ -x "$new/pending" ] || fail "cannot execute programs in $base (mounted noexec?); $remedy"
   # A pipeline's status omits that of gzip, which verifies the checksum.
-  tail -c +@OFFSET@ "$0" | { gzip -dc && rm "$new/pending"; } | tar -xmof - -C "$new" &&
-    [ ! -e "$new/pending" ] && [ -e "$new/complete" ] ||
+  errors=$(tail -c +@OFFSET@ "$0" | { gzip -dc && rm "$new/pending"; } | tar -xmof - -C "$new" 2>&1) &&
+    [ ! -e "$new/pending" ] && [ -e "$new/complete" ] || {
+    # On a full disk, tar reports every file.
+    echo "$errors" | sed -n 1p >&2
     fail "failed to extract: this file is corrupt or $base is full; copy the file again or free disk space"
+  }
   chmod -R "$1" "$new"
-  "$new/deno" --version >/dev/null || fail "cannot run $new/deno; this file needs a @TARGET@ system"
+  "$new/deno" --version >/dev/null || fail "cannot run $new/deno; it needs a @TARGET@ system, and a mount without noexec"
   # Otherwise the rename that follows could reach the disk before the contents.
   sync -f "$new" || fail "$full"
 }
@@ -41,21 +50,23 @@ fill_cache() (
   mkdir -p "$base" || fail "cannot write to $base; $remedy"
   # In a world-writable directory, another user may have created it first.
   [ -O "$base" ] || fail "$base is owned by another user; $remedy"
-  # The lock proves that partial directories are the remains of a crash. macOS has no flock.
-  exec 9<"$base"
-  if flock 9 2>/dev/null; then rm -rf "$base"/.takhin-partial.*; fi
+  lock_base
   if [ -e "$home" ] && ! is_intact; then rm -rf "$home"; fi
   if is_intact; then return; fi
   extract go=
   publish
 )
 
+case $#:${1:-} in 1:--unpack=*) set -- --unpack "${1#*=}" ;; esac
 if [ "${1:-}" = --unpack ]; then
   [ $# -eq 2 ] && [ -n "$2" ] && [ "${2#-}" = "$2" ] || fail "usage: $0 --unpack DIRECTORY" 2
   home=${2%/} base=$(dirname "$2") remedy="choose another directory"
-  if [ -e "$2" ]; then rmdir "$2" || fail "cannot replace $2; choose a directory that does not exist" 2; fi
+  if [ -e "$2" ]; then
+    [ ! "$2" -ef . ] && rmdir "$2" || fail "cannot replace $2; choose a directory that does not exist" 2
+  fi
   umask 022
   mkdir -p "$base" || fail "cannot write to $base; $remedy"
+  lock_base
   extract u=rwX,go=rX
   publish
   sync -f "$home"

@@ -61,7 +61,9 @@ Deno.test("bundle: it leaves a working directory that Deno could not use", optio
 Deno.test("bundle: --unpack creates a movable directory for all users", options, async () => {
   await using directory = await TemporaryDirectory.create();
   const { shell, attempt } = await packIn(directory);
-  await shell("umask 077; ./takhin --unpack 'opt/a b/'; mkdir empty; ./takhin --unpack empty");
+  await shell(
+    "umask 077; ./takhin --unpack 'opt/a b/'; mkdir empty .takhin-partial.1; ./takhin --unpack=empty",
+  );
   assertEquals(await shell("find opt empty ! -perm -444 -o -perm /022"), "");
   assertEquals(await shell("mv opt moved; ln -s '../moved/a b/takhin' bin; bin/takhin"), OUTPUT);
   for (const words of ["", "''", "source", "takhin", "--help", "a b"]) {

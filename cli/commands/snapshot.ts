@@ -35,7 +35,7 @@ import { configFrom } from "../config/load.ts";
 import { CONFIG_OPTIONS } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { DEFAULT_BOOTSTRAP_SERVERS } from "../connection/target.ts";
-import { linkableInto, preserveOwner } from "../directory_owner.ts";
+import { linkableInto, preserveOwner, rootOwnerNotes } from "../directory_owner.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import {
   type OnBytes,
@@ -472,6 +472,7 @@ async function restore(args: Arguments): Promise<number> {
   printOmitted(topics);
   for (const warning of warnings) printLine(warning);
   printChanges(plan, restored);
+  for (const note of rootOwnerNotes(dataDirectory)) printLine(note);
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );

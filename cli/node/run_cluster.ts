@@ -97,7 +97,8 @@ function nodeEnvironment(): Record<string, string> {
   const entries = Object.entries(Deno.env.toObject());
   return Object.fromEntries(
     entries.filter(([name]) =>
-      !name.startsWith(ENVIRONMENT_PREFIX) && !isKafkaVariable(name) && name !== "NOTIFY_SOCKET"
+      !name.startsWith(ENVIRONMENT_PREFIX) && !isKafkaVariable(name) &&
+      !["NOTIFY_SOCKET", "STATE_DIRECTORY"].includes(name)
     ),
   );
 }

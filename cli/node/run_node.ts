@@ -15,6 +15,7 @@ import {
   isSingleNodeDirectory,
   readExistingCluster,
 } from "../../server/local_cluster/cluster_directory.ts";
+import { DataMissingError } from "../../server/missing_directories.ts";
 import { launchNode, type StartOptions } from "../../server/startup/launch_node.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
@@ -27,11 +28,15 @@ import { isContainer } from "../container/image.ts";
 import { type NodeLog, nodeLog } from "./node_log.ts";
 import { printNodeError } from "./node_output.ts";
 import { onReloadRequested } from "./signals.ts";
+import { identityDirectory } from "./start_options.ts";
 import { COMMIT } from "../../lib/commit.ts";
 import { VERSION } from "../../lib/version.ts";
 
 /** The default address for metrics and health checks. */
 const HTTP_ADDRESS = "127.0.0.1:8080";
+
+/** `RestartPreventExitStatus=` of the systemd unit. Other callers get the usual codes. */
+const NO_RESTART_EXIT_CODE = 78;
 
 /** Logs the node's identity and addresses on one line. */
 function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void {
@@ -81,6 +86,16 @@ function isOperatorError(error: unknown): error is Error {
   return error instanceof ConfigError || error instanceof DirectoryUnusableError ||
     error instanceof MalformedFileError || error instanceof ListenError ||
     error instanceof CorruptLogError || error instanceof NoQuorumError;
+}
+
+/**
+ * Whether an automatic retry could do harm: it could open files that the operator is still copying,
+ * or replace the controller that has the same ID while that one restarts (ADR 68).
+ */
+function isUnsafeToRetry(error: Error): boolean {
+  return error instanceof DataMissingError || error instanceof CorruptLogError ||
+    error instanceof MalformedFileError || error.cause instanceof MalformedFileError ||
+    (error instanceof ConfigError && error.key === "node.id");
 }
 
 /**
@@ -137,6 +152,7 @@ export async function runNode(
   } catch (error) {
     if (!isOperatorError(error)) throw error;
     printNodeError(`takhin: ${error.message}`);
-    return code;
+    const failedInUnit = code === ExitCode.USAGE && identityDirectory() !== undefined;
+    return failedInUnit && isUnsafeToRetry(error) ? NO_RESTART_EXIT_CODE : code;
   }
 }

@@ -35,7 +35,7 @@ const IDENTITY_KEY = "takhin.identity.file";
  * The systemd unit requests this with `StateDirectory=`. It cannot set the key, because an earlier
  * release would reject that after a rollback.
  */
-function identityDirectory(): string | undefined {
+export function identityDirectory(): string | undefined {
   const directories = Deno.env.get("STATE_DIRECTORY")?.split(":");
   return directories?.find((path) => path.endsWith("/takhin-identity"));
 }

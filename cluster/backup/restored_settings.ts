@@ -21,6 +21,8 @@ const URL_WITH_CREDENTIALS = /:\/\/[^\s,]*[@?]/;
 export function publicSettingsOf({ staticConfigs }: BrokerConfig): Settings {
   return Object.fromEntries(
     staticConfigs.entries().filter(([name, value]) => {
+      // A restored node that reused this file would reject its new directory.
+      if (name === "takhin.identity.file") return false;
       const key = brokerConfigKey(name);
       return key !== undefined && key.type !== "password" &&
         (key.redact?.(value) ?? value) === value &&

@@ -71,7 +71,9 @@ async function startWithoutDisk(operator: Operator): Promise<void> {
     systemctl daemon-reload`);
   assertNotEquals((await guest.attempt("systemctl start takhin")).code, 0);
   await operator.waitForLog("is empty, but this node has stored data before");
-  await guest.shell("mount /dev/vdb /var/lib/takhin");
+  await guest.shell(
+    "systemctl is-failed takhin; mount /dev/vdb /var/lib/takhin; systemctl start takhin",
+  );
   await assertIntact(operator);
 }
 
@@ -134,6 +136,13 @@ export function server(guest: Guest): Record<string, Check> {
       await operator.configure("log.dirs=/var/lib/takhin,/disk2/takhin");
       await operator.follow(DEPLOY, "Other directories");
       await guest.shell(`echo 1 | ${KCAT} -P -t second; test -d /disk2/takhin/second-0`);
+    },
+    "the node starts without its second disk, and reports that": async () => {
+      await guest.shell("systemctl stop takhin; mv /disk2/takhin /absent; systemctl start takhin");
+      assertEquals(await operator.consume("events"), numbers(RECORDS));
+      await guest.waitFor("curl -sS http://127.0.0.1:8080/health | jq .problems | grep disk2");
+      await guest.shell("mv -T /absent /disk2/takhin; systemctl restart takhin");
+      assertEquals(await operator.consume("second"), "1\n");
     },
     "TLS, ACLs and the audit log work": () => secure(operator),
   };

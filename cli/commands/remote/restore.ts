@@ -23,7 +23,7 @@ import { NodeEncryption } from "../../../server/node_encryption.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
 import type { RemoteIo } from "../../../storage/remote/remote_io.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, PROGRAM } from "../../command.ts";
-import { preserveOwner } from "../../directory_owner.ts";
+import { preserveOwner, rootOwnerNotes } from "../../directory_owner.ts";
 import { printError, printLine, warnOfInterruption, withProgress } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { nodeCount } from "../../node/start_options.ts";
@@ -208,6 +208,7 @@ async function restore(
       firstSchemaId,
     });
   } else printResult(result);
+  for (const note of target.roots.flatMap(rootOwnerNotes)) report(note);
   report(`Restored ${node} to ${target.logDirs[0]}.`);
   report(nextStep(target, nodeCount(args)));
   return ExitCode.OK;
