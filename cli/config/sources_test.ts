@@ -195,7 +195,7 @@ Deno.test("config sources: ~ is expanded for every path key, and for no other ke
       type !== "int" && /(\.dirs?|\.location|\.file|class\.path|kinit\.cmd)$/.test(name)
     )
     .map(([name]) => name);
-  assertEquals(named.length, 17);
+  assertEquals(named.length, 18);
   const set = Object.fromEntries(named.map((name) => [name, "~/x"]));
   const { values } = collect({ environment: { HOME: "/home/ada" }, set });
   assertEquals([...new Set(Object.values(values))], ["/home/ada/x"]);
