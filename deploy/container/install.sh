@@ -12,10 +12,11 @@ link() {
 useradd --uid 10001 --shell /usr/sbin/nologin --home-dir /var/lib/takhin --create-home takhin
 chmod 755 /var/lib/takhin
 
-# A new volume inherits the owner and mode of its mount point. Group 0 covers arbitrary user IDs.
-install -d -o takhin -g 0 -m 775 /var/lib/takhin/data /var/lib/takhin/remote /var/lib/kafka /var/lib/kafka/data \
-  /bitnami /bitnami/kafka /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs \
-  /opt/bitnami/kafka/config
+# Group 0 covers a user ID that is given without a group.
+install -d -o takhin -g 0 -m 775 /var/lib/kafka /bitnami /bitnami/kafka /opt/bitnami/kafka/config
+# A new volume inherits the owner and mode of its mount point, and must work with any user and group.
+install -d -o takhin -g 0 -m 1777 /var/lib/takhin/data /var/lib/takhin/remote /var/lib/kafka/data \
+  /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs
 
 # The defaults are in a file, so that variables override them. With --set they would not.
 mkdir /etc/takhin

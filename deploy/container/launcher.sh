@@ -4,11 +4,6 @@ set -eu
 
 program=/usr/local/libexec/takhin/takhin
 
-# A bundle runs only from a directory that its user owns. Other users extract their own copy.
-if [ "${XDG_CACHE_HOME:-}" = /var/lib/takhin/program ] && [ ! -O "$XDG_CACHE_HOME" ]; then
-  unset XDG_CACHE_HOME
-fi
-
 name=${0##*/}
 case ${name%.sh} in
   takhin) exec "$program" "$@" ;;

@@ -21,6 +21,15 @@ async function stdoutOf(command: readonly string[]): Promise<string> {
   return new TextDecoder().decode(await mustRun(command));
 }
 
+export interface Engine {
+  /** Docker's command line, without arguments. */
+  readonly docker: readonly string[];
+  /** Returns a free port that this machine can reach once a container publishes it. */
+  freePort(): number | Promise<number>;
+}
+
+const LOCAL_ENGINE: Engine = { docker: ["docker"], freePort };
+
 interface Container {
   exec(...command: string[]): Promise<string>;
   /** A client on the host, for the published port. */
@@ -31,17 +40,17 @@ interface Container {
 
 /** Runs the image's default command during `use`, and then requires a graceful shutdown. */
 async function withContainer(
-  docker: string,
+  { docker, freePort }: Engine,
   image: string,
   volume: string,
   use: (container: Container) => Promise<void>,
 ): Promise<void> {
-  const [port, httpPort] = [freePort(), freePort()];
+  const [port, httpPort] = [await freePort(), await freePort()];
   const name = `${volume}-${port}`;
   await using cleanup = new AsyncDisposableStack();
   const program = cleanup.use(
     new RunningProgram("the container", [
-      ...[docker, "run", `--name=${name}`, `--stop-timeout=${STOP_TIMEOUT_S}`],
+      ...[...docker, "run", `--name=${name}`, `--stop-timeout=${STOP_TIMEOUT_S}`],
       ...[`--publish=${HOST}:${port}:9092`, `--publish=${HOST}:${httpPort}:8080`],
       `--volume=${volume}:/var/lib/takhin/data`,
       `--env=TAKHIN_ADVERTISED_LISTENERS=PLAINTEXT://${HOST}:${port}`,
@@ -49,14 +58,14 @@ async function withContainer(
     ]),
   );
   // Killing Docker's command line would leave the container running.
-  cleanup.defer(async () => void await mustRun([docker, "rm", "--force", name]));
+  cleanup.defer(async () => void await mustRun([...docker, "rm", "--force", name]));
   await program.waitForLine(new RegExp(TAKHIN_READY));
   await use({
-    exec: (...command) => stdoutOf([docker, "exec", name, ...command]),
+    exec: (...command) => stdoutOf([...docker, "exec", name, ...command]),
     kafka: kafkaJs(`${HOST}:${port}`, CLIENT_RETRIES),
     origin: `http://${HOST}:${httpPort}`,
   });
-  await mustRun([docker, "stop", name]);
+  await mustRun([...docker, "stop", name]);
   if (!(await program.waitForExit()).success) throw program.error("failed to shut down gracefully");
 }
 
@@ -80,32 +89,42 @@ async function produce(kafka: Kafka, topic: string, value: string): Promise<void
   }
 }
 
-/** Throws if the image fails a check. `docker` is the path of Docker's command line. */
-export async function checkImage(image: string, commit: string, docker = "docker"): Promise<void> {
-  await checkIdentity([docker, "run", "--rm", image], commit);
+/** Throws if the image fails a check. */
+export async function checkImage(
+  image: string,
+  commit: string,
+  engine = LOCAL_ENGINE,
+): Promise<void> {
+  const { docker } = engine;
+  await checkIdentity([...docker, "run", "--rm", image], commit);
   const volume = `takhin-smoke-${crypto.randomUUID()}`;
   await using cleanup = new AsyncDisposableStack();
-  cleanup.defer(async () => void await mustRun([docker, "volume", "rm", "--force", volume]));
-  await withContainer(docker, image, volume, async ({ exec, kafka, origin }) => {
+  cleanup.defer(async () => void await mustRun([...docker, "volume", "rm", "--force", volume]));
+  await withContainer(engine, image, volume, async ({ exec, kafka, origin }) => {
     assertEquals(await exec("id", "-u"), "10001\n", "the container's user");
     // The health check in the Compose files runs this command.
     await exec("curl", "-fsS", "--retry", "10", "http://127.0.0.1:8080/health/ready");
     assertStringIncludes(await fetchText(`${origin}/`), "<script");
     await produce(kafka, "orders", "stored");
   });
-  await withContainer(docker, image, volume, async ({ kafka }) => {
+  await withContainer(engine, image, volume, async ({ kafka }) => {
     await produce(kafka, "orders", "appended");
     const values = (await kafkaJsRead(kafka, "orders", 0, 0)).map(({ value }) => String(value));
     assertEquals(values, ["stored", "appended"], "the records in the volume");
   });
 }
 
-/** Copies the image's bundle to a file, so that the other smoke tests can run it on this machine. */
-export async function copyProgram(image: string, path: string, docker = "docker"): Promise<void> {
-  const id = (await stdoutOf([docker, "create", image])).trim();
+/** Copies the image's program to a new directory, for the other smoke tests. Returns its launcher. */
+export async function copyProgram(
+  image: string,
+  directory: string,
+  { docker } = LOCAL_ENGINE,
+): Promise<string> {
+  const id = (await stdoutOf([...docker, "create", image])).trim();
   try {
-    await mustRun([docker, "cp", `${id}:/usr/local/libexec/takhin/takhin`, path]);
+    await mustRun([...docker, "cp", `${id}:/usr/local/libexec/takhin`, directory]);
+    return `${directory}/takhin`;
   } finally {
-    await mustRun([docker, "rm", "--volumes", id]);
+    await mustRun([...docker, "rm", "--volumes", id]);
   }
 }

@@ -34,8 +34,7 @@ async function testProgram(program: string, commit: string): Promise<void> {
 
 async function testImage(image: string, work: string, commit: string): Promise<void> {
   await checkImage(image, commit);
-  await copyProgram(image, join(work, "takhin"));
-  await testProgram(join(work, "takhin"), commit);
+  await testProgram(await copyProgram(image, join(work, "program")), commit);
 }
 
 async function testPackage(file: string, cwd: string, commit: string): Promise<void> {

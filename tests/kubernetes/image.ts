@@ -1,5 +1,5 @@
 /**
- * Stands in for the container image and runtime: the bundled executable and the host's `/usr`, in a
+ * Stands in for the container image and runtime: the unpacked bundle and the host's `/usr`, in a
  * read-only root that bubblewrap builds.
  */
 import { PROJECT } from "../support/processes/spawn.ts";
@@ -27,15 +27,14 @@ export class Image {
     const recipe = await Deno.readTextFile(`${PROJECT}deploy/Containerfile`);
     const variables = [...recipe.matchAll(/^ENV (\w+)=(.*)$/gm)].map((match) => match.slice(1));
     const env = { PATH: "/usr/local/bin:/usr/bin:/bin", HOME, ...Object.fromEntries(variables) };
-    await run(["install", "-d", "-o", `${IMAGE_USER}`, `${directory}/bin`, `${directory}/program`]);
-    const output = `--output=${directory}/bin/takhin`;
-    await run([Deno.execPath(), "task", `--cwd=${PROJECT}`, "bundle", output]);
+    const bundle = `${directory}/bundle`;
+    await run([Deno.execPath(), "task", `--cwd=${PROJECT}`, "bundle", `--output=${bundle}`]);
+    await run([bundle, "--unpack", `${directory}/local/libexec/takhin`]);
+    await run(["install", "-d", `${directory}/local/bin`]);
+    await Deno.symlink("../libexec/takhin/takhin", `${directory}/local/bin/takhin`);
     await Deno.writeTextFile(`${directory}/host.conf`, "multi on\n");
     await Deno.writeTextFile(`${directory}/nsswitch.conf`, "hosts: files\n");
-    const image = new Image(directory, hostsFile, env);
-    const mounts = [{ source: `${directory}/program`, target: env.XDG_CACHE_HOME }];
-    await run(image.wrap({ user: IMAGE_USER, env: {}, mounts }, ["takhin", "version"]));
-    return image;
+    return new Image(directory, hostsFile, env);
   }
 
   /** Returns the command line that runs `command` as PID 1 of a container. */
@@ -43,8 +42,7 @@ export class Image {
     const { directory } = this;
     const readOnly = [
       ...SYSTEM_PATHS.map((path) => [path, path]),
-      [`${directory}/bin`, "/usr/local/bin"],
-      [`${directory}/program`, this.env.XDG_CACHE_HOME],
+      [`${directory}/local`, "/usr/local"],
       [`${directory}/host.conf`, "/etc/host.conf"],
       [`${directory}/nsswitch.conf`, "/etc/nsswitch.conf"],
       [this.hostsFile, "/etc/hosts"],
