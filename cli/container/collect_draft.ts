@@ -106,8 +106,9 @@ function completeListeners(draft: Draft): void {
   } else if (draft.hasKafkaSettings || hasLegacyAddress) {
     draft.setDefault("listeners", DEFAULT_LISTENER);
   } else if (isImageDefault && !draft.entries.has("process.roles")) {
-    // As in Apache's image, an unconfigured node serves the clients on the host.
-    draft.setDefault(ADVERTISED, `PLAINTEXT://localhost:${DEFAULT_PORT}`);
+    // As in Apache's image, an unconfigured node serves the clients on the host. There,
+    // `localhost` may resolve to ::1, on which the port is not published.
+    draft.setDefault(ADVERTISED, `PLAINTEXT://127.0.0.1:${DEFAULT_PORT}`);
   }
 }
 

@@ -9,7 +9,7 @@ testCases("container variables", [
     values: {
       "listeners": "PLAINTEXT://0.0.0.0:9092",
       "log.dirs": "/var/lib/takhin/data",
-      "advertised.listeners": "PLAINTEXT://localhost:9092",
+      "advertised.listeners": "PLAINTEXT://127.0.0.1:9092",
       "cluster.id": undefined,
       "takhin.http.address": undefined,
     },

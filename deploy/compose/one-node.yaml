@@ -1,8 +1,8 @@
 # One node for development. See docs/operate/containers.md.
-#   Clients on the host:            localhost:9092
+#   Clients on the host:            127.0.0.1:9092
 #   Clients in the Compose network: takhin:19092
-#   Console:                        http://localhost:8080
-#   Kafka Connect:                  http://localhost:8083
+#   Console:                        http://127.0.0.1:8080
+#   Kafka Connect:                  http://127.0.0.1:8083
 name: takhin
 
 services:
@@ -17,7 +17,7 @@ services:
       - 127.0.0.1:8083:8083
     environment:
       TAKHIN_LISTENERS: HOST://:9092,INTERNAL://:19092
-      TAKHIN_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://takhin:19092
+      TAKHIN_ADVERTISED_LISTENERS: HOST://127.0.0.1:9092,INTERNAL://takhin:19092
       TAKHIN_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
       TAKHIN_INTER_BROKER_LISTENER_NAME: INTERNAL
       TAKHIN_INTERNAL_TOPICS_PROTECT: "true"

@@ -1,8 +1,8 @@
 # Three nodes that tolerate the failure of any one. See docs/operate/containers.md.
-#   Clients on the host:            localhost:9092,localhost:9093,localhost:9094
+#   Clients on the host:            127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 #   Clients in the Compose network: takhin-1:19092,takhin-2:19092,takhin-3:19092
-#   Console:                        http://localhost:8080, 8090 and 8100
-#   Kafka Connect:                  http://localhost:8083, 8093 and 8103
+#   Console:                        http://127.0.0.1:8080, 8090 and 8100
+#   Kafka Connect:                  http://127.0.0.1:8083, 8093 and 8103
 name: takhin-cluster
 
 # A new cluster needs all three nodes to become healthy, so none may depend on another.
@@ -45,7 +45,7 @@ services:
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "1"
-      TAKHIN_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://takhin-1:19092,CONTROLLER://takhin-1:19093
+      TAKHIN_ADVERTISED_LISTENERS: HOST://127.0.0.1:9092,INTERNAL://takhin-1:19092,CONTROLLER://takhin-1:19093
     volumes:
       - data-1:/var/lib/takhin/data
 
@@ -58,7 +58,7 @@ services:
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "2"
-      TAKHIN_ADVERTISED_LISTENERS: HOST://localhost:9093,INTERNAL://takhin-2:19092,CONTROLLER://takhin-2:19093
+      TAKHIN_ADVERTISED_LISTENERS: HOST://127.0.0.1:9093,INTERNAL://takhin-2:19092,CONTROLLER://takhin-2:19093
     volumes:
       - data-2:/var/lib/takhin/data
 
@@ -71,7 +71,7 @@ services:
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "3"
-      TAKHIN_ADVERTISED_LISTENERS: HOST://localhost:9094,INTERNAL://takhin-3:19092,CONTROLLER://takhin-3:19093
+      TAKHIN_ADVERTISED_LISTENERS: HOST://127.0.0.1:9094,INTERNAL://takhin-3:19092,CONTROLLER://takhin-3:19093
     volumes:
       - data-3:/var/lib/takhin/data
 
