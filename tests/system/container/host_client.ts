@@ -3,21 +3,11 @@ import { Kafka, logLevel } from "kafkajs";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 
-const [hostPort, address, port, password] = Deno.args;
+const [hostPort, address, port] = Deno.args;
 
-// The sandbox shares this loopback interface, so a port that keeps its number needs no proxy.
-if (hostPort !== port) {
-  const proxy = createServer((socket) => socket.pipe(connect(Number(port), address)).pipe(socket));
-  await once(proxy.listen(Number(hostPort), "127.0.0.1"), "listening");
-}
-const kafka = new Kafka({
-  brokers: [`localhost:${hostPort}`],
-  logLevel: logLevel.NOTHING,
-  ...password === "" ? {} : {
-    ssl: { ca: Deno.readTextFileSync(new URL("../../testdata/tls/ca.crt", import.meta.url)) },
-    sasl: { mechanism: "scram-sha-512" as const, username: "app", password },
-  },
-});
+const proxy = createServer((socket) => socket.pipe(connect(Number(port), address)).pipe(socket));
+await once(proxy.listen(Number(hostPort), "127.0.0.1"), "listening");
+const kafka = new Kafka({ brokers: [`localhost:${hostPort}`], logLevel: logLevel.NOTHING });
 const producer = kafka.producer();
 await producer.connect();
 await producer.send({ topic: "orders", messages: [{ value: "hello" }] });

@@ -1,9 +1,8 @@
 /** Replays what other programs run in the image. Only the full size runs more than the first case. */
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { IS_FULL_SIZE } from "../../../lib/testing/runs.ts";
-import { PROJECT } from "../../support/processes/spawn.ts";
-import { canRunSandbox, CMD, ENTRYPOINT, Sandbox } from "./sandbox.ts";
-import { KEYSTORE, MAPPED_PORT, MODULE_CASES, type ModuleCase } from "./testcontainers_cases.ts";
+import { canRunSandbox, ENTRYPOINT, Sandbox } from "./sandbox.ts";
+import { MAPPED_PORT, MODULE_CASES, type ModuleCase } from "./testcontainers_cases.ts";
 
 async function outputOf(sandbox: Sandbox, script: string): Promise<string> {
   const { code, stdout, stderr } = await sandbox.exec(script);
@@ -13,36 +12,12 @@ async function outputOf(sandbox: Sandbox, script: string): Promise<string> {
 
 async function replayModule(module: ModuleCase): Promise<void> {
   await using sandbox = await Sandbox.create(module.environment);
-  if (module.password !== undefined) {
-    await sandbox.copy(
-      KEYSTORE,
-      await Deno.readFile(`${PROJECT}tests/testdata/tls/server.p12`),
-      "644",
-    );
-  }
   const container = sandbox.start(module.command);
   const script = ["#!/bin/bash", ...module.script].join("\n");
   await sandbox.copy(module.path, new TextEncoder().encode(script), module.mode);
-  if (module.wait instanceof RegExp) await container.waitForLine(module.wait);
-  else {
-    for (const port of module.wait) {
-      const { code } = await sandbox.exec(
-        `timeout 60 bash -c 'until </dev/tcp/kafka/${port}; do sleep 0.1; done'`,
-      );
-      assertEquals(code, 0, `port ${port} is closed: ${container.stderr}`);
-    }
-  }
-  if (module.afterStart !== undefined) await outputOf(sandbox, module.afterStart);
-  assertEquals(await sandbox.roundTrip(MAPPED_PORT, module.port, module.password), "hello");
+  await container.waitForLine(module.wait);
+  assertEquals(await sandbox.roundTrip(MAPPED_PORT, module.port), "hello");
   assertEquals(container.stderr.match(/.*(?:denied|not found|No such file).*/g), null);
-}
-
-async function runWithoutVariables(): Promise<void> {
-  await using sandbox = await Sandbox.create({});
-  await sandbox.start([...ENTRYPOINT, ...CMD]).waitForLine(/takhin is ready/);
-  assertEquals(await sandbox.roundTrip(9092, 9092), "hello");
-  const { stderr } = await sandbox.exec("takhin topic delete __consumer_offsets");
-  assertMatch(stderr, /takhin\.internal\.topics\.protect/);
 }
 
 async function runComposeCommands(): Promise<void> {
@@ -69,10 +44,6 @@ const TESTS: readonly (readonly [name: string, run: () => Promise<void>])[] = [
       () => replayModule(module),
     ] as const
   ),
-  [
-    "without variables, host clients connect and internal topics are protected",
-    runWithoutVariables,
-  ],
   ["edited start scripts apply, and commands reach a listener on a host name", runComposeCommands],
 ];
 

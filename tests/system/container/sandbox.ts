@@ -21,7 +21,6 @@ const instruction = (name: string): string[] =>
   [...RECIPE.matchAll(new RegExp(`^${name} (.*)$`, "gm"))].map((match) => match[1]);
 
 export const ENTRYPOINT: readonly string[] = JSON.parse(instruction("ENTRYPOINT")[0]);
-export const CMD: readonly string[] = JSON.parse(instruction("CMD")[0]);
 
 const SETUP = `
 set -eu
@@ -126,10 +125,10 @@ export class Sandbox implements AsyncDisposable {
   }
 
   /** Returns the value that `host_client.ts` produces and consumes through a published port. */
-  async roundTrip(hostPort: number, port: number, password = ""): Promise<string> {
+  async roundTrip(hostPort: number, port: number): Promise<string> {
     const output = await mustRun([
       ...["nsenter", `--target=${this.pid}`, "--net", Deno.execPath(), "run", "--allow-all"],
-      ...[`${import.meta.dirname}/host_client.ts`, `${hostPort}`, ADDRESS, `${port}`, password],
+      ...[`${import.meta.dirname}/host_client.ts`, `${hostPort}`, ADDRESS, `${port}`],
     ]);
     return new TextDecoder().decode(output).trim();
   }

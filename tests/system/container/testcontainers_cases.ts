@@ -1,6 +1,6 @@
 /**
- * The variables, commands and wait conditions of Testcontainers' Kafka modules: Java 2.0.5, Go 0.40.0,
- * Python 4.15.0 and Node.js 12.2.0.
+ * The variables, commands and wait conditions of Testcontainers' Kafka modules: Java 2.0.5, Go 0.40.0
+ * and Python 4.15.0. The Node.js module itself runs in `tests/guest/`.
  */
 import { ENTRYPOINT, HOSTNAME } from "./sandbox.ts";
 
@@ -11,16 +11,13 @@ export interface ModuleCase {
   readonly path: string;
   readonly mode: string;
   readonly script: readonly string[];
-  /** A log line, or ports that must accept connections. */
-  readonly wait: RegExp | readonly number[];
+  /** The log line that the module waits for. */
+  readonly wait: RegExp;
   /** The port that is published as `MAPPED_PORT`. */
   readonly port: number;
-  readonly afterStart?: string;
-  readonly password?: string;
 }
 
 export const MAPPED_PORT = 32771;
-export const KEYSTORE = "/etc/kafka/secrets/server.keystore.pfx";
 
 const ID = "4L6g3nShT-eMCtK--X86sw";
 const BIN = "/etc/confluent/docker";
@@ -32,7 +29,7 @@ function listeners(ports: Readonly<Record<string, number>>): Record<string, stri
   return {
     KAFKA_LISTENERS: names.map((name) => `${name}://0.0.0.0:${ports[name]}`).join(),
     KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: names
-      .map((name) => `${name}:${name === "SECURE" ? "SASL_SSL" : "PLAINTEXT"}`).join(),
+      .map((name) => `${name}:PLAINTEXT`).join(),
   };
 }
 
@@ -59,29 +56,13 @@ const KRAFT = {
 };
 const ZOOKEEPER = { KAFKA_ZOOKEEPER_CONNECT: "localhost:2181" };
 const PYTHON = { ...BROKER, KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: "10000000" };
-const NODE = {
-  ...BROKER,
-  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: "1",
-  KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE: "false",
-  KAFKA_ADVERTISED_LISTENERS: "BROKER://localhost:9092",
-};
-const SECURE = {
-  KAFKA_SSL_PROTOCOL: "TLSv1.2",
-  KAFKA_SSL_KEYSTORE_LOCATION: KEYSTORE,
-  KAFKA_SSL_KEYSTORE_PASSWORD: "changeit",
-  KAFKA_SSL_KEYSTORE_TYPE: "PKCS12",
-  KAFKA_SASL_ENABLED_MECHANISMS: "SCRAM-SHA-512",
-  "KAFKA_LISTENER_NAME_SECURE_SCRAM-SHA-512_SASL_JAAS_CONFIG":
-    "org.apache.kafka.common.security.scram.ScramLoginModule required;",
-};
 
-const advertise = (broker = `${HOSTNAME}:9092`, name = "PLAINTEXT"): string =>
-  `export KAFKA_ADVERTISED_LISTENERS=${name}://localhost:${MAPPED_PORT},BROKER://${broker}`;
-const ADVERTISE_SECURE = `${advertise(undefined, "SECURE")},PLAINTEXT://localhost:32772`;
+const advertise = (broker = `${HOSTNAME}:9092`): string =>
+  `export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:${MAPPED_PORT},BROKER://${broker}`;
 const SKIP_CHECKS = `echo '' > ${BIN}/ensure`;
 const EDIT = `sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' ${BIN}/configure`;
-const format = (id: string, rest = ""): string =>
-  `echo 'kafka-storage format --ignore-formatted -t "${id}" -c /etc/kafka/kafka.properties${rest}' >> ${BIN}/configure`;
+const format = (id: string): string =>
+  `echo 'kafka-storage format --ignore-formatted -t "${id}" -c /etc/kafka/kafka.properties' >> ${BIN}/configure`;
 const zookeeper = (file: string): string[] => [
   `echo 'clientPort=2181' > ${file}`,
   `echo 'dataDir=/var/lib/zookeeper/data' >> ${file}`,
@@ -163,45 +144,5 @@ export const MODULE_CASES: Readonly<Record<string, ModuleCase>> = {
     environment: { ...PYTHON, ...KRAFT, CLUSTER_ID: "MkU3OEVBNTcwNTJENDM2Qk" },
     script: [EDIT, format("MkU3OEVBNTcwNTJENDM2Qk"), ...PYTHON_LAUNCH],
     wait: /Kafka Server started/,
-  },
-  "Node.js with ZooKeeper": {
-    ...starter([]),
-    environment: { ...NODE, ...ZOOKEEPER },
-    script: [advertise(), SKIP_CHECKS, ...zookeeper("zookeeper.properties"), `${BIN}/run`],
-    wait: [9093, 2181],
-  },
-  "Node.js with KRaft": {
-    ...starter([]),
-    environment: { ...NODE, ...KRAFT, CLUSTER_ID: ID },
-    script: [advertise(), `${BIN}/run`],
-    wait: [9093],
-  },
-  "Node.js with ZooKeeper and SASL_SSL": {
-    ...starter([]),
-    environment: { ...NODE, ...ZOOKEEPER, ...SECURE, ...listeners({ SECURE: 9096, ...PORTS }) },
-    script: [ADVERTISE_SECURE, SKIP_CHECKS, ...zookeeper("zookeeper.properties"), `${BIN}/run`],
-    wait: [9093, 9096, 2181],
-    afterStart: "kafka-configs --alter --zookeeper localhost:2181 --entity-type users " +
-      "--entity-name app --add-config 'SCRAM-SHA-512=[password=secret]'",
-    port: 9096,
-    password: "secret",
-  },
-  "Node.js with KRaft and SASL_SSL": {
-    ...starter([]),
-    environment: {
-      ...NODE,
-      ...KRAFT,
-      ...SECURE,
-      CLUSTER_ID: ID,
-      ...listeners({ SECURE: 9096, ...PORTS, CONTROLLER: 9094 }),
-    },
-    script: [
-      ADVERTISE_SECURE,
-      format(ID, ' --add-scram "SCRAM-SHA-512=[name=app,password=secret]"'),
-      `${BIN}/run`,
-    ],
-    wait: [9093, 9096],
-    port: 9096,
-    password: "secret",
   },
 };
