@@ -2,7 +2,7 @@
 # Every command of the container image is a link to this script, which acts on its own name.
 set -eu
 
-program=/usr/local/libexec/takhin/takhin
+program=/usr/local/libexec/takhin/program/takhin
 
 name=${0##*/}
 case ${name%.sh} in

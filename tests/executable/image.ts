@@ -122,7 +122,7 @@ export async function copyProgram(
 ): Promise<string> {
   const id = (await stdoutOf([...docker, "create", image])).trim();
   try {
-    await mustRun([...docker, "cp", `${id}:/usr/local/libexec/takhin`, directory]);
+    await mustRun([...docker, "cp", `${id}:/usr/local/libexec/takhin/program`, directory]);
     return `${directory}/takhin`;
   } finally {
     await mustRun([...docker, "rm", "--volumes", id]);

@@ -57,5 +57,8 @@ export async function smokeTestImage(guest: Guest): Promise<void> {
   };
   await checkImage("takhin", COMMIT, engine);
   await guest.shell(`${await copyProgram("takhin", "/srv/program", engine)} version`);
+  // Other images copy this one file.
+  const copied = "cp /usr/local/libexec/takhin/takhin /tmp && /tmp/takhin version";
+  await guest.shell(`docker run --rm takhin sh -c ${quote(copied)}`);
   assertEquals(await guest.shell("docker ps --all --quiet; docker volume ls --quiet"), "");
 }

@@ -38,16 +38,16 @@ rm -f root/etc/hosts
 printf '127.0.0.1 localhost\\n${ADDRESS} ${HOSTNAME} kafka\\n' >root/etc/hosts
 if [ -z "\${TEST_IMAGE_ROOT:-}" ]; then
   bin=root/usr/local/libexec/takhin
-  mkdir -p $bin root/source root/deno/cache
+  mkdir -p $bin/program root/source root/deno/cache
   touch root/deno/deno
   mount --bind -o ro "$PROJECT" root/source
   mount --bind -o ro "$DENO" root/deno/deno
   chmod 777 root/deno/cache
   mkdir root/deno/cache/npm
   mount --bind -o ro "$NPM_CACHE" root/deno/cache/npm
-  printf '#!/bin/sh\\nDENO_DIR=/deno/cache exec /deno/deno %s "$@"\\n' "$ARGUMENTS" >$bin/takhin
+  printf '#!/bin/sh\\nDENO_DIR=/deno/cache exec /deno/deno %s "$@"\\n' "$ARGUMENTS" >$bin/program/takhin
   cp "$PROJECT"/deploy/container/*.sh $bin
-  chmod 755 $bin/*
+  chmod 755 $bin/* $bin/program/takhin
   chroot root /usr/local/libexec/takhin/install.sh
 fi
 echo installed
