@@ -39,8 +39,8 @@ function missingPaths(path: string): string[] {
 export function preserveOwner(path: string): () => void {
   if (Deno.uid() !== ROOT_UID) return () => {};
   const directory = resolve(path);
-  // The root directory of a volume can belong to root, and be writable by the node's group.
-  const owner = [directory, join(directory, "meta.properties")].map(ownerOf)
+  // The root directory of a volume can be writable by the node, but belong to another user.
+  const owner = [join(directory, "meta.properties"), directory].map(ownerOf)
     .find(({ uid }) => uid !== ROOT_UID);
   if (owner === undefined) return () => {};
   const created = missingPaths(directory);

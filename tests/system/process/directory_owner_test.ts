@@ -40,6 +40,9 @@ Deno.test("root leaves its repairs and recoveries to the directory's owner", opt
     succeeded(await run("cluster", "recover", data, ...flags));
     await assertOwner("data");
   }
+  await shell(`chown 5000 ${data}; rm ${data}/.lock`);
+  await run("cluster", "recover", data);
+  await assertOwner(`${data}/.lock`);
   // A mistyped path must not give root's other files away.
   assertEquals((await run("cluster", "recover", site.directory.path)).code, 1);
   assertEquals((await run("log", "repair", site.directory.path, "--apply")).code, 2);
