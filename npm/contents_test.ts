@@ -187,6 +187,7 @@ Deno.test("lock files: only known packages have install scripts, and no registry
       "deno.lock",
       "package-lock.json",
       "tests/compat/toolchains/tools/package-lock.json",
+      "tests/guest/testcontainers/package-lock.json",
       "tools/docs/site/project/package-lock.json",
     ]
   ) {

@@ -7,6 +7,7 @@ import { mustRun } from "../support/processes/run.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { cluster } from "./cluster.ts";
+import { containers } from "./containers.ts";
 import { Guest } from "./guest.ts";
 import { power } from "./power.ts";
 import { server } from "./server.ts";
@@ -15,7 +16,7 @@ import { upgrade } from "./upgrade.ts";
 /** Returns checks that run in order. The guest has the bundle and `deploy/` in `/root`. */
 type Part = (guest: Guest) => Readonly<Record<string, Check>>;
 
-const PARTS: Readonly<Record<string, Part>> = { server, power, cluster, upgrade };
+const PARTS: Readonly<Record<string, Part>> = { containers, server, cluster, power, upgrade };
 
 const running = new Set<Guest>();
 

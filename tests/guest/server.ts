@@ -125,7 +125,7 @@ export function server(guest: Guest): Record<string, Check> {
       await operator.reboot();
       await assertIntact(operator);
       await guest.shell(
-        "journalctl --boot=-1 --identifier takhin --quiet --grep ' stopped$|^stopped$'",
+        "journalctl --boot=-1 --identifier takhin --quiet --grep message...stopped",
       );
     },
     "the service waits for a disk that is missing at boot": () => rebootWithLateDisk(operator),
