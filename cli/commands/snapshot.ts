@@ -404,6 +404,26 @@ function targetConfigFrom(args: Arguments, nodeId: number): BrokerConfig {
   return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
 }
 
+function planRestore(
+  snapshotDirectory: string,
+  snapshot: VerifiedSnapshot,
+  selected: readonly SnapshotTopic[],
+  config: BrokerConfig,
+): SnapshotPlan {
+  return new SnapshotPlan({
+    ...SYSTEM,
+    nowMs: systemClock.now(),
+    snapshotDirectory,
+    snapshot,
+    selected,
+    config,
+    initialUsers: initialUserRecords(
+      parseInitialUsers(config.string("initial.users")),
+      systemRandom,
+    ),
+  });
+}
+
 async function restore(args: Arguments): Promise<number> {
   const snapshotDirectory = onlyArgument(args, "snapshot directory");
   const dataDirectory = args.text("to");
@@ -420,18 +440,7 @@ async function restore(args: Arguments): Promise<number> {
     throw new SnapshotError("the snapshot is corrupt; nothing was restored");
   }
   const topics = restoredTopics(snapshot.manifest.topics, names);
-  const plan = new SnapshotPlan({
-    ...SYSTEM,
-    nowMs: systemClock.now(),
-    snapshotDirectory,
-    snapshot,
-    selected: topics,
-    config,
-    initialUsers: initialUserRecords(
-      parseInitialUsers(config.string("initial.users")),
-      systemRandom,
-    ),
-  });
+  const plan = planRestore(snapshotDirectory, snapshot, topics, config);
   warnOfInterruption(`a node cannot use ${dataDirectory}; delete it and start again`);
   const restoreOwner = preserveOwner(dataDirectory);
   const restored = await withProgress((onStep, onBytes) =>
