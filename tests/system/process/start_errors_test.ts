@@ -123,7 +123,8 @@ Deno.test("start: a port in use is reported, and the data directory stays usable
   await using directory = await TemporaryDirectory.create();
   using socket = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = socket.addr;
-  const args = ["--set", `log.dirs=${directory.path}`];
+  // The node logs that it formats the directory, which precedes the failure.
+  const args = ["--set", `log.dirs=${directory.path}`, "--set", "takhin.log.level=warn"];
   const line = await startError([...args, "--set", `listeners=PLAINTEXT://127.0.0.1:${port}`]);
   assertIncludesAll(line, ["listeners", `port ${port} is in use`, "choose another port"]);
   await using node = await NodeProcess.start({ dataDirectory: directory.path });
