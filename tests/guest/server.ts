@@ -105,7 +105,7 @@ async function secure(operator: Operator): Promise<void> {
     done`);
   assertEquals(output, "hello\nhello\n");
   await operator.waitForLog("finished reloading credentials");
-  await operator.shell(`sudo grep '"change".*payroll' /var/log/takhin/audit.log`);
+  await operator.shell(`sudo grep 'payroll.*"change"' /var/log/takhin/audit.log`);
 }
 
 export function server(guest: Guest): Record<string, Check> {
