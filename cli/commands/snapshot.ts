@@ -481,10 +481,10 @@ async function restore(args: Arguments): Promise<number> {
   printOmitted(topics);
   for (const warning of warnings) printLine(warning);
   printChanges(plan, restored);
-  for (const note of rootOwnerNotes(dataDirectory)) printLine(note);
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );
+  for (const note of rootOwnerNotes(dataDirectory)) printLine(note);
   return ExitCode.OK;
 }
 

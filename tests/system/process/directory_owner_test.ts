@@ -64,4 +64,7 @@ Deno.test("root leaves restored files to the directory's owner", options, async 
   }
   succeeded(await site.restore("remote/nested", "--apply", "--force"));
   await assertOwner("empty new remote store");
+  await shell("mkdir root");
+  const restored = await run("snapshot", "restore", snapshot, "--to", site.directory.join("root"));
+  assertStringIncludes(succeeded(restored), "The files belong to root");
 });
