@@ -25,16 +25,20 @@ async function packIn(directory: TemporaryDirectory) {
 
 const COUNT_CACHED = 'ls -A "my cache/takhin" | wc -l';
 
-Deno.test("bundle: concurrent runs replace a damaged or partial extraction", options, async () => {
-  await using directory = await TemporaryDirectory.create();
-  const { shell } = await packIn(directory);
-  assertEquals(await shell("./takhin"), OUTPUT);
-  for (const damage of [">deno", ">dist/main.js", "rm -r *", 'mv "$PWD" ../.takhin-partial.1']) {
-    await shell(`cd "my cache"/takhin/*; ${damage}`);
-    assertEquals(await shell("./takhin & ./takhin & ./takhin & wait"), OUTPUT.repeat(3), damage);
-    assertEquals(await shell(COUNT_CACHED), "1\n", damage);
-  }
-});
+Deno.test(
+  "bundle: concurrent runs extract again if files are empty or missing",
+  options,
+  async () => {
+    await using directory = await TemporaryDirectory.create();
+    const { shell } = await packIn(directory);
+    assertEquals(await shell("./takhin"), OUTPUT);
+    for (const fault of [">deno", ">dist/main.js", "rm -r *", 'mv "$PWD" ../.takhin-partial.1']) {
+      await shell(`cd "my cache"/takhin/*; ${fault}`);
+      assertEquals(await shell("./takhin & ./takhin & ./takhin & wait"), OUTPUT.repeat(3), fault);
+      assertEquals(await shell(COUNT_CACHED), "1\n", fault);
+    }
+  },
+);
 
 Deno.test("bundle: a failed extraction is reported, and leaves nothing", options, async () => {
   await using directory = await TemporaryDirectory.create();

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
+import type { Listen } from "../../lib/net/sockets.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenerSpecs } from "./listeners.ts";
 import { ListenError, Server } from "./server.ts";
@@ -13,6 +14,19 @@ import {
   TestServer,
 } from "../testing/test_server.ts";
 import { LoopDeadline } from "../../lib/testing/wait.ts";
+
+function unboundServer(config: BrokerConfig, listen?: Listen): Server {
+  return new Server({
+    config,
+    clock: new ManualClock(),
+    logger: new LogRecorder(),
+    rates: createRates(),
+    descriptors: 1000,
+    mayPipeline: () => true,
+    process: () => null,
+    listen,
+  });
+}
 
 Deno.test("server: each connection receives its own responses", async () => {
   await using served = new TestServer().start();
@@ -47,15 +61,7 @@ Deno.test("server: bind() reports a port that is in use and releases the ports a
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
   };
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
-  const server = new Server({
-    config,
-    clock: new ManualClock(),
-    logger: new LogRecorder(),
-    rates: createRates(),
-    descriptors: 1000,
-    mayPipeline: () => true,
-    process: () => null,
-  });
+  const server = unboundServer(config);
   const error = assertThrows(() => server.bind(listenerSpecs(config)), ListenError);
   assert(error.message.includes(`port ${port} is in use`), error.message);
   assert(error.message.includes("OTHER://127.0.0.1"), error.message);
@@ -65,15 +71,7 @@ Deno.test("server: bind() reports a port that is in use and releases the ports a
 Deno.test("server: bind() reports an address that is not local", () => {
   const configs = { listeners: "PLAINTEXT://203.0.113.1:0" };
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
-  const server = new Server({
-    config,
-    clock: new ManualClock(),
-    logger: new LogRecorder(),
-    rates: createRates(),
-    descriptors: 1000,
-    mayPipeline: () => true,
-    process: () => null,
-  });
+  const server = unboundServer(config);
   const error = assertThrows(() => server.bind(listenerSpecs(config)), ListenError);
   assert(error.message.includes("PLAINTEXT://203.0.113.1:0"), error.message);
 });
@@ -272,25 +270,16 @@ for (const addresses of [["::1", "127.0.0.1"], ["127.0.0.1", "::1"], ["127.0.0.1
   Deno.test(`server: a listener on localhost binds ${addresses.join(" and ")}`, () => {
     const config = new BrokerConfig(checkBrokerConfigs([["listeners", "PLAINTEXT://localhost:0"]]));
     const open = new Set<string>();
-    const server = new Server({
-      config,
-      clock: new ManualClock(),
-      logger: new LogRecorder(),
-      rates: createRates(),
-      descriptors: 1000,
-      mayPipeline: () => true,
-      process: () => null,
-      listen(options) {
-        const hostname = options.hostname === "localhost" ? addresses[0] : options.hostname;
-        if (!addresses.includes(hostname)) throw new Deno.errors.AddrNotAvailable();
-        const port = options.port || 4000 + open.size;
-        open.add(`${hostname} ${port}`);
-        return {
-          addr: { transport: "tcp", hostname, port },
-          accept: () => Promise.reject(new Error("the server was not started")),
-          close: () => void open.delete(`${hostname} ${port}`),
-        };
-      },
+    const server = unboundServer(config, (options) => {
+      const hostname = options.hostname === "localhost" ? addresses[0] : options.hostname;
+      if (!addresses.includes(hostname)) throw new Deno.errors.AddrNotAvailable();
+      const port = options.port || 4000 + open.size;
+      open.add(`${hostname} ${port}`);
+      return {
+        addr: { transport: "tcp", hostname, port },
+        accept: () => Promise.reject(new Error("the server was not started")),
+        close: () => void open.delete(`${hostname} ${port}`),
+      };
     });
     assertEquals(server.bind(listenerSpecs(config)).map(({ port }) => port), [4000]);
     assertEquals([...open], addresses.map((address) => `${address} 4000`));

@@ -1,12 +1,13 @@
 /** Builds the container image with the guest's Docker, and runs its smoke test there. */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { checkImage, copyProgram, type Engine } from "../executable/image.ts";
 import { codeBlocks } from "../support/guides/code_blocks.ts";
 import { freePort } from "../support/processes/ports.ts";
 import { mustRun } from "../support/processes/run.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
-import { type Guest, quote } from "./guest.ts";
+import type { Guest } from "./guest.ts";
 
 /** Passed as `TAKHIN_COMMIT`. It differs from the clone's commit, which is the default. */
 const COMMIT = "c".repeat(40);
@@ -23,7 +24,7 @@ async function runBuildStage(guest: Guest): Promise<void> {
   await using stage = await TemporaryDirectory.create();
   await Deno.symlink(PROJECT, stage.join("src"));
   const [, recipe] = (await Deno.readTextFile(`${PROJECT}deploy/Containerfile`)).split(/^FROM /m);
-  const command = recipe.split(/^RUN /m).at(-1)!.replaceAll(" /", ` ${quote(stage.path)}/`);
+  const command = recipe.split(/^RUN /m).at(-1)!.replaceAll(" /", ` ${shellWord(stage.path)}/`);
   await mustRun(["sh", "-c", command], { env: { TAKHIN_COMMIT: COMMIT } });
   await guest.copy(["out"], "/srv/build", stage.path);
 }
@@ -59,6 +60,6 @@ export async function smokeTestImage(guest: Guest): Promise<void> {
   await guest.shell(`${await copyProgram("takhin", "/srv/program", engine)} version`);
   // Other images copy this one file.
   const copied = "cp /usr/local/libexec/takhin/takhin /tmp && /tmp/takhin version";
-  await guest.shell(`docker run --rm takhin sh -c ${quote(copied)}`);
+  await guest.shell(`docker run --rm takhin sh -c ${shellWord(copied)}`);
   assertEquals(await guest.shell("docker ps --all --quiet; docker volume ls --quiet"), "");
 }

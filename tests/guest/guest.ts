@@ -1,6 +1,7 @@
 /** A Debian virtual machine with its own disks, which `vm.sh` runs. */
 import { fileURLToPath } from "node:url";
 import { waitUntil } from "../../lib/testing/wait.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { freePort } from "../support/processes/ports.ts";
 import { mustRun, type ProgramResult, runText } from "../support/processes/run.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
@@ -11,8 +12,6 @@ const VM = fileURLToPath(new URL("vm.sh", import.meta.url));
 /** Emulation is about 50 times slower than the host. */
 export const GUEST_TIMEOUT_MS = 1_500_000;
 const POLL_INTERVAL_MS = 5_000;
-
-export const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 export class Guest implements AsyncDisposable {
   private readonly options: { env: Record<string, string>; timeoutMs: number };
@@ -68,7 +67,7 @@ export class Guest implements AsyncDisposable {
 
   /** Copies files or directories from the host's directory `from` into the guest's directory `to`. */
   async copy(names: readonly string[], to: string, from: string = PROJECT): Promise<void> {
-    const extract = quote(`mkdir -p ${quote(to)} && tar -xof - -C ${quote(to)}`);
+    const extract = shellWord(`mkdir -p ${shellWord(to)} && tar -xof - -C ${shellWord(to)}`);
     const script = `tar -cf - "$@" | "$0" ssh ${extract}`;
     await mustRun(["bash", "-o", "pipefail", "-c", script, VM, ...names], {
       ...this.options,

@@ -1,7 +1,8 @@
 /** Follows the guides in a guest, as a user who has sudo and a private home directory. */
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { blocksUnder } from "../support/guides/code_blocks.ts";
-import { type Guest, quote } from "./guest.ts";
+import type { Guest } from "./guest.ts";
 
 export const DEPLOY = "docs/operate/deploy.md";
 export const PROPERTIES = "/etc/takhin/server.properties";
@@ -25,14 +26,14 @@ export class Operator {
   }
 
   shell(script: string): Promise<string> {
-    return this.guest.shell(`runuser --login ops -c ${quote(`set -eo pipefail\n${script}`)}`);
+    return this.guest.shell(`runuser --login ops -c ${shellWord(`set -eo pipefail\n${script}`)}`);
   }
 
   /** Runs the blocks under a heading. A block that starts with `# NAME` is saved as that file. */
   follow(page: string, heading: string): Promise<string> {
     const commands = blocksUnder(page, heading).map((block) => {
       const file = /^# (\S+)\n/.exec(block)?.[1];
-      return file === undefined ? block : `printf %s ${quote(block)} >${file}\n`;
+      return file === undefined ? block : `printf %s ${shellWord(block)} >${file}\n`;
     });
     if (commands.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
     return this.shell(commands.join(""));
@@ -41,7 +42,9 @@ export class Operator {
   /** Adds lines to a configuration file, replacing those with the same keys. */
   async configure(lines: string, file: string = PROPERTIES): Promise<void> {
     const deletions = lines.match(/^[\w.]+=/gm)!.map((key) => `/^${key}/d`).join(";");
-    await this.guest.shell(`sed -i '${deletions}' ${file}; echo ${quote(lines)} >>${file}; sync`);
+    await this.guest.shell(
+      `sed -i '${deletions}' ${file}; echo ${shellWord(lines)} >>${file}; sync`,
+    );
   }
 
   waitUntilActive(unit = "takhin"): Promise<void> {
@@ -50,7 +53,7 @@ export class Operator {
 
   /** Waits for a message of the service since the last boot. */
   waitForLog(text: string): Promise<void> {
-    return this.guest.waitFor(`journalctl --boot --unit takhin --quiet --grep ${quote(text)}`);
+    return this.guest.waitFor(`journalctl --boot --unit takhin --quiet --grep ${shellWord(text)}`);
   }
 
   consume(topic: string): Promise<string> {

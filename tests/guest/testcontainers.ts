@@ -2,6 +2,7 @@
 import { cp } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import type { Check } from "../compat/report.ts";
 import { CondaPackage } from "../support/conda_package.ts";
 import { codeBlocks } from "../support/guides/code_blocks.ts";
@@ -9,7 +10,7 @@ import { mustDownload, outputOf } from "../support/processes/run.ts";
 import { PROJECT } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { buildAsInGuide } from "./container_image.ts";
-import { type Guest, quote } from "./guest.ts";
+import type { Guest } from "./guest.ts";
 
 const GUIDE = "docs/start/testcontainers.md";
 const DIRECTORY = "/srv/testcontainers";
@@ -79,7 +80,7 @@ async function install(guest: Guest): Promise<void> {
 
 /** `source` starts a container named `kafka`, and calls `roundTrip`. */
 async function runExample(guest: Guest, source: string): Promise<void> {
-  const program = quote([ROUND_TRIP, source, "await kafka.stop();"].join("\n"));
+  const program = shellWord([ROUND_TRIP, source, "await kafka.stop();"].join("\n"));
   // The guest cannot pull Ryuk, the image that removes abandoned containers.
   const output = await guest.shell(`cd ${DIRECTORY}
     TESTCONTAINERS_RYUK_DISABLED=true DEBUG=testcontainers:containers \\

@@ -191,7 +191,7 @@ async function restore(
     const restoreOwner = preserveOwner(directory);
     cleanup.adopt(lockDirectory(SYSTEM.files, lockFile, directory), (lock) => lock.release());
     cleanup.defer(restoreOwner);
-    // A repeated command could not tell who should own a directory that an interrupted one created.
+    // Set the owner now, or a rerun after an interruption would find a directory that root owns.
     restoreOwner();
   }
   warnOfInterruption("the node cannot start until you run it again");

@@ -33,7 +33,7 @@ Deno.test("root leaves its repairs and recoveries to the directory's owner", opt
     assertStringIncludes(succeeded(await run("log", "repair", path, "--apply")), "Saved corrupt");
     await assertOwner("data");
   }
-  // A single voter can be recovered only if its metadata log is damaged.
+  // Recovery accepts a single voter only if its metadata log is corrupt.
   await shell(`sed -i s/orders/ORDERS/ ${data}/__cluster_metadata-0/*.log`);
   for (const flags of [[], ["--apply"]]) {
     await shell(`rm ${data}/.lock`);

@@ -7,8 +7,8 @@ import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 const UNIT = Deno.readTextFileSync(new URL("../../../deploy/takhin.service", import.meta.url));
 const valuesOf = (key: string): string[] => UNIT.match(new RegExp(`(?<=^${key}=).*`, "gm"))!;
 
-/** Scripts that damage the data directory, by the resulting message. */
-const DAMAGE = {
+/** Maps each expected error message to a script that deletes or corrupts files. */
+const FAULTS = {
   "takhin-identity/directory.id": "rm -r *",
   "is corrupt": "sed -i s/PLAINTEXT/plaintext/ __cluster_metadata-0/*.log",
   "meta.properties": "rm -f meta.properties.*; echo nonsense >meta.properties",
@@ -37,8 +37,8 @@ Deno.test(
     await assertFails("in use by another process", 2);
     assertEquals(await first.stop(), 0);
     await Deno.rename(paths[0], directory.join("intact"));
-    for (const [message, damage] of Object.entries(DAMAGE)) {
-      const script = `rm -rf takhin; cp -a intact takhin; cd takhin; ${damage}`;
+    for (const [message, fault] of Object.entries(FAULTS)) {
+      const script = `rm -rf takhin; cp -a intact takhin; cd takhin; ${fault}`;
       await mustRun(["sh", "-ec", script], { cwd: directory.path });
       await assertFails(message, Number(valuesOf("RestartPreventExitStatus")));
     }
