@@ -167,7 +167,6 @@ export const UNUSED = {
   certificates: "Names can change if the new certificate is valid for the same roles.",
   remotePlugins: "Tiered storage is built in and needs no plugin; see takhin.remote.url.",
   metrics: "Takhin exports cumulative counters, from which Prometheus computes rates.",
-  outgoing: "Connections to other nodes have a fixed setup timeout of 2 seconds.",
   purgatory: "Takhin has no request purgatory to purge.",
   socketBuffers: "Deno does not let a server set its socket buffer sizes.",
   warmup: "The sticky assignor assigns no warm-up tasks.",

@@ -22,13 +22,12 @@ export const NETWORK_CONFIGS = {
     ...safeToIgnore(UNUSED.socketBuffers),
   }),
   "socket.connection.setup.timeout.ms": long(10_000, {
-    doc: "Initial timeout for connecting to another node, in milliseconds. It doubles after each " +
-      "consecutive failure.",
-    ...safeToIgnore(UNUSED.outgoing),
+    doc: "Initial timeout for connecting to another node, in milliseconds, including DNS, TCP, " +
+      "TLS and SASL. It doubles after each consecutive failure, up to " +
+      "socket.connection.setup.timeout.max.ms.",
   }),
   "socket.connection.setup.timeout.max.ms": long(30_000, {
     doc: "Maximum timeout for connecting to another node after repeated failures, in milliseconds.",
-    ...safeToIgnore(UNUSED.outgoing),
   }),
   "connections.max.idle.ms": long(600_000, {
     doc: "How long a connection can be idle before the broker closes it, in milliseconds.",
