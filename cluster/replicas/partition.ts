@@ -36,7 +36,7 @@ import type { PartitionTier } from "./partition_tier.ts";
 import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
 import { appendFetched, type FetchedData } from "../replication/follower_log.ts";
-import { Leadership, type LeadershipHost } from "../replication/leadership.ts";
+import { type DelayVisitor, Leadership, type LeadershipHost } from "../replication/leadership.ts";
 
 export { NO_LEADER_EPOCH };
 
@@ -243,6 +243,7 @@ export class Partition extends Watchable {
   onFlushed(endOffset: number): void {
     if (this.log.isOffline) return;
     const hasAdvanced = endOffset > this.flushedOffset;
+    if (hasAdvanced) this.leadership?.onWritten(this.flushedOffset, this.log.highWatermark);
     // During a truncation, the log can end before the offset that was last flushed.
     if (hasAdvanced || this.truncation !== null) this.flushedOffset = endOffset;
     if (this.raiseHighWatermark() || hasAdvanced) this.notify();
@@ -337,6 +338,12 @@ export class Partition extends Watchable {
   /** The leader's state of a follower; undefined if this node is not the leader. */
   follower(replica: number): Follower | undefined {
     return this.leadership?.find(replica);
+  }
+
+  /** On a leader, reports how long each ISR follower has held back the high watermark: 0 if it lacks nothing. */
+  forEachFollowerDelay(visit: DelayVisitor): void {
+    if (this.isHeld || this.log.isOffline) return;
+    this.leadership?.forEachDelay(this.flushedOffset, this.log.highWatermark, visit);
   }
 
   /** See `Leadership.purgeLimit`. */

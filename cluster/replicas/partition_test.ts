@@ -435,3 +435,27 @@ Deno.test("a leader with two holds starts its epoch once, when the last is relea
     assertEquals(test.append("b").firstOffset, 1);
   }
 });
+
+Deno.test("Partition: a follower's delay starts at the first write that it lacks", async () => {
+  const led = new TestPartition(imageOf({ replicas: [1, 2, 3, 4], isr: [1, 2, 3] }));
+  const fetch = (id: number, offset: number) =>
+    led.partition.followerFetched(id, { offset, logStartOffset: 0, brokerEpoch: -1 });
+  const delaysAfter = async (ms: number) => {
+    await led.test.clock.advance(ms);
+    const delays: Record<number, number> = {};
+    led.partition.forEachFollowerDelay((id, delayMs) => delays[id] = delayMs);
+    return delays;
+  };
+  fetch(2, 0);
+  assertEquals(await delaysAfter(5_000), { 2: 0, 3: 0 }, "the partition is idle");
+  led.appendAndFlush("a");
+  assertEquals(await delaysAfter(100), { 2: 100, 3: 100 });
+  fetch(2, 1);
+  assertEquals(await delaysAfter(400), { 2: 0, 3: 500 });
+  for (let offset = 1; offset <= 10; offset++) {
+    led.appendAndFlush("b");
+    fetch(2, offset);
+    await delaysAfter(10);
+  }
+  assertEquals(await delaysAfter(0), { 2: 20, 3: 600 }, "2 is always one fetch behind");
+});

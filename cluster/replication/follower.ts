@@ -34,6 +34,8 @@ export class Follower {
   directoryId: string = UNASSIGNED_DIRECTORY;
   /** When its log end offset last changed. */
   lastProgressMs = -Infinity;
+  /** When the leader last wrote records while the follower had all earlier ones. */
+  fellBehindMs = -Infinity;
   private lastFetchMs = -Infinity;
   /**
    * Time of the second-to-last fetch. The follower was alive after it, because it fetches again
@@ -81,6 +83,7 @@ export class Follower {
    */
   resetForEpoch(isInSync: boolean, epochStartOffset: number, nowMs: number): void {
     this.detachSession();
+    this.fellBehindMs = nowMs;
     const sinceMs = isInSync ? nowMs : -Infinity;
     this.lastCaughtUpMs = sinceMs;
     this.lastFetchMs = sinceMs;
@@ -140,6 +143,12 @@ export class Follower {
   isCaughtUp(leaderEndOffset: number, nowMs: number, lagMsMax: number): boolean {
     this.catchUpWithSession();
     return this.endOffset === leaderEndOffset || nowMs - this.lastCaughtUpMs <= lagMsMax;
+  }
+
+  /** For a follower that lacks records, returns how long ago it had all of them. */
+  delayMs(nowMs: number): number {
+    this.catchUpWithSession();
+    return nowMs - Math.max(this.lastCaughtUpMs, this.fellBehindMs);
   }
 
   /**

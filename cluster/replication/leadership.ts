@@ -46,6 +46,8 @@ interface LeaderOffsets {
   readonly highWatermark: number;
 }
 
+export type DelayVisitor = (followerId: number, delayMs: number) => void;
+
 export class Leadership {
   private followers: readonly Follower[] = [];
   readonly isrState = new Isr();
@@ -130,6 +132,24 @@ export class Leadership {
     const before = follower.endOffset;
     follower.onFetch(fetch, leaderEndOffset, this.host.nowMs());
     return follower.endOffset !== before;
+  }
+
+  /** The leader has written records from `offset` on. */
+  onWritten(offset: number, highWatermark: number): void {
+    let nowMs: number | undefined;
+    for (const follower of this.followers) {
+      if (Math.max(follower.endOffset, highWatermark) < offset) continue;
+      follower.fellBehindMs = nowMs ??= this.host.nowMs();
+    }
+  }
+
+  /** An ISR member has all committed records, even if it has not fetched from this leader yet. */
+  forEachDelay(flushedOffset: number, highWatermark: number, visit: DelayVisitor): void {
+    for (const follower of this.followers) {
+      if (!this.isrState.committed.includes(follower.id)) continue;
+      const isBehind = Math.max(follower.endOffset, highWatermark) < flushedOffset;
+      visit(follower.id, isBehind ? follower.delayMs(this.host.nowMs()) : 0);
+    }
   }
 
   /**
