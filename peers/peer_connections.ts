@@ -2,7 +2,7 @@
  * Connections to the other nodes of a cluster, opened on demand. The caller supplies the function
  * that connects, including any TLS and authentication.
  */
-import type { Clock } from "../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock } from "../lib/async/clock.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
@@ -19,6 +19,7 @@ import { ReadShareGroupStateSummary } from "../protocol/messages/87_read_share_g
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ReadTimeoutError } from "./connection.ts";
+import type { ListenerHealth } from "./peer_health.ts";
 import { PeerUnreachableError } from "./peer_unreachable_error.ts";
 import { DescribeTransactions } from "../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../protocol/messages/66_list_transactions.ts";
@@ -93,6 +94,12 @@ export interface PeerConnectionsOptions {
    * new connection succeeds immediately.
    */
   readonly readTimeoutMs?: () => number;
+  /** How long a request waits for its connection. The attempt continues, for the benefit of later requests. */
+  readonly connectWaitMs?: () => number;
+  /** A pending attempt is replaced if this value changes. */
+  readonly addressOf?: (nodeId: number) => string | undefined;
+  /** Returns the record for the outcomes of requests. */
+  readonly healthOf?: (nodeId: number) => ListenerHealth | undefined;
 }
 
 /** One shared or dedicated connection to a node, either open or connecting. */
@@ -101,6 +108,8 @@ interface Link {
   readonly opening: Promise<PeerConnection>;
   /** Rejects `opening` unless it has settled. */
   readonly abort: (reason: Error) => void;
+  /** The node's address when the attempt started, if known. */
+  readonly address: string | undefined;
   connection: PeerConnection | null;
   /** After a failed connection attempt, the earliest time of the next one. */
   retryMs: number;
@@ -126,22 +135,37 @@ export class PeerConnections {
     failFast = FAIL_FAST_APIS.has(api.key),
   ): Promise<Decoded<Message<S>>> {
     const link = this.linkTo(to, api);
-    const connection = await link.opening.catch((error) => {
+    const { clock, healthOf } = this.options;
+    const connection = await this.connectionOf(link).catch((error) => {
       throw unreachable(to, error);
     });
+    const startMs = clock.monotonic();
     const version = api.key === ApiVersions.key
       ? API_VERSIONS_VERSION
       : parseVersions(api.request.versions).max;
     const readTimeoutMs = failFast ? link.readTimeoutMs : Infinity;
     try {
       const response = await connection.request(api, version, body, readTimeoutMs);
-      link.readTimeoutMs = this.initialReadTimeoutMs;
+      const elapsedMs = clock.monotonic() - startMs;
+      // A node that is always slow keeps its longer timeout, or every other request would reconnect.
+      const neededMs = Math.min(link.readTimeoutMs, 2 * elapsedMs);
+      link.readTimeoutMs = Math.max(this.initialReadTimeoutMs, neededMs);
+      healthOf?.(to)?.onResponse(elapsedMs);
       return response;
     } catch (error) {
       if (failFast && error instanceof ReadTimeoutError) link.readTimeoutMs = 2 * readTimeoutMs;
-      if (connection.isClosed) throw unreachable(to, error);
-      throw error;
+      if (!connection.isClosed) throw error;
+      healthOf?.(to)?.onFailure(error as Error);
+      throw unreachable(to, error);
     }
+  }
+
+  private connectionOf({ connection, opening }: Link): Promise<PeerConnection> {
+    const waitMs = connection === null ? this.options.connectWaitMs?.() : undefined;
+    if (waitMs === undefined) return opening;
+    return awaitWithTimeout(this.options.clock, waitMs, opening).then((opened) =>
+      opened ?? Promise.reject(new Error(`still connecting after ${waitMs} ms`))
+    );
   }
 
   private get initialReadTimeoutMs(): number {
@@ -152,6 +176,9 @@ export class PeerConnections {
     if (this.isClosed) throw new PeerUnreachableError("this node is shutting down");
     const name = `${to} ${DEDICATED_APIS.get(key) ?? ""}`;
     const existing = this.links.get(name);
+    if (existing?.connection === null && existing.address !== this.options.addressOf?.(to)) {
+      existing.abort(new Error("the node's address changed while connecting"));
+    }
     const isUsable = existing !== undefined &&
       (existing.connection === null
         ? this.options.clock.monotonic() < existing.retryMs
@@ -173,6 +200,7 @@ export class PeerConnections {
       nodeId: to,
       opening,
       abort,
+      address: this.options.addressOf?.(to),
       readTimeoutMs,
       connection: null,
       retryMs: Infinity,

@@ -2,3 +2,21 @@
 export function reportKey(kind: string): string {
   return `takhin.report.${kind}`;
 }
+
+/** A lasting fault between the reporting node and another. Either of them, or the network, may be the cause. */
+export interface PeerProblem {
+  readonly peer: number;
+  /** With `dns`, the peer is still reachable at its last addresses. With `slow`, it holds back the high watermark. */
+  readonly kind: "unreachable" | "dns" | "slow";
+  readonly address: string | null;
+  readonly error: string;
+  readonly durationMs: number;
+}
+
+/** The report `peers`. */
+export interface PeersReport {
+  readonly nodeId: number;
+  /** The time since the node last had all committed metadata, or null if it never had. */
+  readonly metadataAgeMs: number | null;
+  readonly problems: readonly (PeerProblem & { problem: string; remedy: string })[];
+}

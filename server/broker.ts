@@ -187,7 +187,9 @@ export class Broker {
       environment: this.environment,
       security: this.security,
       image: () => this.metadata.loader.image,
-      controllerAddress: (id) => this.metadata.raft.addressOf(id),
+      scheduler: this.scheduler,
+      raft: () => this.metadata.raft,
+      partitions: () => this.replicas.openPartitions,
     });
   }
 
@@ -281,6 +283,7 @@ export class Broker {
       diskPressure: this.nodeDisks.pressure,
       control: this.control,
       brokers: this.peers.brokers,
+      peerProblems: () => this.peers.problems(),
       coordinators: this.coordinators,
       counts: this.monitoring.counts,
       metadata: this.metadata,

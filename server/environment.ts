@@ -21,6 +21,8 @@ export interface Environment {
   /** Defaults to the real network. */
   readonly listen?: Listen;
   readonly connect?: Connect;
+  /** Looks up the addresses of another node (default: the system resolver). */
+  readonly resolve?: (host: string) => Promise<string[]>;
   /** The default for `takhin.http.address`. If it cannot be bound, the node runs without HTTP. */
   readonly httpAddress?: string;
   /** HTTP services in addition to metrics and health checks. */

@@ -53,6 +53,7 @@ export interface StartOptions {
   readonly listen?: Listen;
   /** Connects to other nodes (default: the real network). */
   readonly connect?: Connect;
+  readonly resolve?: Environment["resolve"];
   /**
    * The default for `takhin.http.address`, as `host:port`. If neither is set, or if this port is in
    * use, the node runs without it.
@@ -105,6 +106,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     areas: new LogAreas(logger, LOG_AREAS),
     listen: options.listen,
     connect: options.connect,
+    resolve: options.resolve,
     httpAddress: options.httpAddress,
     mounts: options.mounts,
     launchers: options.launchers,

@@ -1,24 +1,33 @@
 /** This node's connections to the other nodes of the cluster. */
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
+import type { Partition } from "../cluster/replicas/partition.ts";
 import { brokerFailureTimeoutMs } from "../cluster/replication/replication.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { toAnyAddress } from "../peers/any_address.ts";
-import { ClientConnection } from "../peers/connection.ts";
-import { type PeerConnection, PeerConnections } from "../peers/peer_connections.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
+import { hostPort } from "../lib/net/ip_address.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
+import { ConnectionError } from "../peers/connection_error.ts";
+import {
+  type PeerConnection,
+  PeerConnections,
+  type PeerConnectionsOptions,
+} from "../peers/peer_connections.ts";
+import type { PeerAddress, PeerKind } from "../peers/peer_health.ts";
+import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
+import type { PeerProblem } from "../protocol/node_report.ts";
+import type { RaftNode } from "../raft/raft_node.ts";
 import { interBrokerListener } from "../broker/network/listeners.ts";
 import { nodeClientId } from "../broker/lifecycle/node_client_id.ts";
 import type { NodeSecurity } from "./node_security.ts";
+import type { PeerListener, PeerMonitor } from "./peer_monitor.ts";
 import { BrokerConnections } from "./host/broker_connections.ts";
 import { IdleConnections } from "./host/idle_connections.ts";
 import type { Environment } from "./environment.ts";
 
-/** The timeout for establishing a connection. */
-const CONNECT_MS_MAX = 2_000;
+export const peerMonitorModule = new LazyModule(() => import("./peer_monitor.ts"));
 
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+/** A later refusal is of no use, because the failure detector has then fenced the broker. */
+const REFUSAL_MS_MAX = 2_000;
 
 export interface NodePeersOptions {
   readonly nodeId: number;
@@ -26,8 +35,9 @@ export interface NodePeersOptions {
   readonly environment: Environment;
   readonly image: () => MetadataImage;
   readonly security: NodeSecurity;
-  /** Returns a controller's address, if the metadata quorum knows it. */
-  readonly controllerAddress: (id: number) => Address | undefined;
+  readonly scheduler: Scheduler;
+  readonly raft: () => Pick<RaftNode, "addressOf" | "voters">;
+  readonly partitions: () => Iterable<Partition>;
 }
 
 export class NodePeers {
@@ -43,79 +53,111 @@ export class NodePeers {
    */
   readonly brokers: PeerConnections;
 
-  private readonly brokerAddress: (id: number) => Address | undefined;
   /** Connections from `openBroker` that are available for reuse. */
   readonly idle = new IdleConnections();
   private readonly clientConnections: BrokerConnections;
+  private readonly brokerListener: string;
+  /** Null until this node first connects to another. */
+  private monitor: PeerMonitor | null = null;
+  private isClosed = false;
 
   constructor(private readonly options: NodePeersOptions) {
-    const { nodeId, config, environment, image, security, controllerAddress } = options;
-    const anyAddress = toAnyAddress(environment.connect ?? Deno.connect);
-    const opener = (kind: "brokers" | "controllers", timeoutMs: () => number) => {
-      const connect = security.peers.connectTo(kind, anyAddress);
-      return ({ host, port }: Address) =>
-        ClientConnection.connect({
-          host,
-          port,
-          clientId: nodeClientId(nodeId),
-          requestTimeoutMs: timeoutMs(),
-          connectTimeoutMs: CONNECT_MS_MAX,
-          clock: environment.clock,
-          connect,
-        });
-    };
-    const connections = (
-      kind: "brokers" | "controllers",
-      timeoutMs: () => number,
-      addressOf: (id: number) => Address | undefined,
-      readTimeoutMs?: () => number,
-    ) => {
-      const open = opener(kind, timeoutMs);
-      return new PeerConnections({
-        clock: environment.clock,
-        readTimeoutMs,
-        connect: (id) => {
-          const address = addressOf(id);
-          if (address === undefined) return Promise.reject(new Error("its address is unknown"));
-          return open(address);
-        },
-      });
-    };
+    const { config, image } = options;
     const requestMs = () => config.number("request.timeout.ms");
-    const unresponsiveMs = () => brokerFailureTimeoutMs(config);
-    this.controllers = connections(
-      "controllers",
-      () => config.number("controller.quorum.request.timeout.ms"),
-      controllerAddress,
-    );
-    this.activeController = connections(
-      "controllers",
-      requestMs,
-      controllerAddress,
-      unresponsiveMs,
-    );
-    const listener = interBrokerListener(config);
-    this.brokerAddress = (id) =>
-      image().brokers.get(id)?.endpoints.find(({ name }) => name === listener);
-    this.brokers = connections("brokers", requestMs, this.brokerAddress, unresponsiveMs);
-    const connect = opener("brokers", requestMs);
+    const raftRequestMs = () => config.number("controller.quorum.request.timeout.ms");
+    const readTimeoutMs = () => brokerFailureTimeoutMs(config);
+    const listener = this.brokerListener = interBrokerListener(config);
+    // A member that is searching for the leader must not wait for one unreachable voter.
+    this.controllers = this.pool("controllers", raftRequestMs, { connectWaitMs: raftRequestMs });
+    this.activeController = this.pool("controllers", requestMs, { readTimeoutMs });
+    this.brokers = this.pool("brokers", requestMs, { readTimeoutMs });
+    const connect = (id: number) => this.connect("brokers", id, requestMs());
     this.clientConnections = new BrokerConnections({ connect, image, listener });
   }
 
+  private pool(
+    kind: PeerKind,
+    requestTimeoutMs: () => number,
+    timeouts: Pick<PeerConnectionsOptions, "connectWaitMs" | "readTimeoutMs">,
+  ): PeerConnections {
+    return new PeerConnections({
+      ...timeouts,
+      clock: this.options.environment.clock,
+      connect: (id) => this.connect(kind, id, requestTimeoutMs()),
+      addressOf: (id) => {
+        const address = this.listenerOf(kind, id)?.address;
+        return address && hostPort(address.host, address.port);
+      },
+      healthOf: (id) => {
+        const listener = this.listenerOf(kind, id);
+        return listener && this.monitor?.healthOf(listener);
+      },
+    });
+  }
+
+  private listenerOf(kind: PeerKind, id: number): PeerListener | undefined {
+    const { raft, image } = this.options;
+    const address = kind === "controllers"
+      ? raft().addressOf(id)
+      : image().brokers.get(id)?.endpoints.find(({ name }) => name === this.brokerListener);
+    return address && { id, kind, address };
+  }
+
+  private async connect(kind: PeerKind, id: number, requestMs: number): Promise<PeerConnection> {
+    const listener = this.listenerOf(kind, id);
+    if (listener === undefined) throw new ConnectionError("its address is unknown");
+    return await (await this.startMonitor()).connect(listener, requestMs);
+  }
+
+  private async startMonitor(): Promise<PeerMonitor> {
+    const { PeerMonitor } = await peerMonitorModule.load();
+    if (this.isClosed) throw new ConnectionError("this node is shutting down");
+    const { nodeId, config, scheduler, partitions, security, environment } = this.options;
+    const { clock, areas, resolve, connect = Deno.connect } = environment;
+    return this.monitor ??= new PeerMonitor({
+      clientId: nodeClientId(nodeId),
+      config,
+      clock,
+      scheduler,
+      logger: areas.of("network"),
+      connect,
+      resolve,
+      secure: (kind, plain) => security.peers.connectTo(kind, plain),
+      expected: () => this.expectedListeners(),
+      probe: ({ kind, id }) => this[kind].request(id, ApiVersions, {}),
+      partitions,
+    });
+  }
+
+  /** As in Kafka, a dedicated controller does not need access to the brokers' listeners. */
+  private expectedListeners(): PeerListener[] {
+    const { nodeId, raft, image } = this.options;
+    const brokers = image().brokers.has(nodeId) ? [...image().brokers.values()] : [];
+    return [
+      ...raft().voters.flatMap(({ id }) => this.listenerOf("controllers", id) ?? []),
+      ...brokers.flatMap(({ id, fenced }) => fenced ? [] : this.listenerOf("brokers", id) ?? []),
+    ].filter(({ id }) => id !== nodeId);
+  }
+
+  /** The lasting faults between this node and others. */
+  problems(): PeerProblem[] {
+    return this.monitor?.problems() ?? [];
+  }
+
   /** Opens a dedicated connection to a broker, for requests that must not block the shared one. */
-  openBroker(address: Address): Promise<PeerConnection> {
+  openBroker(address: PeerAddress): Promise<PeerConnection> {
     return this.clientConnections.open(address);
   }
 
   /** Whether a connection to the broker is refused, which shows that its process is not running. */
   async isConnectionRefused(brokerId: number): Promise<boolean> {
-    const address = this.brokerAddress(brokerId);
+    const address = this.listenerOf("brokers", brokerId)?.address;
     if (address === undefined) return false;
-    const { clock, connect = Deno.connect } = this.options.environment;
+    const { clock } = this.options.environment;
     const deadline = new AbortController();
-    const timer = clock.schedule(CONNECT_MS_MAX, () => deadline.abort());
+    const timer = clock.schedule(REFUSAL_MS_MAX, () => deadline.abort());
     try {
-      const socket = await connect({
+      const socket = await (await this.startMonitor()).connectSocket({
         hostname: address.host,
         port: address.port,
         signal: deadline.signal,
@@ -137,6 +179,8 @@ export class NodePeers {
   }
 
   close(): void {
+    this.isClosed = true;
+    this.monitor?.stop();
     this.idle.close();
     this.controllers.close();
     this.activeController.close();

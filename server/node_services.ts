@@ -1,6 +1,7 @@
 /** Assembles the `Services` that request handlers use. */
 import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import { BUILD_REPORT } from "./monitoring/build_report.ts";
+import { peersReport } from "./monitoring/peer_problems.ts";
 import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -59,6 +60,7 @@ export interface NodeComponents {
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
   readonly brokers: Pick<PeerConnections, "request">;
+  readonly peerProblems: Services["peerProblems"];
   readonly coordinators: NodeCoordinators;
   readonly waitingFetches: WaitingFetches;
   readonly quotas: QuotaManagers;
@@ -85,6 +87,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   const services: NodeServices = {
     reports: nodeReports(parts, () => services),
+    peerProblems: parts.peerProblems,
     nodeId,
     clusterId,
     config,
@@ -154,6 +157,8 @@ function nodeReports(
         ? mirror().report()
         : kind === "storage"
         ? storageReport(services())
+        : kind === "peers"
+        ? peersReport(services())
         : kind === "build"
         ? BUILD_REPORT
         : kind === "keys"

@@ -26,6 +26,7 @@ const PROBLEM_SOURCES = [
   "transaction_health",
   "memory_monitor",
   "metadata_health",
+  "peer_problems",
   "repair_health",
   "runtime_health",
 ];

@@ -5,9 +5,10 @@ import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
+import type { PeerKind } from "../../peers/peer_health.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { hasSasl, peerListeners } from "../network/listeners.ts";
-import { MECHANISM_KEYS, type PeerKind } from "./peer_security.ts";
+import { MECHANISM_KEYS } from "./peer_security.ts";
 
 export interface NodeUser {
   readonly listener: string;

@@ -47,8 +47,9 @@ async function probe(
   options: ProbeOptions,
 ): Promise<string | null> {
   const { clock, random, connect: plain = Deno.connect } = options;
-  const connect = secureConnect(toAnyAddress(plain), security, random);
-  const timeouts = { connectTimeoutMs: PROBE_TIMEOUT_MS, requestTimeoutMs: PROBE_TIMEOUT_MS };
+  const connect = secureConnect(toAnyAddress(plain, clock), security, random);
+  const connectTimeoutMs = options.config.number("socket.connection.setup.timeout.ms");
+  const timeouts = { connectTimeoutMs, requestTimeoutMs: PROBE_TIMEOUT_MS };
   try {
     const peer = await ClientConnection.connect({ host, port, clock, connect, ...timeouts });
     await peer.request(ApiVersions, 0, {}).finally(() => peer.close());

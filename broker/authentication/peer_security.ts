@@ -12,6 +12,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import type { Random } from "../../lib/random.ts";
+import type { PeerKind } from "../../peers/peer_health.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { ReloadFailures } from "../../security/reload_failures.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
@@ -31,9 +32,6 @@ const MESSAGES: Readonly<Record<SecurityFailure["step"], string>> = {
 
 /** How many combinations of peer and reason are rate limited separately; the rest share a limit. */
 const WARNINGS_MAX = 256;
-
-/** The role in which another node is contacted. */
-export type PeerKind = "brokers" | "controllers";
 
 export const MECHANISM_KEYS: Readonly<Record<PeerKind, BrokerTextName>> = {
   brokers: "sasl.mechanism.inter.broker.protocol",

@@ -16,6 +16,7 @@ const REPORT_KINDS = [
   "tiering",
   "connect",
   "storage",
+  "peers",
   "mirror",
   "build",
   "keys",

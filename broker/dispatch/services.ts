@@ -13,6 +13,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogAreas } from "../../lib/logging/log_areas.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { PeerProblem } from "../../protocol/node_report.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
@@ -102,6 +103,7 @@ export interface Services {
   readonly counts: NodeCounters;
   readonly telemetry: ClientTelemetry;
   readonly reports: NodeReports;
+  readonly peerProblems: () => PeerProblem[];
   /** Returns the APIs that ApiVersions advertises on listeners with this role. */
   readonly advertisedApis: (role: ListenerRole) => readonly AdvertisedApi[];
 }

@@ -103,11 +103,13 @@ function* describeAll(
   return { results: yield* mapInSteps(resources, (each) => describe(each, options, context)) };
 }
 
-/** Only the storage and mirror reports are meant for clients too. */
+/** The reports that are meant for clients too. */
+const CLIENT_REPORTS: readonly ReportKind[] = ["storage", "mirror", "peers"];
+
 function mayReadReport(kind: ReportKind, context: RequestContext): boolean {
   const access = Access.of(DescribeConfigs.name, context);
   return !access || access.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ||
-    ((kind === "storage" || kind === "mirror") && access.permitsQuietly("DESCRIBE", "CLUSTER"));
+    (CLIENT_REPORTS.includes(kind) && access.permitsQuietly("DESCRIBE", "CLUSTER"));
 }
 
 export const describeConfigs = apiHandler({

@@ -9,7 +9,7 @@ import { ConnectionError } from "../../peers/connection.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
 
 export interface BrokerConnectionsOptions {
-  readonly connect: (address: Address) => Promise<PeerConnection>;
+  readonly connect: (brokerId: number) => Promise<PeerConnection>;
   readonly image: () => MetadataImage;
   /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
@@ -29,12 +29,13 @@ export class BrokerConnections {
 
   /** Rejects with `ConnectionError` if connecting fails, or if the broker is or becomes fenced. */
   open(address: Address): Promise<PeerConnection> {
-    if (!this.isUnfenced(address)) return Promise.reject(fencedError(address));
+    const brokerId = this.unfencedBrokerAt(address);
+    if (brokerId === undefined) return Promise.reject(fencedError(address));
     for (const link of this.links) if (link.connection?.isClosed) this.links.delete(link);
     const { promise, resolve, reject } = Promise.withResolvers<PeerConnection>();
     const link: Link = { address, abort: reject, connection: null };
     this.links.add(link);
-    this.options.connect(address).then((connection) => {
+    this.options.connect(brokerId).then((connection) => {
       if (!this.links.has(link)) return connection.close();
       resolve(link.connection = connection);
     }, (error) => {
@@ -47,19 +48,19 @@ export class BrokerConnections {
   /** Must be called whenever the broker registrations change. */
   closeFenced(): void {
     for (const link of this.links) {
-      if (this.isUnfenced(link.address)) continue;
+      if (this.unfencedBrokerAt(link.address) !== undefined) continue;
       this.links.delete(link);
       link.abort(fencedError(link.address));
       link.connection?.close();
     }
   }
 
-  private isUnfenced({ host, port }: Address): boolean {
+  private unfencedBrokerAt({ host, port }: Address): number | undefined {
     const { image, listener } = this.options;
-    return image().brokers.values().some(({ fenced, endpoints }) =>
+    return image().brokers.values().find(({ fenced, endpoints }) =>
       !fenced &&
       endpoints.some((each) => each.name === listener && each.host === host && each.port === port)
-    );
+    )?.id;
   }
 }
 

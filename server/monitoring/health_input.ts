@@ -96,6 +96,7 @@ export function* healthInput(view: NodeView) {
       registered: image.brokers.size,
       serving: [...image.brokers.keys()].filter((id) => isActive(image, id)).length,
     },
+    peers: services.peerProblems(),
     partitions,
     directories,
     disks: diskHealthInput(view),
@@ -135,6 +136,9 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const transactions = { ...facts.transactions, hanging: [], inDoubt: [] };
   const reloadFailures = facts.reloadFailures
     .map(({ credential }) => ({ credential, reason: "see the node's log" }));
+  const peers = facts.peers.map((each) =>
+    each.kind === "slow" ? each : { ...each, address: null, error: "see the node's log" }
+  );
   const redacted = { directories, repairs, transactions, tieredStorage, deadLetters, connect };
-  return { ...facts, ...redacted, reloadFailures };
+  return { ...facts, ...redacted, reloadFailures, peers };
 }

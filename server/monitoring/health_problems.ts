@@ -10,6 +10,7 @@ import type { Problem } from "../../services/host.ts";
 import { budgetProblems } from "./budget_monitor.ts";
 import { metadataProblems } from "./metadata_health.ts";
 import type { NodeView } from "./node_view.ts";
+import { describePeerProblem } from "./peer_problems.ts";
 import { lostStartProblems, repairProblems } from "./repair_health.ts";
 import { runtimeProblems } from "./runtime_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
@@ -20,6 +21,9 @@ const FREE_RATIO_MIN = 0.1;
 
 /** The event loop is overloaded if the 99th percentile of the timer delay exceeds this. */
 const DELAY_MS_MAX = 200;
+
+/** A replica can be out of sync through no fault of its own, and a restart may make it start its copy over. */
+const FIND_FAULTY_NODE = 'Run "takhin cluster status" to find a stopped node or a faulty link.';
 
 export function findHealthProblems(facts: NodeHealthInput): Problem[] {
   return [
@@ -34,6 +38,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...clockProblems(facts.clock),
     ...facts.tieredStorage === null ? [] : tieringProblems(facts.tieredStorage),
     ...facts.internalTopics,
+    ...facts.peers.map(describePeerProblem),
     ...controllerProblems(facts),
     ...partitionProblems(facts),
     ...deadLetterProblems(facts),
@@ -106,8 +111,9 @@ function* controllerProblems({ controller, state }: NodeHealthInput): Iterable<P
   if (controller.id === NO_LEADER && state === "running") {
     yield {
       code: "noController",
-      problem: "There is no active controller.",
-      remedy: "Check that a majority of the controllers are running and can connect to each other.",
+      problem: "This node has no contact with an active controller.",
+      remedy: "Check that a majority of the controllers are running, and that this node and the " +
+        "controllers can connect to each other.",
     };
   }
 }
@@ -126,7 +132,7 @@ function* partitionProblems({ partitions, state }: NodeHealthInput): Iterable<Pr
       code: "withoutLeader",
       values: { partitions: leaderless },
       problem: `${pluralize(leaderless, "partition has", "partitions have")} no leader.`,
-      remedy: "Restart the brokers that were last in their ISR.",
+      remedy: `A broker that was last in their ISR must return. ${FIND_FAULTY_NODE}`,
     };
   }
   if (underMinIsr > 0) {
@@ -136,16 +142,14 @@ function* partitionProblems({ partitions, state }: NodeHealthInput): Iterable<Pr
       problem: `${pluralize(underMinIsr, "partition has", "partitions have")} fewer in-sync ` +
         "replicas than min.insync.replicas.",
       remedy:
-        "Restart the brokers that host their replicas. Until then, writes with acks=all are " +
-        "rejected.",
+        `Writes with acks=all are rejected until more replicas are in sync. ${FIND_FAULTY_NODE}`,
     };
   } else if (underReplicated > 0) {
     yield {
       code: "underReplicated",
       values: { partitions: underReplicated },
       problem: `${pluralize(underReplicated, "partition is", "partitions are")} under-replicated.`,
-      remedy: "Restart any brokers that are down, or check the disks and network of the lagging " +
-        "followers.",
+      remedy: `Running followers catch up automatically. ${FIND_FAULTY_NODE}`,
     };
   }
 }

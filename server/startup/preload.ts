@@ -14,14 +14,17 @@ import * as http2 from "../http/http2_server.ts";
 import { http2Module } from "../http/node_http.ts";
 import { scrapesModule } from "../monitoring/routes.ts";
 import * as scrapes from "../monitoring/scrapes.ts";
+import { peerMonitorModule } from "../node_peers.ts";
 import { auditTopicModule, gateModule, tlsModule } from "../node_security.ts";
 import { shareAdminModule } from "../node_services.ts";
 import { inProcessCleaningModule } from "../node_storage.ts";
+import * as peerMonitor from "../peer_monitor.ts";
 
 auditTopicModule.provide(auditTopic);
 gateModule.provide(gate);
 http2Module.provide(http2);
 inProcessCleaningModule.provide(inProcessCleaning);
+peerMonitorModule.provide(peerMonitor);
 saslModule.provide(sasl);
 scrapesModule.provide(scrapes);
 securePeersModule.provide(securePeers);

@@ -1,0 +1,49 @@
+/** Describes the faults between this node and others. One node cannot know which side is at fault. */
+import type { Services } from "../../broker/dispatch/services.ts";
+import type { PeerProblem, PeersReport } from "../../protocol/node_report.ts";
+import type { Problem } from "../../services/host.ts";
+
+export function describePeerProblem({ peer, kind, error, durationMs }: PeerProblem): Problem {
+  const values = { peer, seconds: Math.round(durationMs / 1000) };
+  const duration = `for ${values.seconds} s`;
+  switch (kind) {
+    case "unreachable":
+      return {
+        code: "peerUnreachable",
+        values,
+        problem: `Requests to node ${peer} have failed ${duration}. Cause: ${error}`,
+        remedy: `If node ${peer} is running, check the firewall, DNS and credentials between the ` +
+          "two nodes, and whether its disk has stalled.",
+      };
+    case "dns":
+      return {
+        code: "dnsFailing",
+        values,
+        problem:
+          `DNS lookups of node ${peer} have been slow or failing ${duration}. Cause: ${error}`,
+        remedy: "Check the name servers in /etc/resolv.conf, and the DNS record. Keep the node " +
+          "running: it uses the last known addresses.",
+      };
+    case "slow":
+      return {
+        code: "followerSlow",
+        values,
+        problem: `Follower ${peer} has held back the high watermark ${duration}: ${error}.`,
+        remedy: `Check the network, disk and CPU of node ${peer}. If all followers of one leader ` +
+          "are slow, check that leader instead.",
+      };
+  }
+}
+
+/** The report for `cluster status`. It needs no HTTP listener. */
+export function peersReport({ nodeId, raft, clock, peerProblems }: Services): PeersReport {
+  const ageMs = clock.monotonic() - raft.caughtUpMs;
+  return {
+    nodeId,
+    metadataAgeMs: Number.isFinite(ageMs) ? Math.max(0, Math.round(ageMs)) : null,
+    problems: peerProblems().map((each) => {
+      const { problem, remedy } = describePeerProblem(each);
+      return { ...each, problem, remedy };
+    }),
+  };
+}

@@ -1,0 +1,194 @@
+/** Connects to the other nodes, and keeps a health record of each up to date. A single node never loads it. */
+import type { Partition } from "../cluster/replicas/partition.ts";
+import type { BrokerConfig } from "../config/broker_config.ts";
+import { backoffMs } from "../lib/async/backoff.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
+import type { Scheduler } from "../lib/async/scheduler.ts";
+import type { Steps } from "../lib/async/steps.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
+import { hostAddresses } from "../lib/net/host_addresses.ts";
+import type { Connect } from "../lib/net/sockets.ts";
+import { toAnyAddress } from "../peers/any_address.ts";
+import { ClientConnection } from "../peers/connection.ts";
+import { HostCache } from "../peers/host_cache.ts";
+import {
+  type ListenerHealth,
+  type PeerAddress,
+  PeerHealth,
+  type PeerKind,
+} from "../peers/peer_health.ts";
+import type { PeerProblem } from "../protocol/node_report.ts";
+
+const CHECK_INTERVAL_MS = 1_000;
+
+/** A listener is probed after this time without a response, so that a fault shows before a failover needs the link. */
+const IDLE_MS_MAX = 5_000;
+
+const LOOKUP_INTERVAL_MS = 10_000;
+
+const LOG_MESSAGES: Readonly<Record<PeerProblem["kind"], string>> = {
+  unreachable: "cannot reach another node",
+  dns: "DNS lookups are slow or failing; using the last known addresses",
+  slow: "a follower is holding back the high watermark",
+};
+
+/** The record of a bootstrap server, which has a placeholder ID, serves only the backoff. */
+const isBootstrapServer = (id: number): boolean => id < 0;
+
+/** One listener of a node. */
+export interface PeerListener {
+  readonly id: number;
+  readonly kind: PeerKind;
+  readonly address: PeerAddress;
+}
+
+export interface PeerMonitorOptions {
+  readonly clientId: string;
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: LogOutput;
+  readonly connect: Connect;
+  readonly resolve?: (host: string) => Promise<string[]>;
+  /** Adds TLS and authentication. */
+  readonly secure: (kind: PeerKind, connect: Connect) => Connect;
+  /** The listeners that this node should be able to reach. Only their faults are reported. */
+  readonly expected: () => readonly PeerListener[];
+  /** Sends a request on a pooled connection, which records the outcome. */
+  readonly probe: (listener: PeerListener) => Promise<unknown>;
+  readonly partitions: () => Iterable<Partition>;
+}
+
+export class PeerMonitor {
+  /** Opens a plain connection, to the cached addresses if DNS is slow. */
+  readonly connectSocket: Connect;
+  private readonly hosts: HostCache;
+  private readonly peers = new Map<number, PeerHealth>();
+  private readonly probed = new WeakSet<ListenerHealth>();
+  private logged = new Map<string, PeerProblem>();
+  private isSampling = false;
+  private readonly stopping = new AbortController();
+  private readonly timer: Timer;
+
+  constructor(private readonly options: PeerMonitorOptions) {
+    const { connect, clock, scheduler, resolve = hostAddresses } = options;
+    this.hosts = new HostCache(resolve, clock, scheduler);
+    this.connectSocket = toAnyAddress(connect, clock, (host) => this.hosts.addresses(host));
+    this.timer = every(clock, CHECK_INTERVAL_MS, () => this.check());
+  }
+
+  healthOf({ id, kind, address }: PeerListener): ListenerHealth {
+    const { peers, hosts, options: { clock } } = this;
+    if (!peers.has(id)) peers.set(id, new PeerHealth(id, hosts, clock));
+    return peers.get(id)!.listener(kind, address);
+  }
+
+  problems(): PeerProblem[] {
+    return [...this.peers].flatMap(([id, peer]) => isBootstrapServer(id) ? [] : peer.problems());
+  }
+
+  /** As in Kafka, the setup timeout doubles after each failure (KIP-601). Throws `ConnectionError`. */
+  async connect(listener: PeerListener, requestTimeoutMs?: number): Promise<ClientConnection> {
+    const { clientId, config, clock, secure } = this.options;
+    const { kind, address: { host, port } } = listener;
+    const health = this.healthOf(listener);
+    const { successfulConnects } = health;
+    const connectTimeoutMs = backoffMs(
+      health.failedConnects,
+      config.number("socket.connection.setup.timeout.ms"),
+      config.number("socket.connection.setup.timeout.max.ms"),
+    );
+    const connect = secure(kind, this.connectSocket);
+    const limits = { requestTimeoutMs, connectTimeoutMs, signal: this.stopping.signal };
+    try {
+      const opened = await ClientConnection.connect({
+        host,
+        port,
+        clientId,
+        clock,
+        connect,
+        ...limits,
+      });
+      health.onConnected();
+      this.hosts.confirm(host, opened.remoteAddress, opened);
+      return opened;
+    } catch (error) {
+      // The timeout of an old attempt says nothing about a listener that has since accepted another.
+      if (health.successfulConnects === successfulConnects) health.onConnectFailed(error as Error);
+      throw error;
+    }
+  }
+
+  private check(): void {
+    const { clock, scheduler, expected } = this.options;
+    const current = new Map(expected().map((listener) => [this.healthOf(listener), listener]));
+    for (const [id, { listeners }] of this.peers) {
+      if (isBootstrapServer(id)) continue;
+      for (const [kind, health] of listeners) if (!current.has(health)) listeners.delete(kind);
+      if (listeners.size === 0) this.peers.delete(id);
+    }
+    for (const [health, listener] of current) {
+      const { host } = listener.address;
+      this.hosts.refresh(host, this.hosts.failureOf(host) ? CHECK_INTERVAL_MS : LOOKUP_INTERVAL_MS);
+      const isIdle = clock.monotonic() - health.lastResponseMs >= IDLE_MS_MAX;
+      if ((isIdle || health.failure) && !this.probed.has(health)) void this.probe(listener, health);
+    }
+    if (!this.isSampling) void scheduler.run(this.sampleDelays());
+    this.logChanges();
+  }
+
+  private async probe(listener: PeerListener, health: ListenerHealth): Promise<void> {
+    this.probed.add(health);
+    try {
+      await this.options.probe(listener);
+      // An established connection has responded, so only a new one shows whether the fault has ended.
+      if (health.failedConnects > 0) (await this.connect(listener)).close();
+    } catch (error) {
+      this.options.logger.debug("failed to probe a node", {
+        node: listener.id,
+        error: String(error),
+      });
+    } finally {
+      this.probed.delete(health);
+    }
+  }
+
+  private *sampleDelays(): Steps<void> {
+    this.isSampling = true;
+    const delays = new Map<number, number>();
+    const keepLongest = (id: number, delayMs: number) => {
+      if (delayMs > (delays.get(id) ?? 0)) delays.set(id, delayMs);
+    };
+    for (const partition of this.options.partitions()) {
+      if (!partition.isLeader) continue;
+      partition.forEachFollowerDelay(keepLongest);
+      yield;
+    }
+    for (const [id, peer] of this.peers) peer.onDelay(delays.get(id) ?? 0);
+    this.isSampling = false;
+  }
+
+  /** A problem must last before it is reported again, which bounds the rate. */
+  private logChanges(): void {
+    const { logged, options: { logger } } = this;
+    const keyOf = ({ peer, kind, address }: PeerProblem) => `${peer} ${kind} ${address}`;
+    this.logged = new Map(this.problems().map((problem) => [keyOf(problem), problem]));
+    for (const [key, { peer, kind, address, error }] of this.logged) {
+      if (!logged.has(key)) logger.warn(LOG_MESSAGES[kind], { peer, address, error });
+    }
+    for (const [key, { peer, kind, address, durationMs }] of logged) {
+      if (this.logged.has(key)) continue;
+      logger.info("a problem with another node is no longer reported", {
+        peer,
+        kind,
+        address,
+        durationMs,
+      });
+    }
+  }
+
+  stop(): void {
+    this.timer.cancel();
+    this.stopping.abort(new Error("this node is shutting down"));
+  }
+}
