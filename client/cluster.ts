@@ -241,6 +241,11 @@ export class ClusterClient {
     }
   }
 
+  /** Sends the requests that any broker can serve to this one, for as long as it responds. */
+  prefer(node: Node): void {
+    this.preferred = node;
+  }
+
   /** Checks now, instead of when they are overdue, whether pending requests wait for a fenced broker. */
   checkPendingRequests(): void {
     this.stalls?.checkAll();

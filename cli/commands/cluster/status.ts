@@ -6,6 +6,7 @@ import {
   readNodes,
   readPartitions,
 } from "../../../client/admin/reassignment/layout.ts";
+import type { MonitoredCluster } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
@@ -13,6 +14,7 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
+import { peerStatus, printPeerStatus, readPeerReports } from "./peer_status.ts";
 import {
   latestReplica,
   type Quorum,
@@ -70,13 +72,53 @@ async function findUnresponsive(
   return unfenced.filter((_, i) => !responded[i]).map(({ id }) => id);
 }
 
-function printNodes(states: readonly NodeStatus[]): void {
+export async function readStatus(monitored: MonitoredCluster) {
+  const { cluster, monitor } = monitored;
+  const { nodes: known } = await readNodes(cluster);
+  const reports = await readPeerReports(monitored, known);
+  // The bootstrap server may be isolated from the controller, and have an outdated view.
+  const latest = known.find(({ id }) => id === reports[0]?.nodeId);
+  if (latest !== undefined) cluster.prefer(latest);
+  const { clusterId, nodes: registered } = await readNodes(cluster);
+  const assigned = await readPartitions(cluster);
+  const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
+  const storage = await readStorage(monitored, registered);
+  // Sent last, because it blocks later responses on the connection while it waits for a leader.
+  const { quorum, controller } = await readController(cluster);
+  // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
+  const dead = controller === null ? await findUnresponsive(monitor, registered) : [];
+  const nodes = registered.map((node) => dead.includes(node.id) ? { ...node, isUp: false } : node);
+  const partitions = assigned.map((each) =>
+    dead.includes(each.leader ?? -1) ? { ...each, leader: null } : each
+  );
+  const status = {
+    clusterId,
+    controller,
+    epoch: quorum?.leaderEpoch ?? null,
+    nodes: nodes.map((node) => statusOf(node, partitions, quorum)),
+    partitions: partitions.length,
+    underReplicated: partitions.filter(({ leader, replicas, inSync }) =>
+      leader !== null && inSync.length < replicas.length
+    ),
+    offline: partitions.filter(({ leader }) => leader === null),
+    votersNotFetching: (quorum === null ? [] : stalledVoters(quorum))
+      .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId })),
+    minIsrOneTopics,
+    storage,
+    ...peerStatus(reports, nodes),
+  };
+  return { status, quorum };
+}
+
+type Status = Awaited<ReturnType<typeof readStatus>>["status"];
+
+function printNodes({ nodes, reportingNodes }: Status): void {
   const header = "NODE,ADDRESS,RACK,STATE,QUORUM-ROLE,METADATA-LAG,LEADERS,REPLICAS,OUT-OF-SYNC";
-  const rows = states.map((node) => [
+  const rows = nodes.map((node) => [
     node.id,
     node.host === "" ? null : `${node.host}:${node.port}`,
     node.rack,
-    node.isUp ? "up" : "down",
+    node.isUp ? "up" : reportingNodes.includes(node.id) ? "fenced" : "down",
     node.role,
     node.metadataLag,
     node.leads,
@@ -99,13 +141,47 @@ function printPartitions(label: string, partitions: readonly ClusterPartition[])
   if (more > 0) printLine(`  and ${more} more (--json shows all)`);
 }
 
+function printStatus(status: Status, quorum: Quorum | null): void {
+  const { controller, epoch, votersNotFetching } = status;
+  const parts = [
+    `cluster ${status.clusterId}`,
+    controller === null
+      ? "no controller"
+      : `controller ${controller} (${quorum === null ? "ZooKeeper mode" : `epoch ${epoch}`})`,
+    pluralize(status.nodes.length, "node"),
+    pluralize(status.partitions, "partition"),
+  ];
+  printLine(`${parts.join("  ")}\n`);
+  if (controller === null) {
+    printError(
+      "no active controller: most controllers are unreachable; showing the last known state",
+    );
+  }
+  printNodes(status);
+  printPeerStatus(status);
+  printLine("");
+  if (votersNotFetching.length > 0) {
+    printLine(
+      `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,
+    );
+  }
+  for (const { id, directoryId } of votersNotFetching) {
+    printLine(`  node ${id}  directory ${directoryId}`);
+  }
+  printPartitions("offline partitions", status.offline);
+  printPartitions("under-replicated partitions", status.underReplicated);
+  printMinIsrOneTopics(status.minIsrOneTopics);
+  printStorage(status.storage);
+}
+
 export const clusterStatus: Command = {
   name: "cluster status",
   summary: "Show nodes, the controller, and offline or under-replicated partitions",
   usage: "cluster status [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   notes:
-    "Columns:\n  QUORUM-ROLE   Active controller, voter or observer\n  METADATA-LAG  Metadata " +
+    "Columns:\n  STATE         up, down, or fenced: running, but excluded by the controller\n" +
+    "  QUORUM-ROLE   Active controller, voter or observer\n  METADATA-LAG  Metadata " +
     "log records that the node has not replicated yet\n  LEADERS       Partitions that the " +
     "node leads\n  OUT-OF-SYNC   Replicas on the node that are not in the ISR\n" +
     "  DAMAGED       Logs on the node that are damaged now\n" +
@@ -113,69 +189,10 @@ export const clusterStatus: Command = {
     "  LAST-SCRUB    When the node last finished verifying all its replicas",
   run(args) {
     noArguments(args);
-    return withMonitoredCluster(args, async ({ cluster, monitor }) => {
-      const { clusterId, nodes: registered } = await readNodes(cluster);
-      const assigned = await readPartitions(cluster);
-      const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
-      const storage = await readStorage(cluster, monitor, registered);
-      // Sent last, because it blocks later responses on the connection while it waits for a leader.
-      const { quorum, controller } = await readController(cluster);
-      // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
-      const dead = controller === null ? await findUnresponsive(monitor, registered) : [];
-      const nodes = registered.map((node) =>
-        dead.includes(node.id) ? { ...node, isUp: false } : node
-      );
-      const partitions = assigned.map((each) =>
-        dead.includes(each.leader ?? -1) ? { ...each, leader: null } : each
-      );
-      const states = nodes.map((node) => statusOf(node, partitions, quorum));
-      const offline = partitions.filter(({ leader }) => leader === null);
-      const underReplicated = partitions.filter(({ leader, replicas, inSync }) =>
-        leader !== null && inSync.length < replicas.length
-      );
-      const epoch = quorum?.leaderEpoch ?? null;
-      const votersNotFetching = (quorum === null ? [] : stalledVoters(quorum))
-        .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId }));
-      if (args.has("json")) {
-        const counts = {
-          partitions: partitions.length,
-          underReplicated,
-          offline,
-          votersNotFetching,
-          minIsrOneTopics,
-          storage,
-        };
-        printLine(JSON.stringify({ clusterId, controller, epoch, nodes: states, ...counts }));
-        return ExitCode.OK;
-      }
-      const parts = [
-        `cluster ${clusterId}`,
-        controller === null
-          ? "no controller"
-          : `controller ${controller} (${quorum === null ? "ZooKeeper mode" : `epoch ${epoch}`})`,
-        pluralize(nodes.length, "node"),
-        pluralize(partitions.length, "partition"),
-      ];
-      printLine(`${parts.join("  ")}\n`);
-      if (controller === null) {
-        printError(
-          "no active controller: most controllers are unreachable; showing the last known state",
-        );
-      }
-      printNodes(states);
-      printLine("");
-      if (votersNotFetching.length > 0) {
-        printLine(
-          `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,
-        );
-      }
-      for (const { id, directoryId } of votersNotFetching) {
-        printLine(`  node ${id}  directory ${directoryId}`);
-      }
-      printPartitions("offline partitions", offline);
-      printPartitions("under-replicated partitions", underReplicated);
-      printMinIsrOneTopics(minIsrOneTopics);
-      printStorage(storage);
+    return withMonitoredCluster(args, async (monitored) => {
+      const { status, quorum } = await readStatus(monitored);
+      if (args.has("json")) printLine(JSON.stringify(status));
+      else printStatus(status, quorum);
       return ExitCode.OK;
     });
   },

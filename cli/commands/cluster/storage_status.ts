@@ -1,12 +1,10 @@
 /** The section of `cluster status` about damage, repairs, scrubbing and disks. */
-import { readNodeReport } from "../../../client/admin/node_report.ts";
 import type { ClusterNode } from "../../../client/admin/reassignment/layout.ts";
-import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
-import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
-import { KafkaError } from "../../../protocol/errors.ts";
+import type { MonitoredCluster } from "../../../client/availability.ts";
 import type { StorageReport } from "../../../server/monitoring/storage_report.ts";
 import { printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
+import { readReportIfAvailable } from "./reports.ts";
 
 export interface NodeStorage {
   readonly id: number;
@@ -15,20 +13,14 @@ export interface NodeStorage {
 }
 
 export function readStorage(
-  cluster: ClusterClient,
-  monitor: BrokerMonitor,
+  monitored: MonitoredCluster,
   nodes: readonly ClusterNode[],
 ): Promise<NodeStorage[]> {
-  return Promise.all(nodes.map(async (node) => {
-    const { id, isUp } = node;
-    try {
-      const request = () => readNodeReport<StorageReport>(cluster, node, "storage");
-      return { id, report: isUp ? await monitor.read(node, request) : null };
-    } catch (error) {
-      if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
-      return { id, report: null };
-    }
-  }));
+  const read = (node: ClusterNode) =>
+    readReportIfAvailable<StorageReport>(monitored, node, "storage");
+  return Promise.all(
+    nodes.map(async (node) => ({ id: node.id, report: node.isUp ? await read(node) : null })),
+  );
 }
 
 function damagedCount({ counts: { lost, waiting, repairing } }: StorageReport): number {

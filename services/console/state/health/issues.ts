@@ -70,7 +70,7 @@ function outage(nodeIds: number[], effects: Effects): Finding {
     severity: noController + unavailable + underMinIsr > 0 ? "critical" : "warning",
     nodeIds,
     message: withEffects(`${subject("Broker", nodeIds, "is", "are")} offline`, effects),
-    remedy: `Restart ${them}. ` +
+    remedy: `Start ${them} if stopped. Otherwise, check the network and the disks. ` +
       (noController ? QUORUM_REMEDY : "To remove a broker permanently, drain it, then run " +
         `"takhin cluster unregister ${id}".`),
     values: { nodes: nodeIds.join(", "), ...effects },
@@ -137,7 +137,8 @@ function* controllerIssues({ nodes }: Symptoms): Iterable<Finding> {
     severity: "warning",
     nodeIds,
     message: `${subject("Controller", nodeIds, "is", "are")} offline.`,
-    remedy: "Restart offline controllers, so that the quorum can survive another failure.",
+    remedy: "Start stopped controllers and check the network of running ones, so that the quorum " +
+      "can survive another failure.",
     values: { nodes: nodeIds.join(", ") },
   };
 }
@@ -196,10 +197,11 @@ function idleIssue(idle: readonly Node[]): Finding {
   };
 }
 
-/** Merges the problems that several nodes report in the same words. */
+/** Merges the problems that several nodes report in the same words, or about the same peer. */
 function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
-  const isExplained = ({ code, nodeId }: NodeProblem) =>
+  const isExplained = ({ code, nodeId, values }: NodeProblem) =>
     DERIVED_CODES.includes(code) ||
+    nodes.some(({ id, state }) => id === values.peer && state !== "serving") ||
     (code === "notServing" && nodes.some(({ id, state }) => id === nodeId && state === "fenced")) ||
     (code === "replicasUnusable" &&
       problems.some((each) => each.code === "directoryOffline" && each.nodeId === nodeId));
@@ -207,7 +209,11 @@ function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
     problems.filter((problem) => !isExplained(problem)),
     // A count of partitions covers one node only.
     ({ code, message, nodeId, values }) =>
-      `${code} ${"partitions" in values || code === "replicasUnusable" ? nodeId : ""} ${message}`,
+      "peer" in values
+        ? `${code} ${values.peer}`
+        : `${code} ${
+          "partitions" in values || code === "replicasUnusable" ? nodeId : ""
+        } ${message}`,
   );
   return Array.from(groups.values(), (group): Finding => {
     const [{ code, message, remedy, values }] = group;

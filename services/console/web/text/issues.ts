@@ -102,7 +102,7 @@ export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
   ),
   brokersOffline: (values) => ({
     message: withEffects(`Broker ${values.nodes} 已离线`, values),
-    remedy: "请重启离线的 Broker。" +
+    remedy: "如果 Broker 已停止，请启动它；否则请检查网络和磁盘。" +
       (values.noController
         ? QUORUM_REMEDY
         : `如需永久移除，请先迁出，再运行${unregister(values)}。`),
@@ -121,7 +121,8 @@ export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
   }),
   controllersOffline: ({ nodes }) => ({
     message: `Controller ${nodes} 已离线。`,
-    remedy: "请重启离线的 Controller，以便仲裁能承受下一次故障。",
+    remedy:
+      "请启动已停止的 Controller，并检查运行中的 Controller 的网络，以便仲裁能承受下一次故障。",
   }),
   leaderImbalance: ({ nodes, partitions, preferred }) => ({
     message:

@@ -86,6 +86,21 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `凭证重新加载失败，节点保留了旧版本。${causeOf(english)}`,
     remedy: "请先更正文件、配置或端点，再重启节点：重启会丢弃旧版本并加载无效的版本。",
   }),
+  peerUnreachable: ({ peer, seconds }, english) => ({
+    message: `发往节点 ${peer} 的请求已持续失败 ${seconds} 秒。${causeOf(english)}`,
+    remedy:
+      `如果节点 ${peer} 正在运行，请检查两个节点之间的防火墙、DNS 和凭证，以及其磁盘是否无响应。`,
+  }),
+  dnsFailing: ({ peer, seconds }, english) => ({
+    message: `节点 ${peer} 的 DNS 解析缓慢或失败，已持续 ${seconds} 秒。${causeOf(english)}`,
+    remedy:
+      "请检查 /etc/resolv.conf 中的域名服务器和 DNS 记录。请保持节点运行：它正在使用上次解析到的地址。",
+  }),
+  followerSlow: ({ peer, seconds }) => ({
+    message: `Follower ${peer} 拖慢了高水位，已持续 ${seconds} 秒。`,
+    remedy:
+      `请检查节点 ${peer} 的网络、磁盘和 CPU。如果某个 Leader 的所有 Follower 都很慢，请检查该 Leader。`,
+  }),
   clockStepped: () => ({
     message: "系统时钟发生了跳变。",
     remedy:

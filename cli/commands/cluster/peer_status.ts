@@ -1,0 +1,79 @@
+/** The section of `cluster status` about the links between nodes. */
+import { findFaultyNodes } from "../../../client/admin/faulty_nodes.ts";
+import type { ClusterNode } from "../../../client/admin/reassignment/layout.ts";
+import type { MonitoredCluster } from "../../../client/availability.ts";
+import { printable } from "../../../lib/text/printable.ts";
+import type { PeersReport } from "../../../protocol/node_report.ts";
+import { printLine } from "../../format/output.ts";
+import { readReportIfAvailable } from "./reports.ts";
+
+/** A node fetches metadata twice per second, and finds a new controller within this time. */
+const METADATA_AGE_MS_MAX = 5_000;
+
+/** Further problems are only counted; the JSON output has all of them. */
+const SHOWN_MAX = 20;
+
+export interface PeerStatus {
+  /** The links from the other nodes are unknown. */
+  readonly reportingNodes: readonly number[];
+  readonly faultyNodes: readonly number[];
+  /** Running nodes whose metadata is older than that of the others. */
+  readonly staleNodes: readonly number[];
+  readonly peerProblems: readonly (PeersReport["problems"][number] & { node: number })[];
+}
+
+const ageOf = ({ metadataAgeMs }: PeersReport): number => metadataAgeMs ?? Number.MAX_VALUE;
+
+/** Returns the reports, with that of the latest metadata first. A fenced node may be running, and know the cause. */
+export async function readPeerReports(
+  monitored: MonitoredCluster,
+  nodes: readonly ClusterNode[],
+): Promise<PeersReport[]> {
+  const reports = await Promise.all(
+    nodes.filter(({ host }) => host !== "").map(async (node) => {
+      const report = await readReportIfAvailable<PeersReport>(monitored, node, "peers");
+      // Another node may have taken over the address of a stopped one.
+      return report?.nodeId === node.id ? [report] : [];
+    }),
+  );
+  return reports.flat().sort((a, b) => ageOf(a) - ageOf(b));
+}
+
+export function peerStatus(
+  reports: readonly PeersReport[],
+  nodes: readonly ClusterNode[],
+): PeerStatus {
+  const byId = reports.toSorted((a, b) => a.nodeId - b.nodeId);
+  const peerProblems = byId.flatMap(({ nodeId: node, problems }) =>
+    problems.map((problem) => ({ node, ...problem }))
+  );
+  const stale = byId.filter((report) => ageOf(report) - ageOf(reports[0]) > METADATA_AGE_MS_MAX);
+  const down = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
+  const reportingNodes = byId.map(({ nodeId }) => nodeId);
+  return {
+    reportingNodes,
+    faultyNodes: findFaultyNodes(peerProblems, reportingNodes, down),
+    staleNodes: stale.map(({ nodeId }) => nodeId),
+    peerProblems,
+  };
+}
+
+/** Prints nothing for a healthy cluster. */
+export function printPeerStatus({ faultyNodes, staleNodes, peerProblems }: PeerStatus): void {
+  if (faultyNodes.length > 0) printLine(`\nfaulty nodes: ${faultyNodes.join(", ")}`);
+  for (const id of staleNodes) {
+    printLine(
+      `\nnode ${id}: It is running, but its view of the cluster is outdated.\n` +
+        "  Check the network between it and the active controller, and its metadata disk.",
+    );
+  }
+  const isFaulty = (id: number) => faultyNodes.includes(id);
+  for (const { node, peer, kind, problem, remedy } of peerProblems.slice(0, SHOWN_MAX)) {
+    // A faulty node finds fault with all others.
+    const isOwnFault = isFaulty(node) && !isFaulty(peer) && kind !== "dns";
+    const advice = isOwnFault ? `Check the network and the load of node ${node}.` : remedy;
+    printLine(`\nnode ${node}: ${printable(problem)}\n  ${advice}`);
+  }
+  const more = peerProblems.length - SHOWN_MAX;
+  if (more > 0) printLine(`\nand ${more} more (--json shows all)`);
+}

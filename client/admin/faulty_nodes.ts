@@ -1,0 +1,40 @@
+/** Finds the nodes that the reports of all nodes point to. One report shows only that a link is faulty. */
+import type { PeerProblem } from "../../protocol/node_report.ts";
+import { ascending } from "../availability.ts";
+
+/** `node` reports a problem with `peer`. */
+export interface FaultyLink extends Pick<PeerProblem, "peer" | "kind"> {
+  readonly node: number;
+}
+
+/** Returns the nodes with more faulty links than their peers. A single link, or all links, single out no node. */
+function commonEnds(links: readonly FaultyLink[]): number[] {
+  const ends = links.flatMap(({ node, peer }) => [[node, peer], [peer, node]]);
+  const peersByNode = new Map<number, Set<number>>();
+  for (const [id, peer] of ends) peersByNode.set(id, (peersByNode.get(id) ?? new Set()).add(peer));
+  return [...peersByNode].filter(([, peers]) => {
+    const counts = Array.from(peers, (id) => peersByNode.get(id)!.size);
+    return peers.size >= Math.max(...counts) && peers.size > Math.min(...counts);
+  }).map(([id]) => id);
+}
+
+/** `reporters` are the nodes that have sent a report, and `down` are those that are known not to serve clients. */
+export function findFaultyNodes(
+  links: readonly FaultyLink[],
+  reporters: readonly number[],
+  down: readonly number[],
+): number[] {
+  const isUnreachable = (id: number) =>
+    reporters.every((reporter) =>
+      links.some(({ node, peer, kind }) =>
+        node === reporter && peer === id && kind === "unreachable"
+      )
+    );
+  const absent = new Set([
+    ...down,
+    ...new Set(links.map(({ peer }) => peer)).values().filter(isUnreachable),
+  ]);
+  const unexplained = links.filter(({ node, peer }) => !absent.has(node) && !absent.has(peer));
+  const byKind = Map.groupBy(unexplained, ({ kind }) => kind);
+  return ascending(new Set([...absent, ...byKind.values().flatMap(commonEnds)]));
+}
