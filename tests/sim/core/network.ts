@@ -1,7 +1,7 @@
 /**
  * A simulated TCP network. Each connection delivers in order, with random latency. A link can be
  * blocked in one or both directions, and then delivers its data after it heals. Connections can
- * also break.
+ * also break, be rejected, or be slow to open.
  */
 import type { Connect, Listen, ListeningSocket, Socket } from "../../../lib/net/sockets.ts";
 import type { Simulation } from "./simulation.ts";
@@ -32,13 +32,15 @@ class Wire {
     private readonly from: Host,
     private readonly to: Host,
     /** The server's port. */
-    private readonly port: number,
+    readonly port: number,
+    private readonly isDropped: () => boolean,
   ) {}
 
   /** Sends bytes, or end-of-stream for null. */
   send(bytes: Uint8Array | null): void {
     const { network, inFlight } = this;
-    const atMs = network.sim.clock.now() + network.latencyMs();
+    const atMs = network.sim.clock.now() + network.latencyMs() +
+      network.delaysOf(this.from.machine, this.to.machine).packetMs;
     inFlight.push({ atMs: Math.max(atMs, inFlight.at(-1)?.atMs ?? 0), bytes });
     this.pump();
   }
@@ -54,7 +56,7 @@ class Wire {
   private arrive(): void {
     const { network, inFlight } = this;
     const { clock } = network.sim;
-    if (network.isBlocked(this.from.machine, this.to.machine, this.port)) {
+    if (network.isBlocked(this.from.machine, this.to.machine, this.port) || this.isDropped()) {
       clock.schedule(RETRANSMIT_MS, () => this.arrive());
       return;
     }
@@ -157,10 +159,31 @@ class Listener implements ListeningSocket {
   }
 }
 
+/** The time that a link adds to each packet, and to each connect, as a slow name server would. */
+export interface LinkDelays {
+  readonly packetMs: number;
+  readonly connectMs: number;
+}
+
+const NO_DELAYS: LinkDelays = { packetMs: 0, connectMs: 0 };
+
+/** The ways in which a firewall closes a port. */
+export const FIREWALL_ACTIONS = ["drop", "reject"] as const;
+export type FirewallAction = typeof FIREWALL_ACTIONS[number];
+
+function reset({ up, down }: Connection): void {
+  for (const wire of [up, down]) {
+    wire.dropInFlight();
+    wire.send(null);
+  }
+}
+
 export class Network {
   private readonly listeners = new Map<string, Listener>();
   private connections: Connection[] = [];
   private readonly blockedLinks = new Set<string>();
+  private readonly closedPorts = new Map<string, FirewallAction>();
+  private readonly delays = new Map<string, LinkDelays>();
   /** Machines whose links are all blocked, including those to clients. */
   readonly isolated = new Set<number>();
   private lastPort = 50_000;
@@ -185,7 +208,39 @@ export class Network {
     this.blockedLinks.delete(`${from} ${to} *`);
   }
 
+  /** Closes a port of `server` for `client`. Connections that `server` opens are not affected. */
+  closePort(client: number, server: number, port: number, action: FirewallAction): void {
+    this.sim.log(`port ${port} of node ${server} is closed for node ${client} (${action})`);
+    this.closedPorts.set(`${client} ${server} ${port}`, action);
+    if (action === "reject") this.resetConnections(client, server, port);
+  }
+
+  firewallAction(client: number, server: number, port: number): FirewallAction | undefined {
+    const { closedPorts } = this;
+    return closedPorts.size === 0 ? undefined : closedPorts.get(`${client} ${server} ${port}`);
+  }
+
+  /** Breaks the connections that `client` has opened to one port of `server`, or to all. */
+  resetConnections(client: number, server: number, port?: number): void {
+    for (const each of this.connections) {
+      const isLink = each.client.machine === client && each.server.machine === server;
+      if (isLink && (port ?? each.up.port) === each.up.port) reset(each);
+    }
+  }
+
+  /** Slows a link down in one direction. */
+  delay(from: number, to: number, delays: Partial<LinkDelays>): void {
+    this.sim.log(`the link from node ${from} to node ${to} is slow: ${JSON.stringify(delays)}`);
+    this.delays.set(`${from} ${to}`, { ...NO_DELAYS, ...delays });
+  }
+
+  delaysOf(from: number, to: number): LinkDelays {
+    return this.delays.size === 0 ? NO_DELAYS : this.delays.get(`${from} ${to}`) ?? NO_DELAYS;
+  }
+
   heal(): void {
+    this.closedPorts.clear();
+    this.delays.clear();
     this.blockedLinks.clear();
     this.isolated.clear();
   }
@@ -213,17 +268,22 @@ export class Network {
         signal?.addEventListener("abort", () => reject(signal.reason));
         const attempt = () => {
           if (!from.process.isAlive || signal?.aborted) return;
-          if (this.isBlocked(from.machine, to, port) || this.isBlocked(to, from.machine, port)) {
+          const action = this.firewallAction(from.machine, to, port);
+          if (
+            action === "drop" || this.isBlocked(from.machine, to, port) ||
+            this.isBlocked(to, from.machine, port)
+          ) {
             this.sim.clock.schedule(RETRANSMIT_MS, attempt);
             return;
           }
-          const socket = this.open(from, to, port);
+          const socket = action === "reject" ? null : this.open(from, to, port);
           from.process.run(() => {
             if (socket !== null) return resolve(socket);
             reject(new Deno.errors.ConnectionRefused(`connection refused: ${hostname}:${port}`));
           });
         };
-        this.sim.clock.schedule(this.latencyMs(), attempt);
+        const { connectMs, packetMs } = this.delaysOf(from.machine, to);
+        this.sim.clock.schedule(this.latencyMs() + connectMs + 2 * packetMs, attempt);
       });
   }
 
@@ -231,8 +291,9 @@ export class Network {
     const listener = this.listeners.get(`${to}:${port}`);
     if (listener === undefined || listener.isClosed) return null;
     const server = listener.host;
-    const up = new Wire(this, client, server, port);
-    const down = new Wire(this, server, client, port);
+    const isDropped = () => this.firewallAction(client.machine, to, port) === "drop";
+    const up = new Wire(this, client, server, port, isDropped);
+    const down = new Wire(this, server, client, port, isDropped);
     const local = {
       transport: "tcp",
       hostname: hostname(client.machine),
@@ -259,11 +320,7 @@ export class Network {
   breakOne(): boolean {
     const { connections, sim } = this;
     if (connections.length === 0) return false;
-    const { up, down } = sim.pick(connections);
-    for (const wire of [up, down]) {
-      wire.dropInFlight();
-      wire.send(null);
-    }
+    reset(sim.pick(connections));
     return true;
   }
 }

@@ -2,8 +2,8 @@
 import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { healthProblems } from "../checks/health.ts";
 import type { SimulatedCluster } from "../clusters/simulated_cluster.ts";
-import type { Machine } from "../core/machine.ts";
-import type { Network } from "../core/network.ts";
+import { CLIENT_PORT, CONTROLLER_PORT, type Machine } from "../core/machine.ts";
+import { FIREWALL_ACTIONS, type Network } from "../core/network.ts";
 import type { Simulation } from "../core/simulation.ts";
 import { randomIoError } from "./io_errors.ts";
 import { ReplicationFault } from "./replication_faults.ts";
@@ -11,6 +11,9 @@ import { ReplicationFault } from "./replication_faults.ts";
 /** The maximum durations of a short fault and of a long one. */
 const SHORT_MS_MAX = 150;
 const LONG_MS_MAX = 1500;
+
+/** Some closed ports and slow connects outlast failure detection and a first connection attempt. */
+const LINK_FAULTS_MS_MAX = [SHORT_MS_MAX, LONG_MS_MAX, 4000];
 
 /** The time that a node has to shut down without a quorum, and with one. */
 const GRACE_MS = 2200;
@@ -42,6 +45,8 @@ export const DEFAULT_KINDS = [
   "interruptStartup",
   "isolateController",
   "failIo",
+  "closePort",
+  "slowConnects",
 ] as const;
 
 /** These kinds are only useful with busy producers. */
@@ -356,6 +361,36 @@ export class FaultInjector {
     await this.hold();
     this.heal();
     return from !== to;
+  }
+
+  /** A node still reaches its peers, but one or all of them cannot reach one of its ports. */
+  private async closePort(): Promise<boolean> {
+    const { sim, network } = this;
+    const [server, ...peers] = sim.shuffled(this.machines);
+    const port = sim.chance(70) ? CLIENT_PORT : CONTROLLER_PORT;
+    const action = sim.pick(FIREWALL_ACTIONS);
+    for (const { id } of sim.chance(70) ? peers : [peers[0]]) {
+      network.closePort(id, server.id, port, action);
+    }
+    await sim.sleep(sim.between(1, sim.pick(LINK_FAULTS_MS_MAX)));
+    this.heal();
+    return true;
+  }
+
+  /** One node or all of them connect slowly, and have to reopen some of their connections. */
+  private async slowConnects(): Promise<boolean> {
+    const { sim, network, machines } = this;
+    const connectMs = sim.between(1, sim.pick(LINK_FAULTS_MS_MAX));
+    for (const from of sim.chance(50) ? machines : [sim.pick(machines)]) {
+      for (const to of machines.filter((each) => each !== from)) {
+        network.delay(from.id, to.id, { connectMs });
+        if (sim.chance(50)) network.resetConnections(from.id, to.id);
+      }
+    }
+    await sim.sleep(connectMs);
+    await this.hold();
+    this.heal();
+    return true;
   }
 
   private blockBothWays(a: number, b: number): void {

@@ -22,6 +22,8 @@ const KINDS: readonly FaultKind[] = [
   "wipe",
   "isolate",
   "blockLink",
+  "closePort",
+  "slowConnects",
 ];
 
 /** The first producer of each partition writes in almost every leader epoch. The second lags. */
