@@ -19,12 +19,12 @@ import type { RaftNode } from "../raft/raft_node.ts";
 import { interBrokerListener } from "../broker/network/listeners.ts";
 import { nodeClientId } from "../broker/lifecycle/node_client_id.ts";
 import type { NodeSecurity } from "./node_security.ts";
-import type { PeerListener, PeerMonitor } from "./peer_monitor.ts";
+import type { PeerListener, PeerMonitor } from "../cluster/peer_monitor.ts";
 import { BrokerConnections } from "./host/broker_connections.ts";
 import { IdleConnections } from "./host/idle_connections.ts";
 import type { Environment } from "./environment.ts";
 
-export const peerMonitorModule = new LazyModule(() => import("./peer_monitor.ts"));
+export const peerMonitorModule = new LazyModule(() => import("../cluster/peer_monitor.ts"));
 
 /** A later refusal is of no use, because the failure detector has then fenced the broker. */
 const REFUSAL_MS_MAX = 2_000;

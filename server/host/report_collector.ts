@@ -202,13 +202,18 @@ export class ReportCollector implements ClusterReports {
   async problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
     this.requireDescribeCluster(caller);
     const { reports } = await this.gather("problems");
+    const localId = this.view.services.nodeId;
+    const has = (id: number, code: string) => reports.get(id)!.some((each) => each.code === code);
+    // By the time a peer is reported as unreachable, every node would have noticed a lost quorum.
+    const isIsolated = has(localId, "noController") && has(localId, "peerUnreachable") &&
+      reports.keys().some((id) => !has(id, "noController"));
     return [...reports].flatMap(([id, problems]) =>
       problems
+        .filter(({ code }) => id === localId || !CLUSTER_WIDE_PROBLEMS.has(code))
         .map((problem) => ({
           ...problem,
-          nodeId: CLUSTER_WIDE_PROBLEMS.has(problem.code) ? null : id,
+          nodeId: CLUSTER_WIDE_PROBLEMS.has(problem.code) && !isIsolated ? null : id,
         }))
-        .filter(({ nodeId }) => nodeId !== null || id === this.view.services.nodeId)
     );
   }
 }

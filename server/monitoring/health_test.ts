@@ -130,7 +130,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
     found({ directories: [{ ...directory, freeBytes: 9, sizeBytes: 100 }] }),
     /9 bytes free/,
   );
-  assertMatch(found({ controller: { id: -1, epoch: 3 } }), /no active controller/);
+  assertMatch(found({ controller: { id: -1, epoch: 3 } }), /no contact with an active controller/);
   assertMatch(found({ partitions: { ...partitions, offlineHere: 2 } }), /2 replicas/);
   assertMatch(found({ partitions: { ...partitions, leaderless: 2 } }), /no leader/);
   assertMatch(found({ partitions: { ...partitions, underMinIsr: 2 } }), /min.insync.replicas/);

@@ -18,7 +18,7 @@ import { peerMonitorModule } from "../node_peers.ts";
 import { auditTopicModule, gateModule, tlsModule } from "../node_security.ts";
 import { shareAdminModule } from "../node_services.ts";
 import { inProcessCleaningModule } from "../node_storage.ts";
-import * as peerMonitor from "../peer_monitor.ts";
+import * as peerMonitor from "../../cluster/peer_monitor.ts";
 
 auditTopicModule.provide(auditTopic);
 gateModule.provide(gate);

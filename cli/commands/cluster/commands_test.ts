@@ -156,6 +156,7 @@ Deno.test("cluster status: shows nodes, the controller, and offline and under-re
     "4 - up observer 1 0 0 0",
   ]);
   assertEquals(rest.slice(4), [
+    "faulty nodes: 2",
     "offline partitions: 1",
     "  t-2  leader none  replicas 2  ISR none",
     "under-replicated partitions: 1",

@@ -1,10 +1,10 @@
 /** The section of `cluster status` about the links between nodes. */
-import { findFaultyNodes } from "../../../client/admin/faulty_nodes.ts";
 import type { ClusterNode } from "../../../client/admin/reassignment/layout.ts";
 import type { MonitoredCluster } from "../../../client/availability.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import type { PeersReport } from "../../../protocol/node_report.ts";
 import { printLine } from "../../format/output.ts";
+import { findFaultyNodes } from "./faulty_nodes.ts";
 import { readReportIfAvailable } from "./reports.ts";
 
 /** A node fetches metadata twice per second, and finds a new controller within this time. */

@@ -111,11 +111,11 @@ export class ScriptedCluster {
     return WireClient.over(await this.network.connect(host)(address));
   }
 
-  /** Returns a client that bootstraps from all nodes. The caller must close it. */
-  client(): ClusterClient {
+  /** Returns a client that bootstraps from these nodes. The caller must close it. */
+  client(ids: readonly number[] = NODE_IDS): ClusterClient {
     const { clock } = this.sim;
     return new ClusterClient({
-      bootstrapServers: NODE_IDS.map((id) => `10.0.0.${id}:${CLIENT_PORT}`).join(),
+      bootstrapServers: ids.map((id) => `10.0.0.${id}:${CLIENT_PORT}`).join(),
       clock,
       connect: this.network.connect({
         machine: CLIENT_ADDRESS,

@@ -141,6 +141,8 @@ export class Machine {
   store: ConnectableStore | null = null;
   /** Called before each start, while no process uses the disk. */
   beforeStart: () => void = () => {};
+  /** The machine's DNS resolver. */
+  resolve = (host: string): Promise<string[]> => Promise.reject(new Error(`unknown host ${host}`));
   /** Selects logged errors that do not fail the simulation. */
   isExpectedError: (line: string) => boolean = () => false;
   /** Receive the log lines of every process of this machine. */
@@ -237,6 +239,7 @@ export class Machine {
       ),
       listen: network.listen(host),
       connect: network.connect(host),
+      resolve: (name) => this.resolve(name),
       lock: () => ({ release() {} }),
       batchExecutor: () =>
         new InProcessExecutor((complete) => process.schedule(sim.between(0, JOB_MS_MAX), complete)),

@@ -69,7 +69,7 @@ function offlineProblems(nodes: readonly Node[]): NodeProblem[] {
     code: "nodeAway",
     message: "The broker is offline.",
     remedy:
-      `Restart it. If it has been permanently removed, run "takhin cluster unregister ${id}".`,
+      `Start it if stopped. If it has been permanently removed, run "takhin cluster unregister ${id}".`,
     values: { id },
     nodeId: id,
   }));

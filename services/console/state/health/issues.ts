@@ -129,6 +129,18 @@ function* replicationIssues(symptoms: Symptoms): Iterable<Finding> {
   }
 }
 
+/** The partition totals come from this node's metadata, so they would blame healthy brokers. */
+function outdatedView(id: number): Finding {
+  return {
+    code: "viewOutdated",
+    severity: "critical",
+    nodeIds: [id],
+    message: `Node ${id} cannot reach the active controller, so this console's data is outdated.`,
+    remedy: "Check the network between them, and use another node's console until then.",
+    values: { id },
+  };
+}
+
 function* controllerIssues({ nodes }: Symptoms): Iterable<Finding> {
   const nodeIds = idsOf(nodes.filter(({ isBroker, state }) => !isBroker && state !== "serving"));
   if (nodeIds.length === 0) return;
@@ -201,7 +213,7 @@ function idleIssue(idle: readonly Node[]): Finding {
 function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
   const isExplained = ({ code, nodeId, values }: NodeProblem) =>
     DERIVED_CODES.includes(code) ||
-    nodes.some(({ id, state }) => id === values.peer && state !== "serving") ||
+    nodes.some(({ id, state }) => id === values.peer && state === "fenced") ||
     (code === "notServing" && nodes.some(({ id, state }) => id === nodeId && state === "fenced")) ||
     (code === "replicasUnusable" &&
       problems.some((each) => each.code === "directoryOffline" && each.nodeId === nodeId));
@@ -228,8 +240,9 @@ function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
 /** Returns the issues, with the critical ones first. */
 export function findIssues(symptoms: Symptoms): Finding[] {
   const rank = ({ severity }: Finding) => severity === "critical" ? 0 : 1;
+  const isolatedId = symptoms.problems.find(({ code }) => code === "noController")?.nodeId ?? null;
   return [
-    ...replicationIssues(symptoms),
+    ...isolatedId === null ? replicationIssues(symptoms) : [outdatedView(isolatedId)],
     ...controllerIssues(symptoms),
     ...reportedIssues(symptoms),
     ...balanceIssues(symptoms),

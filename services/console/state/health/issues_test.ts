@@ -9,7 +9,7 @@ type Partition = Pick<PartitionImage, "replicas"> & Partial<PartitionImage>;
 interface Situation {
   readonly down?: number[];
   readonly hasController?: boolean;
-  readonly problems?: [code: string, nodeId: number, partitions?: number][];
+  readonly problems?: [code: string, nodeId: number, partitions?: number, peer?: number][];
   readonly isVisible?: boolean;
 }
 
@@ -34,7 +34,10 @@ function issuesOf(partitions: readonly Partition[], situation: Situation = {}): 
     const state = responding.has(id) ? "serving" : "unreachable";
     return { id, isBroker: true, state, ...totals.byBroker.get(id) ?? NO_REPLICAS } as Node;
   });
-  const reported = problems.map(([code, nodeId, partitions]): NodeProblem => {
+  const reported = problems.map(([code, nodeId, partitions, peer]): NodeProblem => {
+    if (peer) {
+      return { code, nodeId, message: `${nodeId} to ${peer}`, remedy: null, values: { peer } };
+    }
     return { code, nodeId, message: code, remedy: null, values: partitions ? { partitions } : {} };
   });
   return findIssues({ nodes, hasController, totals, problems: reported })
@@ -114,4 +117,21 @@ Deno.test("issues: identical reports are merged, unless they count one node's pa
     "warning [1] uploadsLate",
     "warning [2] uploadsLate",
   ]);
+});
+
+Deno.test("issues: reports about the same peer are merged", () => {
+  const problems = [[1, 3], [2, 3], [2, 1]].map(([id, peer]) => ["followerSlow", id, 0, peer]);
+  assertEquals(issuesOf(RING, { problems } as Situation), [
+    "warning [1,2] 1 to 3",
+    "warning [2] 2 to 1",
+  ]);
+});
+
+Deno.test("issues: the only node without a controller does not blame the others", () => {
+  assertEquals(
+    issuesOf(RING, { down: [3], hasController: false, problems: [["noController", 1]] }),
+    [
+      "critical [1] Node 1 cannot reach the active controller, so this console's data is outdated.",
+    ],
+  );
 });

@@ -107,6 +107,10 @@ export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
         ? QUORUM_REMEDY
         : `如需永久移除，请先迁出，再运行${unregister(values)}。`),
   }),
+  viewOutdated: ({ id }) => ({
+    message: `节点 ${id} 无法连接活跃的 Controller，因此此控制台的数据已过时。`,
+    remedy: "请检查两者之间的网络，在此之前请使用其他节点的控制台。",
+  }),
   quorumLost: (values) => ({
     message: withEffects("没有活跃的 Controller", values),
     remedy: `请检查 Controller 及其网络。${QUORUM_REMEDY}`,

@@ -1,5 +1,5 @@
 /** Connects to the other nodes, and keeps a health record of each up to date. A single node never loads it. */
-import type { Partition } from "../cluster/replicas/partition.ts";
+import type { Partition } from "./replicas/partition.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { backoffMs } from "../lib/async/backoff.ts";
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";

@@ -1,6 +1,6 @@
 /** Finds the nodes that the reports of all nodes point to. One report shows only that a link is faulty. */
-import type { PeerProblem } from "../../protocol/node_report.ts";
-import { ascending } from "../availability.ts";
+import type { PeerProblem } from "../../../protocol/node_report.ts";
+import { ascending } from "../../../client/availability.ts";
 
 /** `node` reports a problem with `peer`. */
 export interface FaultyLink extends Pick<PeerProblem, "peer" | "kind"> {
