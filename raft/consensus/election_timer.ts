@@ -1,14 +1,15 @@
 /** Computes election deadlines. The fractions below are of the election timeout, unless noted. */
 import type { Random } from "../../lib/random.ts";
+import type { Candidacy } from "./voting.ts";
 
 /** The maximum delay before an election after startup or after the leader disconnects. */
 const EARLY_FRACTION = 0.2;
 /** The maximum backoff after a lost election. It is random because the vote may have been split. */
 const BACKOFF_FRACTION = 0.5;
-/**
- * How long a pre-vote waits for responses. It is short because a retry is not disruptive (KIP-996).
- */
-const PRE_VOTE_FRACTION = 0.3;
+/** How long a pre-vote (KIP-996) waits for responses. This is the longest that Kafka waits. */
+const PRE_VOTE_FACTOR = 2;
+/** How long a contested pre-vote or election waits for the remaining votes. */
+const SPLIT_VOTE_FRACTION = 0.3;
 /**
  * The time for all voters to learn that the leader resigned, so that they no longer reject the
  * vote.
@@ -55,20 +56,24 @@ export class ElectionTimer {
 
   /** When a pre-vote (`prospective`) or an election (`candidate`) times out. */
   candidacy(kind: "prospective" | "candidate", nowMs: number): number {
-    return kind === "candidate" ? this.next(nowMs) : nowMs + this.timeoutMs * PRE_VOTE_FRACTION;
+    return kind === "candidate" ? this.next(nowMs) : nowMs + this.timeoutMs * PRE_VOTE_FACTOR;
   }
 
   /**
-   * A shorter deadline for a candidate with a rival, because the deciding vote may be the dead
-   * leader's.
+   * A shorter deadline after a rejected pre-vote, or for a candidate with a rival, because the
+   * deciding vote may be the dead leader's.
    */
   splitVote(nowMs: number): number {
-    return nowMs + this.timeoutMs * PRE_VOTE_FRACTION;
+    return nowMs + this.timeoutMs * SPLIT_VOTE_FRACTION;
   }
 
-  /** When to retry after a lost pre-vote or election. */
-  backoff(kind: "prospective" | "candidate", nowMs: number): number {
-    if (kind === "prospective") return this.early(nowMs);
+  /**
+   * When to retry after a lost pre-vote or election. Rivals retry in order of rank, because a
+   * random backoff that is shorter than the network's latency would split the vote again.
+   */
+  backoff({ kind, rank }: Candidacy, nowMs: number): number {
+    if (kind === "prospective" || rank === "first") return this.early(nowMs);
+    if (rank === "outranked") return this.next(nowMs);
     return nowMs + this.timeoutMs * BACKOFF_FRACTION * this.random.fraction();
   }
 

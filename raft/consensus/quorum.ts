@@ -246,10 +246,10 @@ export class Quorum {
    * After a lost pre-vote, the known leader may still be alive, so this replica resumes fetching
    * from it.
    */
-  private loseElection({ kind }: Candidacy, nowMs: number): void {
-    const hasKnownLeader = kind === "prospective" && this.state.leaderId >= 0;
+  private loseElection(candidacy: Candidacy, nowMs: number): void {
+    const hasKnownLeader = candidacy.kind === "prospective" && this.state.leaderId >= 0;
     if (hasKnownLeader) this.becomeFollower(this.state, nowMs);
-    else this.becomeUnattached(this.epoch, nowMs, this.elections.backoff(kind, nowMs));
+    else this.becomeUnattached(this.epoch, nowMs, this.elections.backoff(candidacy, nowMs));
   }
 
   private becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void {
@@ -326,6 +326,7 @@ export class Quorum {
     this.reply(token, { kind: "vote", isGranted, ...this.leader });
     const isCompetingCandidate = !preVote && epoch === this.epoch;
     if (isCompetingCandidate && this.role.kind === "candidate") {
+      this.role.recordRival(request, log);
       this.role.shortenDeadline(this.elections.splitVote(nowMs));
     }
     // Both lost the leader and this log is more up-to-date, so this replica can win now with the
@@ -396,7 +397,12 @@ export class Quorum {
     if (request.kind === "vote") {
       if (role.kind !== (request.preVote ? "prospective" : "candidate")) return;
       // A failed request counts as a rejected vote.
-      role.recordVote(from, response?.kind === "vote" && response.isGranted);
+      const isGranted = response?.kind === "vote" && response.isGranted;
+      role.recordVote(from, isGranted);
+      // Only a response shows that a round trip has passed, however slow the network is.
+      if (request.preVote && response !== null && !isGranted) {
+        role.shortenDeadline(this.elections.splitVote(nowMs));
+      }
       this.countVotes(role, nowMs);
     } else if (response?.kind === "fetch" && isFetch) {
       this.handleFetchResponse(from, response, nowMs);

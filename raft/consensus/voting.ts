@@ -45,6 +45,8 @@ export function canStartElection(self: ReplicaKey, log: QuorumLog, committed: nu
 export class Candidacy {
   private readonly granted = new Set<number>();
   private readonly rejected = new Set<number>();
+  /** How this candidate compares with the other known candidates of its epoch. */
+  rank: "unopposed" | "first" | "outranked" = "unopposed";
 
   constructor(
     readonly kind: "prospective" | "candidate",
@@ -76,6 +78,14 @@ export class Candidacy {
   /** Moves the deadline up to `deadlineMs`, if that is earlier. */
   shortenDeadline(deadlineMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, deadlineMs);
+  }
+
+  /** The more up-to-date log ranks higher, and then the lower node ID. */
+  recordRival({ candidate, lastEpoch, endOffset }: VoteRequest, log: QuorumLog): void {
+    if (this.rank === "outranked") return;
+    const end = { epoch: log.lastEpoch, endOffset: log.endOffset };
+    const order = compareEnds(end, { epoch: lastEpoch, endOffset }) || candidate.id - this.self.id;
+    this.rank = order > 0 ? "first" : "outranked";
   }
 
   recordVote(from: number, isGranted: boolean): void {
