@@ -50,6 +50,7 @@ export class NodeControl {
       controllers: peers.activeController,
       handleLocally,
       clock,
+      requestTimeoutMs: config.number("request.timeout.ms"),
     });
     this.lifecycle = new BrokerLifecycle({
       config,
@@ -78,6 +79,7 @@ export class NodeControl {
       nodeId,
       () => this.lifecycle.brokerEpoch,
       () => metadata.loader.image,
+      clock,
     );
     this.heartbeatManager = new BrokerHeartbeatManager({
       nodeId,

@@ -10,8 +10,8 @@ import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 
-/** The default request timeout, in milliseconds. */
-const DEFAULT_TIMEOUT_MS = 30_000;
+/** The least time for which a request is retried by default, in milliseconds. */
+const DEFAULT_TIMEOUT_MS_MIN = 30_000;
 
 /** The maximum backoff after a controller was unreachable or not active, in milliseconds. */
 const RETRY_BACKOFF_MS = 50;
@@ -29,12 +29,14 @@ export interface ControllerChannelOptions {
   readonly controllers: Pick<PeerConnections, "request">;
   readonly handleLocally: LocalHandler;
   readonly clock: Clock;
+  /** `request.timeout.ms` */
+  readonly requestTimeoutMs: number;
 }
 
 export class ControllerChannel implements RaftListener {
   /** Callbacks of the requests that are waiting for a controller or its response. */
   private readonly waiting = new Set<() => void>();
-  private isClosed = false;
+  isClosed = false;
 
   constructor(private readonly options: ControllerChannelOptions) {}
 
@@ -46,7 +48,7 @@ export class ControllerChannel implements RaftListener {
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    timeoutMs = DEFAULT_TIMEOUT_MS,
+    timeoutMs = Math.max(DEFAULT_TIMEOUT_MS_MIN, this.options.requestTimeoutMs),
   ): Promise<Decoded<Message<S>>> {
     const { clock } = this.options;
     const endMs = clock.monotonic() + timeoutMs;

@@ -24,6 +24,7 @@ class TestNode {
     controllers: { request: (to, api, body) => this.respond(to, api, body) },
     handleLocally: (api, body) => this.respond(1, api, body),
     clock: this.clock,
+    requestTimeoutMs: 30_000,
   });
 
   private respond<Q extends Fields, S extends Fields>(
