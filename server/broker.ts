@@ -22,7 +22,7 @@ import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
-import { catchUp } from "./catch_up.ts";
+import { catchUp, retryRegistration, retryTimeouts, type Startup } from "./catch_up.ts";
 import { NodeConnect } from "./connect/node_connect.ts";
 import { divideDescriptors } from "./descriptor_budget.ts";
 import { groupHandlers } from "../broker/dispatch/api_table.ts";
@@ -335,7 +335,8 @@ export class Broker {
     await raft.start(this.endpoints("controller"));
     this.security.start(this.metadata.controller);
     this.server.start("controller");
-    if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
+    const startup = this.createStartup(signal);
+    if (raft.leaderAndEpoch.leaderId !== this.nodeId) await catchUp(startup);
     requireSupportedLevels(loader.image);
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
@@ -352,8 +353,8 @@ export class Broker {
       if (changes.brokers) this.peers.onImage(image);
     });
     this.control.internalTopics.check();
-    if (isController) await this.registerController();
-    if (isBroker) await this.serveClients(signal);
+    if (isController) await this.registerController(startup);
+    if (isBroker) await this.serveClients(startup);
     this.mirror.start(loader);
     this.security.auditTopic?.start(this.serviceHost.internalClient("audit"));
     this.monitoring.state.transitionTo("running");
@@ -361,7 +362,7 @@ export class Broker {
   }
 
   /** As in Kafka, a running controller registers again if it is unregistered. */
-  private registerController(): Promise<void> {
+  private registerController(startup: Startup): Promise<void> {
     const register = () => this.control.lifecycle.registerController(this.endpoints("controller"));
     this.metadata.loader.onImage((image, _changes, before) => {
       if (image.controllers.has(this.nodeId) || !before.controllers.has(this.nodeId)) return;
@@ -372,15 +373,15 @@ export class Broker {
         })
       );
     });
-    return register();
+    return retryRegistration(startup, register);
   }
 
-  private async serveClients(signal?: AbortSignal): Promise<void> {
+  private async serveClients(startup: Startup): Promise<void> {
     const { loader, controller, raft } = this.metadata;
     const { lifecycle } = this.control;
     requireSupportedLevels(loader.image);
     await this.nodeDisks.discardDeletedTopics();
-    await lifecycle.registerBroker(this.endpoints("broker"));
+    await retryRegistration(startup, () => lifecycle.registerBroker(this.endpoints("broker")));
     // Once the local metadata includes the registration, it also includes this broker's replica
     // assignments.
     await raft.waitForOffset(lifecycle.brokerEpoch + 1);
@@ -393,8 +394,10 @@ export class Broker {
     // Groups fail over to this broker as soon as it is unfenced.
     const hasGroups = loader.image.topicsByName.has(GROUP_METADATA_TOPIC);
     if (hasGroups && !groupHandlers.isLoaded) await groupHandlers.load();
-    await this.recover(signal);
-    if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
+    await this.recover(startup.signal);
+    if (this.replicas.hasLostRecords) {
+      await retryTimeouts(startup, () => lifecycle.withdrawCleanShutdown());
+    }
     lifecycle.requireRegistered(loader.image);
     this.replicas.start(loader.image);
     loader.onImage((image, changes) => {
@@ -409,7 +412,7 @@ export class Broker {
     this.encryption.start(() => loader.image, this.peers.brokers);
     await this.replicas.directoriesReported();
     if (this.tiering !== null && "checkStore" in this.tiering) await this.tiering.checkStore();
-    await lifecycle.unfence();
+    await retryTimeouts(startup, () => lifecycle.unfence());
     if (controller.isActive) {
       // After a controller failover, the next ISR update of each partition reports the recovery.
       await controller.submit((context) => markRecovered(this.nodeId, context)).catch((error) => {
@@ -456,10 +459,10 @@ export class Broker {
     }
   }
 
-  private catchUp(signal?: AbortSignal): Promise<void> {
-    const { config, control, metadata: { raft }, environment: { areas } } = this;
+  private createStartup(signal?: AbortSignal): Startup {
+    const { config, control, metadata: { raft }, environment: { areas, clock } } = this;
     const logger = areas.of("controller");
-    return catchUp({ config, controller: control.channel, raft, logger, signal });
+    return { config, controller: control.channel, raft, clock, logger, signal };
   }
 
   /** Recovers the logs. Throws `JobAbortedError` if the signal is aborted. */

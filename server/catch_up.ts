@@ -1,5 +1,9 @@
-/** At startup, a node first catches up with the metadata that was committed while it was down. */
+/**
+ * How startup waits for the controller. A node first catches up with the metadata that was
+ * committed while it was down. As in Kafka, only a broker that has not registered yet times out.
+ */
 import type { BrokerConfig } from "../config/broker_config.ts";
+import type { Clock } from "../lib/async/clock.ts";
 import { JobAbortedError } from "../lib/async/jobs.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { KafkaError } from "../protocol/errors.ts";
@@ -15,13 +19,14 @@ export class NoQuorumError extends Error {
   override name = "NoQuorumError";
 }
 
-export interface CatchUpOptions {
+export interface Startup {
   readonly config: BrokerConfig;
-  readonly controller: Pick<ControllerChannel, "request">;
+  readonly controller: Pick<ControllerChannel, "request" | "isClosed">;
   readonly raft: Pick<
     RaftNode,
     "waitForOffset" | "waitUntilVoter" | "voters" | "logEndOffset" | "integrity"
   >;
+  readonly clock: Clock;
   readonly logger: LogOutput;
   readonly signal?: AbortSignal;
 }
@@ -31,7 +36,7 @@ export interface CatchUpOptions {
  * applicable, is a voter. Throws `NoQuorumError` if no leader responds in time, and
  * `JobAbortedError` if startup is aborted.
  */
-export async function catchUp(options: CatchUpOptions): Promise<void> {
+export async function catchUp(options: Startup): Promise<void> {
   const { signal } = options;
   const aborted = Promise.withResolvers<never>();
   const abort = () => aborted.reject(new JobAbortedError("startup was aborted"));
@@ -44,14 +49,53 @@ export async function catchUp(options: CatchUpOptions): Promise<void> {
   }
 }
 
-async function followLeader({ config, controller, raft, logger }: CatchUpOptions): Promise<void> {
+/** Repeats a step of startup while its requests to the controller time out, and `mayRetry` holds. */
+export async function retryTimeouts<T>(
+  { controller, logger, signal }: Startup,
+  step: () => Promise<T>,
+  mayRetry = () => true,
+): Promise<T> {
+  while (true) {
+    try {
+      return await step();
+    } catch (error) {
+      const isTimeout = error instanceof KafkaError && error.errorName === "REQUEST_TIMED_OUT";
+      if (!isTimeout || controller.isClosed || !mayRetry()) throw error;
+      if (signal?.aborted) throw new JobAbortedError("startup was aborted");
+      logger.warn("startup is waiting for the active controller", {
+        error: error.message,
+        remedy: "start the voters, and check that the nodes can connect to them",
+      });
+    }
+  }
+}
+
+/** Like `retryTimeouts`, but a broker starts no attempt after the registration timeout. */
+export function retryRegistration(
+  options: Startup,
+  register: () => Promise<void>,
+): Promise<void> {
+  const { config, clock } = options;
+  const endMs = clock.monotonic() + (isBroker(config) ? config.number(TIMEOUT_KEY) : Infinity);
+  return retryTimeouts(options, register, () => clock.monotonic() < endMs);
+}
+
+const isBroker = (config: BrokerConfig) => config.list("process.roles").includes("broker");
+
+async function followLeader(options: Startup): Promise<void> {
+  const { config, controller, raft, logger } = options;
   const voters = raft.voters.map(({ id }) => id).join();
   const isNew = raft.logEndOffset === 0 && raft.voters.length > 0 && raft.integrity.damage === null;
   logger.info("waiting for the metadata quorum leader", isNew ? { newVoters: voters } : {});
   const timeoutMs = config.number(TIMEOUT_KEY);
   const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   try {
-    const quorum = await controller.request(DescribeQuorum, { topics }, timeoutMs);
+    const quorum = await retryTimeouts(
+      options,
+      () => controller.request(DescribeQuorum, { topics }, timeoutMs),
+      // A damaged log may need an offline recovery, which the error explains.
+      () => !isBroker(config) && timeoutMs > 0 && raft.integrity.recoverCommand === null,
+    );
     await raft.waitForOffset(quorum.topics[0].partitions[0].highWatermark);
     await raft.waitUntilVoter();
   } catch (error) {
