@@ -23,7 +23,7 @@ import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { LogSlice } from "../../../storage/log/log_slice.ts";
 import type { ShareEnvironment } from "./environment.ts";
 import type { ShareGroupConfig } from "./group_config.ts";
-import { LEASE_MS, needsLease, RENEWAL_WAIT_MS_MAX, TAKEOVER_DELAY_MS } from "./lease.ts";
+import { LEASE_MS, needsLease, renewalWaitMs, TAKEOVER_DELAY_MS } from "./lease.ts";
 import { type RecordRead, RecordReader } from "./record_reader.ts";
 import type { Task } from "./scheduling.ts";
 import { findStartOffset, type StartOffsetSource } from "./start_offset.ts";
@@ -296,8 +296,20 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
   }
 
   /** Returns the end of the attempt, or null if it is not worth waiting for. Requires `loaded`. */
-  renewLease(): Promise<void> | null {
-    return this.loaded!.confirm(this.environment.options.clock.monotonic() - RENEWAL_WAIT_MS_MAX);
+  renewLease(arrivedMs: number): Promise<void> | null {
+    return this.confirm()?.then(async () => {
+      // The write that was in flight may have started too early.
+      if (this.isOpen && !this.hasLease(arrivedMs)) await this.confirm();
+    }) ?? null;
+  }
+
+  /** Requires `loaded`. */
+  get renewalWaitMs(): number {
+    return renewalWaitMs(this.loaded!.lastWriteMs);
+  }
+
+  private confirm(): Promise<void> | null {
+    return this.loaded!.confirm(this.environment.options.clock.monotonic() - this.renewalWaitMs);
   }
 
   /** Throws `KafkaError` if the records cannot be read. */
@@ -310,7 +322,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     if (!this.isOpen || !this.hasRecords) return "unavailable";
     if (!this.hasLease(arrivedMs)) {
       // The end of the write serves the waiting fetches again.
-      void this.renewLease();
+      void this.confirm();
       this.isStalled = true;
       return "unavailable";
     }

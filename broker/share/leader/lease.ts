@@ -13,8 +13,19 @@ export const LEASE_MS = 250;
 /** How long a leader waits after loading. The margin covers clocks that run at different rates. */
 export const TAKEOVER_DELAY_MS = 275;
 
-/** How long a fetch waits for renewals before it serves its other partitions. */
-export const RENEWAL_WAIT_MS_MAX = 500;
+const RENEWAL_WAIT_MS_MIN = 500;
+const RENEWAL_WAIT_MS_MAX = 10_000;
+/** A renewal can need the write in flight and another one. The third is a margin. */
+const RENEWAL_WAIT_WRITES = 3;
+
+/**
+ * How long a fetch waits for a renewal before it serves its other partitions. A write that ends
+ * after this wait has started too early for the next fetch, so the wait must outlast slow writes.
+ */
+export function renewalWaitMs(lastWriteMs: number): number {
+  const waitMs = RENEWAL_WAIT_WRITES * lastWriteMs;
+  return Math.min(Math.max(waitMs, RENEWAL_WAIT_MS_MIN), RENEWAL_WAIT_MS_MAX);
+}
 
 /** The maximum number of leases that one fetch renews before it acquires. */
 export const RENEWALS_MAX = 64;

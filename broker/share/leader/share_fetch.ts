@@ -14,7 +14,7 @@ import type { RequestContext } from "../../dispatch/api_handler.ts";
 import { inSharedSteps } from "../../dispatch/incremental.ts";
 import type { DelayedOperation } from "../../network/client.ts";
 import type { Delivery, LeaderPartition, WaitingShareFetch } from "./leader_partition.ts";
-import { RENEWAL_WAIT_MS_MAX, RENEWALS_MAX } from "./lease.ts";
+import { RENEWALS_MAX } from "./lease.ts";
 import { type PartitionChecks, type PartitionError, plainError } from "./request_checks.ts";
 import type { SessionPartition, ShareSession } from "./sessions.ts";
 
@@ -45,6 +45,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   /** The partitions that had records when the fetch arrived, and the renewals of their leases. */
   private readonly candidates: SessionPartition[] = [];
   private readonly renewals: Promise<void>[] = [];
+  private renewalWaitMs = 0;
   private readonly watched: LeaderPartition[] = [];
   private isWaitOver = false;
   private onWaitOver: (() => void) | null = null;
@@ -88,7 +89,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
         // Without this wait, the partitions whose leases the member's acknowledgements renew would
         // starve the others, and a fetch without `MaxWaitMs` might never get records.
         const renewed = Promise.all(this.renewals);
-        await awaitWithTimeout(context.services.clock, RENEWAL_WAIT_MS_MAX, renewed);
+        await awaitWithTimeout(context.services.clock, this.renewalWaitMs, renewed);
         if (!this.checks.mayReadGroup(session.groupId)) return;
         await this.inSteps(this.acquireCandidates(mayWait));
       }
@@ -136,8 +137,11 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   private addCandidate(partition: SessionPartition, source: LeaderPartition): void {
     if (!source.hasLease(this.arrivedMs)) {
       if (this.renewals.length === RENEWALS_MAX) return;
-      const renewal = source.renewLease();
-      if (renewal !== null) this.renewals.push(renewal);
+      const renewal = source.renewLease(this.arrivedMs);
+      if (renewal !== null) {
+        this.renewals.push(renewal);
+        this.renewalWaitMs = Math.max(this.renewalWaitMs, source.renewalWaitMs);
+      }
     }
     this.candidates.push(partition);
   }

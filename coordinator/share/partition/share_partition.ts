@@ -74,6 +74,8 @@ export class SharePartition {
   isClosed = false;
   /** When the last committed write started. No later leader had loaded the state at that time. */
   confirmedMs = -Infinity;
+  /** How long the last write took, or 0 if it failed. */
+  lastWriteMs = 0;
   private readonly timer: Deadline;
   /** The write in flight. Its promise never rejects. */
   private writing: { readonly startMs: number; readonly ended: Promise<void> } | null = null;
@@ -220,6 +222,7 @@ export class SharePartition {
       else if (!this.isClosed) this.warn("failed to write share-partition state", error);
     }
     this.writing = null;
+    this.lastWriteMs = failure === null ? host.clock.monotonic() - startMs : 0;
     if (!this.isClosed) {
       const { conditions } = this;
       this.states.endWrite(failure === null, conditions);

@@ -45,3 +45,25 @@ Deno.test("share fetch: a fetch that does not wait gets records after the leader
     await cluster.sim.sleep(TIMEOUT_MS);
     assertEquals(await member.ranges({ maxWaitMs: 0 }), ["1-1#1"]);
   }));
+
+Deno.test("share fetch: records are delivered if a state write takes longer than a fetch waits", () =>
+  ScriptedCluster.run(ONE_STATE_PARTITION, async (cluster) => {
+    await cluster.createTopic("t");
+    await cluster.produce("t", ["first"]);
+    const leader = cluster.leaderOf("t")!;
+    const { topicId } = cluster.replicaOn(leader, "t")!;
+    const { sharePersister } = cluster.node(leader).broker!["services"];
+    await sharePersister.initialize({ groupId: "g", topicId, partition: 0 }, 1, 0);
+    const member = new WireMember(await cluster.connect(leader), topicId, "member");
+    assertEquals(await member.ranges(), ["0-0#1"]);
+    const write = sharePersister.write.bind(sharePersister);
+    for (const [i, writeMs] of [800, 1300, 4000].entries()) {
+      sharePersister.write = (...args) => cluster.sim.sleep(writeMs).then(() => write(...args));
+      await cluster.produce("t", ["next"]);
+      await cluster.sim.sleep(TIMEOUT_MS);
+      await cluster.until(
+        `a record is delivered with writes of ${writeMs} ms`,
+        async () => (await member.ranges({ maxWaitMs: 500 })).includes(`${i + 1}-${i + 1}#1`),
+      );
+    }
+  }));
