@@ -16,8 +16,11 @@ export const WAITING_MAX = 8192;
 /** A handshake takes up to about this many further reads, so those in progress finish faster than new ones start. */
 const READS_PER_HANDSHAKE = 3;
 
-/** The timeout for a client's first message, and again for the rest of its handshake. */
-const HANDSHAKE_MS_MAX = 10_000;
+/**
+ * The timeout for a client's first message, and again for the rest of its handshake. Clients raise
+ * their own timeout up to this value by default, and a lower one would defeat that backoff.
+ */
+const HANDSHAKE_MS_MAX = 30_000;
 
 /** The record type in the first byte of a ClientHello. */
 const HANDSHAKE_RECORD = 22;

@@ -381,7 +381,9 @@ Deno.test("tls server: stalled handshakes do not delay others, and time out", as
   const clients = new StallingClients(300);
   await clients.iterate();
   assertEquals(clients.messages, 300);
-  clients.clock.advance(10_000);
+  clients.clock.advance(29_000);
+  assertEquals(await Promise.race([...clients.failures, clients.iterate()]), undefined);
+  clients.clock.advance(1_000);
   await Promise.all(clients.failures);
 });
 
