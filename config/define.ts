@@ -57,7 +57,8 @@ export interface ConfigOptions {
   readonly unused?: string;
   /**
    * Whether ignoring a value can weaken authentication, authorization or encryption. Every unused key
-   * has this. A key that is implemented for some values only has a rule without `unused`.
+   * has this. A key that is implemented for some values only has a rule without `unused`. An
+   * implemented security key is harmless if a node may start although the key is misplaced.
    */
   readonly ifIgnored?: "harmless" | SecurityRule;
 }

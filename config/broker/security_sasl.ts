@@ -121,15 +121,14 @@ export const SECURITY_SASL_CONFIGS = {
     ...securityRelevant(UNUSED.jvm, onlyBuiltIn(LOGIN_CLASSES, USE_JAAS)),
   }),
   "sasl.login.connect.timeout.ms": int(null, {
-    doc: "Timeout for connecting to the OAuth provider, in milliseconds. If unset, there is no " +
-      "limit.",
-    ...safeToIgnore(UNUSED.tokenRenewal),
+    doc: "Time for connecting to the OAuth provider, in milliseconds. It is added to " +
+      "sasl.login.read.timeout.ms.",
+    ifIgnored: "harmless",
   }),
   "sasl.login.read.timeout.ms": int(null, {
-    doc:
-      "Read timeout for requests to the OAuth provider, in milliseconds. If unset, there is no " +
-      "limit.",
-    ...safeToIgnore(UNUSED.tokenRenewal),
+    doc: "Timeout for a token or JWKS request to the OAuth provider, in milliseconds. Together " +
+      "with sasl.login.connect.timeout.ms, it is at least 10 seconds and at most 10 minutes.",
+    ifIgnored: "harmless",
   }),
   "sasl.login.refresh.window.factor": double("0.8", {
     doc: "Fraction of an OAuth token's lifetime after which it is refreshed, from 0.5 to 1.",

@@ -7,6 +7,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { IdentityProvider } from "../testing/identity_provider.ts";
 import { readSaslCredentials } from "./client_config.ts";
+import { Endpoint } from "./oauth/endpoint.ts";
 import { REFRESH_WAIT_MS_MAX } from "./oauth/jwks_cache.ts";
 import { LastToken, unsecuredToken } from "./token_source.ts";
 
@@ -85,4 +86,21 @@ Deno.test("OAuth client: a node's last token bridges an outage until it expires"
   clock.advance(3_600_000);
   hanging.reject(new Error("timed out"));
   await assertRejects(() => get(fail), Error, "timed out");
+});
+
+Deno.test("OAuth client: Kafka's login timeouts extend the timeout for the identity provider", async () => {
+  const timeoutOf = async (keys: Record<string, string>) => {
+    const { read } = Endpoint.prototype;
+    Endpoint.prototype.read = function () {
+      return Promise.resolve(`{"access_token":"${this["timeoutMs"]}"}`);
+    };
+    const url = { "sasl.oauthbearer.token.endpoint.url": "http://127.0.0.1/" };
+    return await tokenOf("clientId=a", { ...url, ...keys })
+      .finally(() => Endpoint.prototype.read = read);
+  };
+  const [connect, read] = ["sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms"];
+  assertEquals(await timeoutOf({}), "10000");
+  assertEquals(await timeoutOf({ [connect]: "100" }), "10000");
+  assertEquals(await timeoutOf({ [connect]: "15000", [read]: "30000" }), "45000");
+  assertEquals(await timeoutOf({ [read]: "2000000000" }), "600000");
 });

@@ -14,8 +14,7 @@ import { decodeTextLeniently } from "../../../lib/text/text_encoding.ts";
 /** The maximum size of a JWKS, a token response or a token file. */
 export const DOCUMENT_BYTES_MAX = 1024 * 1024;
 
-export const DEFAULT_TIMEOUT_MS = 10_000;
-
+const KAFKA_TIMEOUT_MS_MIN = 10_000;
 const STRIMZI_TIMEOUT_SECONDS = 60;
 const TIMEOUT_MS_MAX = 600_000;
 
@@ -65,6 +64,15 @@ export class Endpoint {
     if (trust !== undefined && url.protocol === "http:") {
       options.reject(sslPrefix + trust[0], "has no effect with an http: URL; use https:");
     }
+  }
+
+  /** An endpoint with Kafka's `ssl.*` options and login timeouts. Throws `ConfigError`. */
+  static fromKafkaOptions(url: URL, options: OAuthOptions, files: FileSystem): Endpoint {
+    const { config } = options;
+    const configuredMs = (config.number("sasl.login.connect.timeout.ms") || 0) +
+      (config.number("sasl.login.read.timeout.ms") || 0);
+    const timeoutMs = Math.min(Math.max(configuredMs, KAFKA_TIMEOUT_MS_MIN), TIMEOUT_MS_MAX);
+    return new Endpoint(url, options, "", timeoutMs, files);
   }
 
   /** An endpoint with Strimzi's `oauth.ssl.*` and timeout options. Throws `ConfigError`. */

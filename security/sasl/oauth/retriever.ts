@@ -4,7 +4,7 @@ import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../../config/sasl_class
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import { fetchToken, unsecuredToken } from "../token_source.ts";
-import { DEFAULT_TIMEOUT_MS, Endpoint, parseEndpointUrl, readDocument } from "./endpoint.ts";
+import { Endpoint, parseEndpointUrl, readDocument } from "./endpoint.ts";
 import {
   type Environment,
   KAFKA_LOGIN_OPTION,
@@ -63,7 +63,7 @@ async function kafkaRetriever(options: OAuthOptions, files: FileSystem): Promise
   const text = config.text(TOKEN_URL) ??
     config.reject(TOKEN_URL, "it must be set to the identity provider's token endpoint");
   const url = parseEndpointUrl(text, (problem) => config.reject(TOKEN_URL, problem));
-  const endpoint = new Endpoint(url, options, "", DEFAULT_TIMEOUT_MS, files);
+  const endpoint = Endpoint.fromKafkaOptions(url, options, files);
   await endpoint.readTls();
   const setting = (key: Parameters<typeof config.text>[0], option: string) =>
     config.text(key) ?? options.values.get(option);

@@ -18,7 +18,7 @@ import {
   requireIssuer,
   TokenError,
 } from "../tokens.ts";
-import { DEFAULT_TIMEOUT_MS, Endpoint, parseEndpointUrl } from "./endpoint.ts";
+import { Endpoint, parseEndpointUrl } from "./endpoint.ts";
 import type { JwksRegistry, JwksSettings } from "./jwks_registry.ts";
 import {
   type Environment,
@@ -124,7 +124,7 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   );
   const refreshMs = config.number("sasl.oauthbearer.jwks.endpoint.refresh.ms");
   const settings: JwksSettings = {
-    endpoint: new Endpoint(url, options, "", DEFAULT_TIMEOUT_MS, sources.files),
+    endpoint: Endpoint.fromKafkaOptions(url, options, sources.files),
     policy: {
       refreshMs,
       expiryMs: refreshMs + config.number("takhin.sasl.jwks.grace.ms"),
