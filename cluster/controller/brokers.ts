@@ -20,7 +20,14 @@ import {
   registerBrokerRecordVersion,
   UPGRADE_REMEDY,
 } from "../features.ts";
-import { type BrokerImage, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
+import {
+  type BrokerImage,
+  ConfigResourceType,
+  configsOf,
+  NO_LEADER,
+  type PartitionImage,
+} from "../image/metadata_image.ts";
+import { CORDONED_LOG_DIRS } from "./configs.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
@@ -352,7 +359,15 @@ export function* unregisterBroker(
     context,
   );
   const end = metadataRecord("UnregisterBrokerRecord", 0, { brokerId, brokerEpoch: broker.epoch });
-  return { records: [...updates, end], response: null };
+  return { records: [...updates, ...uncordonRecords(brokerId, context), end], response: null };
+}
+
+/** A cordon that outlived its broker would keep replicas off the next broker with that ID. */
+function uncordonRecords(brokerId: number, { image }: ControllerContext): MetadataRecord[] {
+  const [resourceType, resourceName] = [ConfigResourceType.BROKER, String(brokerId)];
+  if (!configsOf(image, resourceType, resourceName).has(CORDONED_LOG_DIRS)) return [];
+  const deletion = { resourceType, resourceName, name: CORDONED_LOG_DIRS, value: null };
+  return [metadataRecord("ConfigRecord", 0, deletion)];
 }
 
 /** Handles ControllerRegistration. */

@@ -3,7 +3,7 @@ import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";
 import { ControllerRegistrationRequest } from "../../protocol/messages/70_controller_registration.ts";
-import { ConfigResourceType, isActive } from "../image/metadata_image.ts";
+import { ConfigResourceType, configsOf, isActive } from "../image/metadata_image.ts";
 import {
   dataOf,
   directoryOf,
@@ -344,6 +344,21 @@ Deno.test("UnregisterBroker: removes the broker from the ISR and deletes its reg
   assertEquals(cluster.partition("t").isr, [1]);
   const again = () => cluster.submit((context) => unregisterBroker(2, context));
   assertEquals(errorOf(again), "BROKER_ID_NOT_REGISTERED");
+});
+
+Deno.test("UnregisterBroker: deletes the broker's cordon, and no other config", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  const resourceType = ConfigResourceType.BROKER;
+  const configs = { "cordoned.log.dirs": "*", "num.io.threads": "2" };
+  const records = ["1", "2"].flatMap((resourceName) =>
+    Object.entries(configs).map(([name, value]) =>
+      metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value })
+    )
+  );
+  cluster.submit(() => ({ records, response: null }));
+  cluster.submit((context) => unregisterBroker(2, context));
+  const stored = (id: string) => Object.fromEntries(configsOf(cluster.image, resourceType, id));
+  assertEquals([stored("1"), stored("2")], [configs, { "num.io.threads": "2" }]);
 });
 
 Deno.test("ControllerRegistration: is recorded from metadata.version 3.7", () => {

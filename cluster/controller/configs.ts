@@ -56,7 +56,7 @@ export interface ResourceResult extends ApiError {
 /** ConfigRecord values are limited to an int16 length. */
 const VALUE_BYTES_MAX = 32767;
 const MIN_ISR = "min.insync.replicas";
-const CORDONED_LOG_DIRS = "cordoned.log.dirs";
+export const CORDONED_LOG_DIRS = "cordoned.log.dirs";
 
 /** Whether `cluster/mirror/alter_mirror.ts` handles the change. No other change can write a mirror key. */
 export function isMirrorChange({ resource, operations }: ResourceChange): boolean {

@@ -57,13 +57,23 @@ export const NOTICES = {
       { broker, brokers: ids.join(", ") },
       `broker ${broker} not found; the brokers are ${ids}`,
     ),
-  tooFewBrokers: (broker: number, topic: string, replicationFactor: number, brokers: number) =>
+  tooFewBrokers: (
+    broker: number,
+    topic: string,
+    replicationFactor: number,
+    brokers: number,
+    { cordoned, down }: Record<"cordoned" | "down", readonly number[]>,
+  ) =>
     notice(
       "tooFewBrokers",
-      { broker, topic, replicationFactor, brokers },
+      { broker, topic, replicationFactor, brokers, cordoned: `${cordoned}`, down: `${down}` },
       `cannot drain broker ${broker}: too few brokers would remain for replication factor ` +
         `${replicationFactor} of topic ${topic}`,
-      "add a broker first",
+      [
+        cordoned.length > 0 && `delete cordoned.log.dirs on the cordoned brokers (${cordoned})`,
+        down.length > 0 && `start the brokers that are down (${down})`,
+        "add a broker first",
+      ].filter(Boolean).join(", or "),
     ),
   reassignmentsInProgress: (count: number) =>
     notice(

@@ -102,11 +102,12 @@ function splitBrokers({ nodes, disks }: ClusterSnapshot, leaving?: number) {
   const staying = nodes.filter(({ id }) => id !== leaving);
   const cordoned = staying.filter(({ id }) => disks.get(id)?.isCordoned);
   const targets = staying.filter((node) => node.isUp && !cordoned.includes(node));
+  const skipped = { down: idsOf(staying.filter(({ isUp }) => !isUp)), cordoned: idsOf(cordoned) };
   const warnings = [
-    ...ifAny(idsOf(staying.filter(({ isUp }) => !isUp)), NOTICES.brokersDown),
-    ...ifAny(idsOf(cordoned), NOTICES.brokersCordoned),
+    ...ifAny(skipped.down, NOTICES.brokersDown),
+    ...ifAny(skipped.cordoned, NOTICES.brokersCordoned),
   ];
-  return { targets, others: nodes.filter((node) => !targets.includes(node)), warnings };
+  return { targets, others: nodes.filter((node) => !targets.includes(node)), skipped, warnings };
 }
 
 function drain(
@@ -120,7 +121,7 @@ function drain(
   // A broker that is down cannot report its replicas, so it may have any hidden topic.
   const hidden = hiddenTopics.filter((topic) => disks.get(broker)?.sizes.has(topic) ?? true);
   if (hidden.length > 0) return { impossible: NOTICES.hiddenTopics(hidden.length) };
-  const { targets, others, warnings } = splitBrokers(snapshot, broker);
+  const { targets, others, skipped, warnings } = splitBrokers(snapshot, broker);
   if (disks.get(broker)?.isCordoned === false) warnings.push(NOTICES.brokerStaysEligible(broker));
   try {
     const changes = planDrain(online, broker, targets, others);
@@ -133,7 +134,9 @@ function drain(
   } catch (error) {
     if (!(error instanceof PlacementError)) throw error;
     const { topic, replicas } = error.partition;
-    return { impossible: NOTICES.tooFewBrokers(broker, topic, replicas.length, targets.length) };
+    return {
+      impossible: NOTICES.tooFewBrokers(broker, topic, replicas.length, targets.length, skipped),
+    };
   }
 }
 

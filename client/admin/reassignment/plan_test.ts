@@ -78,6 +78,11 @@ Deno.test("buildPlan(): brokers that are down or cordoned receive no replicas", 
   assertEquals(buildPlan(snapshot([[1, 2]], { disks: cordoned }), DRAIN).changes[0].after, [4, 2]);
   const plan = buildPlan(snapshot([[1, 2]], { disks: cordoned, down: [4] }), DRAIN);
   assertEquals([plan.impossible?.code, plan.changes], ["tooFewBrokers", []]);
+  assertEquals(
+    plan.impossible?.remedy,
+    "delete cordoned.log.dirs on the cordoned brokers (3), or start the brokers that are down (4), " +
+      "or add a broker first",
+  );
 });
 
 Deno.test("buildPlan(): a drain avoids the rack of a replica that is down", () => {
