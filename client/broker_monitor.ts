@@ -34,6 +34,7 @@ export class BrokerMonitor {
   private readonly probes = new Map<number, Promise<boolean>>();
   /** Brokers whose probe is overdue and still pending. */
   private readonly hung = new Set<number>();
+  private ticksMax = PROBE_TICKS_MAX;
 
   constructor(private readonly options: BrokerMonitorOptions) {
     this.clock = options.clock ?? systemClock;
@@ -55,6 +56,11 @@ export class BrokerMonitor {
     }
   }
 
+  /** Extends the probe's timeout for a caller whose connections to healthy brokers take this long. */
+  allowForConnect(connectMs: number): void {
+    this.ticksMax = PROBE_TICKS_MAX + Math.floor(2 * connectMs / TICK_MS);
+  }
+
   /** Probes a broker. */
   responds(node: Node): Promise<boolean> {
     const pending = this.probes.get(node.id);
@@ -74,7 +80,7 @@ export class BrokerMonitor {
   }
 
   private async awaitProbe({ id }: Node, responded: Promise<boolean>): Promise<boolean> {
-    for (let tick = 0; tick < PROBE_TICKS_MAX; tick++) {
+    for (let tick = 0; tick < this.ticksMax; tick++) {
       const result = await awaitWithTimeout(this.clock, TICK_MS, responded);
       if (result !== null) return result;
     }

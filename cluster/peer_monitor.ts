@@ -8,10 +8,12 @@ import type { Steps } from "../lib/async/steps.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { hostAddresses } from "../lib/net/host_addresses.ts";
 import type { Connect } from "../lib/net/sockets.ts";
+import { CpuThrottling } from "../lib/os/cpu_throttling.ts";
 import { toAnyAddress } from "../peers/any_address.ts";
 import { ClientConnection } from "../peers/connection.ts";
 import { HostCache } from "../peers/host_cache.ts";
 import {
+  LASTING_MS,
   type ListenerHealth,
   type PeerAddress,
   PeerHealth,
@@ -26,10 +28,17 @@ const IDLE_MS_MAX = 5_000;
 
 const LOOKUP_INTERVAL_MS = 10_000;
 
+/** A node with older metadata may have been deposed or paused, which its followers are not to blame for. */
+const METADATA_AGE_MS_MAX = 3_000;
+
+/** Earlier releases accepted and ignored any setup timeout, and used this one. */
+const SETUP_TIMEOUT_MS_MIN = 2_000;
+
 const LOG_MESSAGES: Readonly<Record<PeerProblem["kind"], string>> = {
   unreachable: "cannot reach another node",
   dns: "DNS lookups are slow or failing; using the last known addresses",
   slow: "a follower is holding back the high watermark",
+  throttled: "a CPU limit is throttling this node",
 };
 
 /** The record of a bootstrap server, which has a placeholder ID, serves only the backoff. */
@@ -43,6 +52,7 @@ export interface PeerListener {
 }
 
 export interface PeerMonitorOptions {
+  readonly nodeId: number;
   readonly clientId: string;
   readonly config: BrokerConfig;
   readonly clock: Clock;
@@ -57,6 +67,10 @@ export interface PeerMonitorOptions {
   /** Sends a request on a pooled connection, which records the outcome. */
   readonly probe: (listener: PeerListener) => Promise<unknown>;
   readonly partitions: () => Iterable<Partition>;
+  /** When this node last had all committed metadata, on the monotonic clock. */
+  readonly caughtUpMs: () => number;
+  /** Whether the node runs in real time, so that the process's CPU limit affects it. */
+  readonly isRealTime: boolean;
 }
 
 export class PeerMonitor {
@@ -66,6 +80,7 @@ export class PeerMonitor {
   private readonly peers = new Map<number, PeerHealth>();
   private readonly probed = new WeakSet<ListenerHealth>();
   private logged = new Map<string, PeerProblem>();
+  private readonly cpu = new CpuThrottling();
   private isSampling = false;
   private readonly stopping = new AbortController();
   private readonly timer: Timer;
@@ -84,7 +99,18 @@ export class PeerMonitor {
   }
 
   problems(): PeerProblem[] {
-    return [...this.peers].flatMap(([id, peer]) => isBootstrapServer(id) ? [] : peer.problems());
+    const peers = [...this.peers].filter(([id]) => !isBootstrapServer(id));
+    return [...this.cpuProblems(), ...peers.flatMap(([, peer]) => peer.problems())];
+  }
+
+  /** Each pause is too short for the peers to report it, but together they delay most writes. */
+  private cpuProblems(): PeerProblem[] {
+    if (this.cpu.current === null) return [];
+    const { cores, ratio, sinceMs } = this.cpu.current;
+    const durationMs = Math.round(this.options.clock.monotonic() - sinceMs);
+    if (durationMs < LASTING_MS) return [];
+    const error = `it reaches its limit of ${cores} cores ${Math.round(100 * ratio)}% of the time`;
+    return [{ peer: this.options.nodeId, kind: "throttled", address: null, error, durationMs }];
   }
 
   /** As in Kafka, the setup timeout doubles after each failure (KIP-601). Throws `ConnectionError`. */
@@ -95,8 +121,8 @@ export class PeerMonitor {
     const { successfulConnects } = health;
     const connectTimeoutMs = backoffMs(
       health.failedConnects,
-      config.number("socket.connection.setup.timeout.ms"),
-      config.number("socket.connection.setup.timeout.max.ms"),
+      Math.max(config.number("socket.connection.setup.timeout.ms"), SETUP_TIMEOUT_MS_MIN),
+      Math.max(config.number("socket.connection.setup.timeout.max.ms"), SETUP_TIMEOUT_MS_MIN),
     );
     const connect = secure(kind, this.connectSocket);
     const limits = { requestTimeoutMs, connectTimeoutMs, signal: this.stopping.signal };
@@ -134,6 +160,7 @@ export class PeerMonitor {
       if ((isIdle || health.failure) && !this.probed.has(health)) void this.probe(listener, health);
     }
     if (!this.isSampling) void scheduler.run(this.sampleDelays());
+    if (this.options.isRealTime) this.cpu.sample(clock.monotonic());
     this.logChanges();
   }
 
@@ -159,7 +186,9 @@ export class PeerMonitor {
     const keepLongest = (id: number, delayMs: number) => {
       if (delayMs > (delays.get(id) ?? 0)) delays.set(id, delayMs);
     };
-    for (const partition of this.options.partitions()) {
+    const { clock, caughtUpMs, partitions } = this.options;
+    const isCurrent = clock.monotonic() - caughtUpMs() <= METADATA_AGE_MS_MAX;
+    for (const partition of isCurrent ? partitions() : []) {
       if (!partition.isLeader) continue;
       partition.forEachFollowerDelay(keepLongest);
       yield;

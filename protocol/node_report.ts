@@ -6,8 +6,11 @@ export function reportKey(kind: string): string {
 /** A lasting fault between the reporting node and another. Either of them, or the network, may be the cause. */
 export interface PeerProblem {
   readonly peer: number;
-  /** With `dns`, the peer is still reachable at its last addresses. With `slow`, it holds back the high watermark. */
-  readonly kind: "unreachable" | "dns" | "slow";
+  /**
+   * With `dns`, the peer is still reachable at its last addresses. With `slow`, it holds back the high watermark. With
+   * `throttled`, a CPU limit makes the reporting node delay all others, and `peer` is its own ID.
+   */
+  readonly kind: "unreachable" | "dns" | "slow" | "throttled";
   readonly address: string | null;
   readonly error: string;
   readonly durationMs: number;

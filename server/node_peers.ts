@@ -3,6 +3,7 @@ import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import type { Partition } from "../cluster/replicas/partition.ts";
 import { brokerFailureTimeoutMs } from "../cluster/replication/replication.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
+import { systemClock } from "../lib/async/clock.ts";
 import type { Scheduler } from "../lib/async/scheduler.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
@@ -36,7 +37,7 @@ export interface NodePeersOptions {
   readonly image: () => MetadataImage;
   readonly security: NodeSecurity;
   readonly scheduler: Scheduler;
-  readonly raft: () => Pick<RaftNode, "addressOf" | "voters">;
+  readonly raft: () => Pick<RaftNode, "addressOf" | "voters" | "caughtUpMs">;
   readonly partitions: () => Iterable<Partition>;
 }
 
@@ -115,6 +116,7 @@ export class NodePeers {
     const { nodeId, config, scheduler, partitions, security, environment } = this.options;
     const { clock, areas, resolve, connect = Deno.connect } = environment;
     return this.monitor ??= new PeerMonitor({
+      nodeId,
       clientId: nodeClientId(nodeId),
       config,
       clock,
@@ -126,6 +128,8 @@ export class NodePeers {
       expected: () => this.expectedListeners(),
       probe: ({ kind, id }) => this[kind].request(id, ApiVersions, {}),
       partitions,
+      caughtUpMs: () => this.options.raft().caughtUpMs,
+      isRealTime: clock === systemClock,
     });
   }
 

@@ -48,7 +48,10 @@ async function probe(
 ): Promise<string | null> {
   const { clock, random, connect: plain = Deno.connect } = options;
   const connect = secureConnect(toAnyAddress(plain, clock), security, random);
-  const connectTimeoutMs = options.config.number("socket.connection.setup.timeout.ms");
+  const connectTimeoutMs = Math.max(
+    options.config.number("socket.connection.setup.timeout.ms"),
+    PROBE_TIMEOUT_MS,
+  );
   const timeouts = { connectTimeoutMs, requestTimeoutMs: PROBE_TIMEOUT_MS };
   try {
     const peer = await ClientConnection.connect({ host, port, clock, connect, ...timeouts });

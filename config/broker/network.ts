@@ -24,7 +24,7 @@ export const NETWORK_CONFIGS = {
   "socket.connection.setup.timeout.ms": long(10_000, {
     doc: "Initial timeout for connecting to another node, in milliseconds, including DNS, TCP, " +
       "TLS and SASL. It doubles after each consecutive failure, up to " +
-      "socket.connection.setup.timeout.max.ms.",
+      "socket.connection.setup.timeout.max.ms. It is at least 2 seconds.",
   }),
   "socket.connection.setup.timeout.max.ms": long(30_000, {
     doc: "Maximum timeout for connecting to another node after repeated failures, in milliseconds.",

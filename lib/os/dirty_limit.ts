@@ -1,5 +1,5 @@
 /** Computes how much unwritten file data Linux allows, as `domain_dirty_limits` in the kernel does. */
-import { readProcFile } from "./proc_file.ts";
+import { cgroupDirectories, readProcFile } from "./proc_file.ts";
 
 /** The assumed limit on other systems, and if `/proc` cannot be read. */
 const DEFAULT_LIMIT_BYTES = 1024 * 1024 * 1024;
@@ -26,21 +26,12 @@ export function dirtyLimitBytes(
 
 /** Returns the lowest memory limit of this process's cgroup and its ancestors, or Infinity. */
 export function cgroupMemoryLimit(read: ReadFile = readProcFile): number {
-  const groups = read("/proc/self/cgroup") ?? "";
-  const version1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1];
-  const [mount, names] = version1 === undefined
-    ? ["/sys/fs/cgroup", ["memory.max", "memory.high"]]
-    : ["/sys/fs/cgroup/memory", ["memory.limit_in_bytes"]];
-  const parts = (version1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? "").split("/").filter(Boolean);
-  let limit = Infinity;
-  // A container usually has its own cgroup at the mount point, whatever path it is listed under.
-  for (let depth = 0; depth <= parts.length; depth++) {
-    for (const name of names) {
-      const path = [mount, ...parts.slice(0, depth), name].join("/");
-      limit = Math.min(limit, readNumber(read, path) ?? Infinity);
-    }
-  }
-  return limit;
+  const limits = cgroupDirectories("memory", read).flatMap((path) =>
+    ["max", "high", "limit_in_bytes"].flatMap((name) =>
+      readNumber(read, `${path}/memory.${name}`) ?? []
+    )
+  );
+  return Math.min(...limits);
 }
 
 /** Returns null if the file is missing or holds no number, such as the limit `max`. */

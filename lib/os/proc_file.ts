@@ -52,3 +52,17 @@ export function procFileSize(path: string): number | null {
   }
   return Number(new DataView(result.buffer).getBigUint64(SIZE_OFFSET, true));
 }
+
+/**
+ * Returns the directories of this process's cgroup (v1 or v2) and its ancestors. Some may not exist: a container usually has its
+ * own cgroup at the mount point, whatever path it is listed under.
+ */
+export function cgroupDirectories(controller: "cpu" | "memory", read = readProcFile): string[] {
+  const groups = read("/proc/self/cgroup") ?? "";
+  const line = new RegExp(`^\\d+:(?:[^:\\n]*,)?${controller}(?:,[^:\\n]*)?:(.*)$`, "m");
+  const version1 = line.exec(groups)?.[1];
+  const mount = version1 === undefined ? "/sys/fs/cgroup" : `/sys/fs/cgroup/${controller}`;
+  const path = version1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? "";
+  const parts = [mount, ...path.split("/").filter(Boolean)];
+  return parts.map((_, depth) => parts.slice(0, depth + 1).join("/"));
+}

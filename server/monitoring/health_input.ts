@@ -137,7 +137,7 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const reloadFailures = facts.reloadFailures
     .map(({ credential }) => ({ credential, reason: "see the node's log" }));
   const peers = facts.peers.map((each) =>
-    each.kind === "slow" ? each : { ...each, address: null, error: "see the node's log" }
+    each.address === null ? each : { ...each, address: null, error: "see the node's log" }
   );
   const redacted = { directories, repairs, transactions, tieredStorage, deadLetters, connect };
   return { ...facts, ...redacted, reloadFailures, peers };

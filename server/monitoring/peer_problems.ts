@@ -24,6 +24,14 @@ export function describePeerProblem({ peer, kind, error, durationMs }: PeerProbl
         remedy: "Check the name servers in /etc/resolv.conf, and the DNS record. Keep the node " +
           "running: it uses the last known addresses.",
       };
+    case "throttled":
+      return {
+        code: "cpuThrottled",
+        values,
+        problem: `A CPU limit has throttled node ${peer} ${duration}: ${error}.`,
+        remedy:
+          "Raise or remove the limit. It delays writes to every partition that the node hosts.",
+      };
     case "slow":
       return {
         code: "followerSlow",

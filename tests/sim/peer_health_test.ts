@@ -2,7 +2,7 @@
 import { readStatus } from "../../cli/commands/cluster/status.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { DEFAULT_TIMEOUTS, ScriptedCluster } from "./clusters/scripted_cluster.ts";
+import { CLIENT_ADDRESS, DEFAULT_TIMEOUTS, ScriptedCluster } from "./clusters/scripted_cluster.ts";
 import { CLIENT_PORT, CONTROLLER_PORT, NODE_IDS } from "./core/machine.ts";
 import { FIREWALL_ACTIONS } from "./core/network.ts";
 
@@ -38,7 +38,7 @@ async function statusFrom(cluster: ScriptedCluster, id: number) {
   const open = () => cluster.client([id]);
   using client = open();
   const monitor = new BrokerMonitor({ open, clock: cluster.sim.clock });
-  return (await readStatus({ cluster: client, monitor })).status;
+  return (await readStatus({ cluster: client, monitor }, lookUp)).status;
 }
 
 /** Each link is given as `reporter kind peer`. */
@@ -164,4 +164,10 @@ Deno.test("peer health: status names a slow node, but none in a distant cluster"
     const links = othersOf(slow).flatMap((id) => [`${id} slow ${slow}`, `${slow} slow ${id}`]);
     await assertDiagnosis(cluster, [slow], links);
     await assertRecovery(cluster);
+  }));
+
+Deno.test("peer health: status gets all reports although its own connects are slow", () =>
+  withCluster(async (cluster) => {
+    for (const id of NODE_IDS) cluster.network.delay(CLIENT_ADDRESS, id, { connectMs: 5_000 });
+    assertEquals((await statusFrom(cluster, 1)).reportingNodes, NODE_IDS);
   }));

@@ -30,11 +30,12 @@ export function findFaultyNodes(
         node === reporter && peer === id && kind === "unreachable"
       )
     );
-  const absent = new Set([
+  const certain = new Set([
     ...down,
+    ...links.filter(({ kind }) => kind === "throttled").map(({ node }) => node),
     ...new Set(links.map(({ peer }) => peer)).values().filter(isUnreachable),
   ]);
-  const unexplained = links.filter(({ node, peer }) => !absent.has(node) && !absent.has(peer));
+  const unexplained = links.filter(({ node, peer }) => !certain.has(node) && !certain.has(peer));
   const byKind = Map.groupBy(unexplained, ({ kind }) => kind);
-  return ascending(new Set([...absent, ...byKind.values().flatMap(commonEnds)]));
+  return ascending(new Set([...certain, ...byKind.values().flatMap(commonEnds)]));
 }

@@ -34,3 +34,7 @@ Deno.test("findFaultyNodes() does not blame the survivors of an outage", () => {
   assertEquals(findFaultyNodes(linksBetween([1], [2, 3]), [1], [2, 3]), [2, 3]);
   assertEquals(findFaultyNodes(linksBetween([1, 2], [7, 8, 9]), [1, 2], []), [7, 8, 9]);
 });
+
+Deno.test("findFaultyNodes() names a node that reports its own CPU limit", () => {
+  assertEquals(findFaultyNodes([{ node: 2, peer: 2, kind: "throttled" }], [1, 2, 3], []), [2]);
+});

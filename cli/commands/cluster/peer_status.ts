@@ -59,8 +59,13 @@ export function peerStatus(
 }
 
 /** Prints nothing for a healthy cluster. */
-export function printPeerStatus({ faultyNodes, staleNodes, peerProblems }: PeerStatus): void {
+export function printPeerStatus(status: PeerStatus, nodes: readonly ClusterNode[]): void {
+  const { reportingNodes, faultyNodes, staleNodes, peerProblems } = status;
   if (faultyNodes.length > 0) printLine(`\nfaulty nodes: ${faultyNodes.join(", ")}`);
+  const unknown = nodes.filter(({ id, isUp }) => isUp && !reportingNodes.includes(id));
+  if (unknown.length > 0 && nodes.length > 1) {
+    printLine(`\nnodes without a report on their links: ${unknown.map(({ id }) => id).join(", ")}`);
+  }
   for (const id of staleNodes) {
     printLine(
       `\nnode ${id}: It is running, but its view of the cluster is outdated.\n` +

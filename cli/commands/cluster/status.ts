@@ -8,6 +8,7 @@ import {
 } from "../../../client/admin/reassignment/layout.ts";
 import type { MonitoredCluster } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
+import { hostAddresses } from "../../../lib/net/host_addresses.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
@@ -72,9 +73,13 @@ async function findUnresponsive(
   return unfenced.filter((_, i) => !responded[i]).map(({ id }) => id);
 }
 
-export async function readStatus(monitored: MonitoredCluster) {
+export async function readStatus(monitored: MonitoredCluster, resolve = hostAddresses) {
   const { cluster, monitor } = monitored;
+  const startMs = cluster.clock.monotonic();
   const { nodes: known } = await readNodes(cluster);
+  // If this machine's CPU or DNS is slow, the brokers must not appear to be down. Failed lookups recur in the requests.
+  await Promise.allSettled(known.filter(({ isUp }) => isUp).map(({ host }) => resolve(host)));
+  monitor.allowForConnect(cluster.clock.monotonic() - startMs);
   const reports = await readPeerReports(monitored, known);
   // The bootstrap server may be isolated from the controller, and have an outdated view.
   const latest = known.find(({ id }) => id === reports[0]?.nodeId);
@@ -158,7 +163,7 @@ function printStatus(status: Status, quorum: Quorum | null): void {
     );
   }
   printNodes(status);
-  printPeerStatus(status);
+  printPeerStatus(status, status.nodes);
   printLine("");
   if (votersNotFetching.length > 0) {
     printLine(

@@ -21,7 +21,7 @@ import { runUntilDone, Simulation } from "../core/simulation.ts";
 
 const ELECTION_TIMEOUT_MS = 1000;
 
-const CLIENT_ADDRESS = 101;
+export const CLIENT_ADDRESS = 101;
 
 /** How often `until` checks its condition, and for how long, in virtual milliseconds. */
 const POLL_MS = 20;

@@ -96,6 +96,10 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy:
       "请检查 /etc/resolv.conf 中的域名服务器和 DNS 记录。请保持节点运行：它正在使用上次解析到的地址。",
   }),
+  cpuThrottled: ({ peer, seconds }) => ({
+    message: `节点 ${peer} 因 CPU 上限被限流，已持续 ${seconds} 秒。`,
+    remedy: "请提高或取消该上限。它会拖慢该节点上所有分区的写入。",
+  }),
   followerSlow: ({ peer, seconds }) => ({
     message: `Follower ${peer} 拖慢了高水位，已持续 ${seconds} 秒。`,
     remedy:

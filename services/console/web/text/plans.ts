@@ -6,10 +6,11 @@ export const CHINESE_PLANS: Readonly<Record<string, Translation>> = {
   brokerNotFound: ({ broker, brokers }) => ({
     message: `Broker ${broker} 不存在，现有的 Broker 为 ${brokers}。`,
   }),
-  tooFewBrokers: ({ broker, topic, replicationFactor }) => ({
+  tooFewBrokers: ({ broker, topic, replicationFactor, cordoned, down }) => ({
     message:
       `无法迁出 Broker ${broker}：主题 ${topic} 的副本数为 ${replicationFactor}，剩余的 Broker 不够。`,
-    remedy: "请先添加 Broker。",
+    remedy: "请先" + (cordoned ? `删除 Broker ${cordoned} 的 cordoned.log.dirs 配置，或` : "") +
+      (down ? `启动离线的 Broker ${down}，或` : "") + "添加 Broker。",
   }),
   reassignmentsInProgress: ({ count }) => ({
     message: `有 ${count} 个分区正在重分配。`,
