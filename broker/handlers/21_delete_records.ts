@@ -1,6 +1,7 @@
 /** API 21, DeleteRecords: advances the log start offset of partitions (KIP-107). */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { protectionReason } from "../../config/internal_topics.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -8,6 +9,7 @@ import {
   type DeleteRecordsRequest,
   type DeleteRecordsResponse,
 } from "../../protocol/messages/21_delete_records.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
 import {
   boundedTopicName,
   isInternalTopic,
@@ -18,6 +20,9 @@ import { type Deletion, waitForDeletions } from "./shared/delayed_delete_records
 import { inSteps } from "../dispatch/incremental.ts";
 
 const NO_LOW_WATERMARK = -1;
+
+/** In Kafka, the request's timeout applies only to followers, so even 0 succeeds without them. */
+const CHECKPOINT_TIMEOUT_MS_MIN = 30_000;
 
 interface Result {
   readonly partitionIndex: number;
@@ -90,13 +95,13 @@ function* deleteAll(
 }
 
 /** Returns the final result of a partition after the wait for its followers. */
-function finalResult(result: Result, deletion: Deletion | undefined): Result {
+function finalResult(result: Result, deletion: Deletion | undefined, logs: LogManager): Result {
   if (deletion === undefined) return result;
   const { partition, offset } = deletion;
   const { partitionIndex } = result;
   if (partition.log.isOffline) return failed(partitionIndex, ErrorCode.KAFKA_STORAGE_ERROR);
   if (!partition.isLeader) return failed(partitionIndex, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  const { lowWatermark } = partition;
+  const lowWatermark = Math.min(partition.lowWatermark, logs.durableLogStart(partition.log));
   const errorCode = lowWatermark < offset ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE;
   return { partitionIndex, lowWatermark, errorCode };
 }
@@ -107,13 +112,24 @@ async function handle(
 ): Promise<DeleteRecordsResponse> {
   const deletions: Deletion[] = [];
   const topics = await inSteps(context, deleteAll(request, context, deletions));
-  await waitForDeletions(deletions, request.timeoutMs, context.services.clock);
-  return await inSteps(context, collectFinalResults(topics, deletions));
+  const { clock, logs } = context.services;
+  const writes = await inSteps(
+    context,
+    mapInSteps(deletions, ({ partition }) => logs.checkpointLogStart(partition.log)),
+  );
+  // A failed write takes its logs offline, which their results report.
+  const written = Promise.allSettled(new Set(writes));
+  await Promise.all([
+    awaitWithTimeout(clock, Math.max(request.timeoutMs, CHECKPOINT_TIMEOUT_MS_MIN), written),
+    waitForDeletions(deletions, request.timeoutMs, clock),
+  ]);
+  return await inSteps(context, collectFinalResults(topics, deletions, logs));
 }
 
 function* collectFinalResults(
   results: readonly TopicResults[],
   deletions: readonly Deletion[],
+  logs: LogManager,
 ): Steps<DeleteRecordsResponse> {
   const byName = new Map(deletions.map((deletion) => [deletion.partition.log.name, deletion]));
   const findDeletion = (topic: string, partition: number) =>
@@ -124,7 +140,7 @@ function* collectFinalResults(
       name,
       partitions: yield* mapInSteps(
         partitions,
-        (result) => finalResult(result, findDeletion(name, result.partitionIndex)),
+        (result) => finalResult(result, findDeletion(name, result.partitionIndex), logs),
       ),
     });
   }

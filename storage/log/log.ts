@@ -168,6 +168,11 @@ export class PartitionLog {
     return this.offsets.logStartOffset;
   }
 
+  /** Records below this offset cannot return after a crash, even without another checkpoint. */
+  get impliedStartOffset(): number {
+    return this.isTiered ? 0 : this.offsets.lowestStart;
+  }
+
   /** The offset of the next record to be appended. */
   get logEndOffset(): number {
     return this.offsets.logEndOffset;

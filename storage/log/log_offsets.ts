@@ -21,11 +21,13 @@ export class LogOffsets {
   private start: number;
   private committed: number;
   private end: number;
+  /** The lowest log start offset since the log was opened. */
+  lowestStart: number;
   /** Called for every change that is not an append or a commit. */
   onBoundsMoved: (() => void) | null = null;
 
   constructor(loaded: LoadedOffsets, private readonly transactions: Transactions) {
-    this.start = loaded.logStartOffset;
+    this.start = this.lowestStart = loaded.logStartOffset;
     this.end = loaded.logEndOffset;
     invariant(
       this.start <= this.end,
@@ -72,7 +74,7 @@ export class LogOffsets {
 
   /** Moves the log start offset back, to include records that only the object store has. */
   extendStart(offset: number): void {
-    this.start = Math.min(this.start, offset);
+    this.lowerStart(offset);
     this.onBoundsMoved?.();
   }
 
@@ -96,15 +98,21 @@ export class LogOffsets {
     if (offset < this.end) this.onBoundsMoved?.();
     this.end = offset;
     if (this.committed > offset) this.committed = offset;
-    if (this.start > offset) this.start = offset;
+    if (this.start > offset) this.lowerStart(offset);
   }
 
   /** Moves all offsets to `offset`, because the log is now empty. */
   resetTo(offset: number): void {
+    this.lowerStart(offset);
     this.start = offset;
     this.committed = offset;
     this.end = offset;
     this.onBoundsMoved?.();
+  }
+
+  private lowerStart(offset: number): void {
+    this.start = Math.min(this.start, offset);
+    this.lowestStart = Math.min(this.lowestStart, offset);
   }
 
   private clamp(offset: number): number {

@@ -4,7 +4,8 @@
  * A checkpoint may lag behind its log, but must never be ahead of it once new records are
  * acknowledged: after a crash, a stale recovery point would skip unsynced records, a stale log start
  * offset would hide records, a stale high watermark would commit them, and a stale cleaner offset
- * would exempt them from compaction. So only an offset that moves backward forces a write.
+ * would exempt them from compaction. So an offset that moves backward forces a write. So does a log
+ * start offset that must be acknowledged.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -49,6 +50,8 @@ export interface DirectoryCheckpointsOptions {
 
 export class DirectoryCheckpoints {
   private readonly checkpoints: Readonly<Record<CheckpointKind, CheckpointFile>>;
+  /** The logs whose start is listed even at a segment boundary, because deletions are not fsynced. */
+  private readonly explicitStarts = new WeakSet<PartitionLog>();
 
   constructor(
     private readonly directory: LogDirectory,
@@ -98,11 +101,17 @@ export class DirectoryCheckpoints {
     return results.every(({ status }) => status === "fulfilled");
   }
 
-  /** Whether the log would keep its log start offset after a crash. */
-  hasLogStart(log: PartitionLog): boolean {
-    const durable = this.checkpoints.logStartOffsets.durableOffset(log.name);
-    return Math.max(durable, log.isTiered ? 0 : log.segments.first.baseOffset) >=
-      log.logStartOffset;
+  /** The log start offset that would survive a power failure. */
+  durableLogStart(log: PartitionLog): number {
+    const stored = this.checkpoints.logStartOffsets.durableOffset(log.name);
+    return Math.min(Math.max(stored, log.impliedStartOffset), log.logStartOffset);
+  }
+
+  /** Resolves once the current log start offset is durable. Returns null if it already is. */
+  writeLogStart(log: PartitionLog): Promise<void> | null {
+    if (this.durableLogStart(log) >= log.logStartOffset) return null;
+    this.explicitStarts.add(log);
+    return this.write("logStartOffsets");
   }
 
   /** Whether a restart could read a recovery point above the log end offset. */
@@ -157,10 +166,12 @@ export class DirectoryCheckpoints {
 
   /** The log's entry in a checkpoint, if it has one. */
   private entryOf(kind: CheckpointKind, log: PartitionLog): number | undefined {
+    if (kind !== "logStartOffsets") return this.offsetOf(kind, log);
     // The name of the first segment already records a log start offset that equals it.
-    const isImplied = kind === "logStartOffsets" &&
-      log.logStartOffset <= (log.isTiered ? 0 : log.segments.first.baseOffset);
-    return isImplied ? undefined : this.offsetOf(kind, log);
+    // After a shutdown, an entry would hide lost segments that an operator copies back.
+    const isExplicit = log.isTiered || (this.explicitStarts.has(log) && log.isInUse);
+    const isImplied = log.logStartOffset <= (isExplicit ? 0 : log.segments.first.baseOffset);
+    return isImplied ? undefined : log.logStartOffset;
   }
 
   private *isUnchanged(kind: CheckpointKind, offsets: Offsets): Steps<boolean> {

@@ -120,7 +120,7 @@ export class FutureLogs {
     const { log: copy, directory } = this.of(log.partition)!;
     return copy.durableOffset >= log.durableOffset && !copy.syncs.blocksAcks &&
       copy.leaderEpochs.hasWritten(log.leaderEpochs.all) &&
-      this.options.io.checkpointsOf(directory).hasLogStart(copy);
+      this.options.io.checkpointsOf(directory).durableLogStart(copy) >= copy.logStartOffset;
   }
 
   /**
@@ -135,7 +135,7 @@ export class FutureLogs {
     const done = Promise.all([
       copy.sync(),
       copy.syncs.leaderEpochs(),
-      checkpoints.hasLogStart(copy) ? null : checkpoints.write("logStartOffsets"),
+      checkpoints.writeLogStart(copy),
     ]).then(onSynced);
     log.syncs.delayUntil(done.catch(() => {})); // A failed copy must not fail the current log.
     return done;

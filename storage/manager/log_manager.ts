@@ -263,11 +263,16 @@ export class LogManager {
     return this.directoryOf.get(log)?.id ?? "";
   }
 
-  /** Starts writing the log start offset, unless a crash would preserve it. */
-  checkpointLogStart(log: PartitionLog): void {
+  /** See `DirectoryCheckpoints.writeLogStart`. The logs of a directory share their writes. */
+  checkpointLogStart(log: PartitionLog): Promise<void> | null {
     const directory = this.directoryOf.get(log);
-    if (directory === undefined || this.io.checkpointsOf(directory).hasLogStart(log)) return;
-    this.io.checkpoint("logStartOffsets");
+    return directory === undefined ? null : this.io.checkpointsOf(directory).writeLogStart(log);
+  }
+
+  /** The log start offset that would survive a power failure, unless the log is offline or deleted. */
+  durableLogStart(log: PartitionLog): number {
+    const directory = this.directoryOf.get(log);
+    return directory ? this.io.checkpointsOf(directory).durableLogStart(log) : log.logStartOffset;
   }
 
   /** Returns the writeback of the log's directory, or undefined if the log is offline or deleted. */

@@ -1,6 +1,6 @@
 /**
  * DeleteRecords completes once every live replica has deleted the records (`DelayedDeleteRecords`).
- * A follower learns the new log start offset from one fetch and confirms it in the next.
+ * A follower learns the new log start offset from one fetch and confirms it once it is durable.
  */
 import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";

@@ -99,7 +99,7 @@ TieredCluster.test(
   async (cluster) => {
     const topic = await cluster.topic("t");
     await topic.writeAndEvict(21);
-    await topic.deleteRecords(7);
+    topic.log().raiseLogStart(7); // Like retention, this does not write the checkpoint.
     await cluster.until("the start is stored", () => topic.manifest.startOffset === 7);
     cluster.node(1).crash("killed");
     const isRead = topic.requests("GET", MANIFEST_NAME);
