@@ -9,6 +9,8 @@ export interface DiskHealthInput {
   readonly ballastBytes: number;
   /** How long the oldest I/O call has been pending, or null unless the disk is stalled. */
   readonly stalledMs: number | null;
+  /** See `IoWatchdog.blockedMs`. */
+  readonly blockedMs: number | null;
 }
 
 export function diskHealthInput(
@@ -21,11 +23,12 @@ export function diskHealthInput(
     reserveBytes,
     ballastBytes: spare.ballast.bytes,
     stalledMs: watchdog.isStalled ? watchdog.pendingMs : null,
+    blockedMs: watchdog.blockedMs,
   }));
 }
 
 export function* diskProblems(disks: readonly DiskHealthInput[]): Iterable<Problem> {
-  for (const { path, isFull, stalledMs } of disks) {
+  for (const { path, isFull, stalledMs, blockedMs } of disks) {
     if (isFull) {
       yield {
         code: "diskFull",
@@ -36,13 +39,15 @@ export function* diskProblems(disks: readonly DiskHealthInput[]): Iterable<Probl
           "Delete topics, lower their retention, add disk space, or lower takhin.log.dir.reserve.bytes. No restart is needed.",
       };
     }
-    if (stalledMs === null) continue;
-    const seconds = Math.round(stalledMs / 1000);
+    const ms = stalledMs ?? blockedMs;
+    if (ms === null) continue;
+    const seconds = Math.round(ms / 1000);
     yield {
       code: "diskStalled",
-      values: { seconds },
-      problem:
-        `The disk of ${path} is stalled: an fsync or read has been pending for ${seconds} s.`,
+      values: { seconds, hasEnded: Number(stalledMs === null) },
+      problem: stalledMs === null
+        ? `The disk of ${path} stalled recently, and blocked the whole node for ${seconds} s.`
+        : `The disk of ${path} is stalled: an fsync or read has been pending for ${seconds} s.`,
       remedy: "Check the disk and the kernel log. The node recovers once the disk responds.",
     };
   }

@@ -9,7 +9,7 @@ import {
 } from "./directory_space.ts";
 import { GuardedFiles } from "./guarded_files.ts";
 import type { Disk } from "./guarded_handle.ts";
-import { IoWatchdog } from "./io_watchdog.ts";
+import { IoWatchdog, type RunningTime } from "./io_watchdog.ts";
 import { reserveBytesOf } from "./limits.ts";
 
 export type { Disk };
@@ -19,6 +19,23 @@ export const CHECK_INTERVAL_MS = 500;
 export interface DisksOptions extends DirectorySpaceOptions {
   /** `takhin.log.dir.io.timeout.ms`. */
   readonly ioTimeoutMs: () => number;
+  /** If it is absent or returns null, synchronous calls are not timed. */
+  readonly startRunningTime?: () => RunningTime | null;
+}
+
+/** Times every method that takes a path. Those that continue in the background may block first. */
+function timedFiles(files: FileSystem, disks: Disks): FileSystem {
+  return new Proxy(files, {
+    get(_, name: string) {
+      const member = Reflect.get(files, name);
+      if (typeof member !== "function") return member;
+      return (...args: unknown[]) => {
+        const [path, call] = [String(args[0]), () => member.apply(files, args)];
+        const disk = disks.at(path);
+        return disk === undefined ? call() : disk.watchdog.time(name, path, call);
+      };
+    },
+  });
 }
 
 export class Disks {
@@ -29,9 +46,13 @@ export class Disks {
   /** Sorted by descending path length, because directories may be nested. */
   private readonly disks: (Disk & { readonly prefix: string })[] = [];
   private timer: Timer | null = null;
+  private running: RunningTime | null = null;
 
   constructor(private readonly options: DisksOptions) {
-    this.files = new GuardedFiles(options.files, (path) => this.at(path));
+    if (options.startRunningTime) {
+      this.options = { ...options, files: timedFiles(options.files, this) };
+    }
+    this.files = new GuardedFiles(this.options.files, (path) => this.at(path));
   }
 
   get all(): readonly Disk[] {
@@ -57,11 +78,12 @@ export class Disks {
     const directories = logDirectories.filter(({ path }) => path !== metadataPath)
       .concat({ path: metadataPath, isWritable: true, logs });
     const { options } = this;
+    this.running = options.startRunningTime?.() ?? null;
     for (const directory of directories.toSorted((a, b) => b.path.length - a.path.length)) {
       if (!directory.isWritable) continue;
       const { path } = directory;
       const space = new DirectorySpace(directory, options);
-      const watchdog = new IoWatchdog(path, options.logger);
+      const watchdog = new IoWatchdog(path, options.logger, this.running);
       this.disks.push({ space, watchdog, prefix: joinPath(path, "") });
       space.open();
     }
@@ -79,6 +101,7 @@ export class Disks {
 
   stop(): void {
     this.timer?.cancel();
+    this.running?.stop();
     for (const { space } of this.disks) space.stop();
   }
 }

@@ -8,6 +8,7 @@ import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { CHECK_INTERVAL_MS, type Disk, Disks } from "./disks.ts";
+import { BLOCKED_REPORT_MS } from "./io_watchdog.ts";
 import { ballastBytesOf, reserveBytesOf } from "./limits.ts";
 
 const KIB = 1024;
@@ -19,12 +20,20 @@ class TestDisk {
   readonly clock = new ManualClock();
   readonly raw = new MemoryFiles();
   readonly capacity: DiskCapacity;
+  readonly logger = new LogRecorder();
+  runningMs = 0;
+  cpuWaitMs = 0;
   readonly disks = new Disks({
     files: this.raw,
     clock: this.clock,
-    logger: new LogRecorder(),
+    logger: this.logger,
     reserveBytes: () => -1,
     ioTimeoutMs: () => 15_000,
+    startRunningTime: () => ({
+      elapsedMs: () => this.runningMs,
+      cpuWaitMs: () => this.cpuWaitMs,
+      stop() {},
+    }),
   });
 
   constructor(bytes = 4 * MIB) {
@@ -276,3 +285,34 @@ Deno.test("I/O watchdog: a slow disk is not stalled, and a hung call is until it
     false,
   ]]);
 });
+
+for (const operation of ["open", "write", "read", "rename", "remove"]) {
+  for (const cause of ["the disk", "a CPU limit", "a pause"]) {
+    const outcome = cause === "the disk" ? "reported afterward" : "not reported";
+    Deno.test(`I/O watchdog: a synchronous ${operation} that ${cause} blocks is ${outcome}`, async () => {
+      const test = new TestDisk();
+      const { watchdog } = test.start();
+      test.raw.failure = (each) => {
+        if (each !== operation) return null;
+        test.raw.failure = () => null;
+        if (cause === "a pause") test.clock.advance(43_000);
+        test.runningMs += cause === "a pause" ? 1000 : 43_000;
+        if (cause === "a CPU limit") test.cpuWaitMs += 42_000;
+        return null;
+      };
+      test.append(SEGMENT, 10);
+      test.disks.files.readFile(SEGMENT);
+      test.disks.files.rename(SEGMENT, "/d/renamed");
+      test.disks.files.remove("/d/renamed");
+      await test.pass(2 * CHECK_INTERVAL_MS);
+      const lines = test.logger.of("disk I/O is stalled; check the disk");
+      assertEquals(
+        [watchdog.blockedMs, lines.map(({ fields }) => fields.directory)],
+        cause === "the disk" ? [43_000, ["/d"]] : [null, []],
+      );
+      assertEquals([watchdog.isStalled, watchdog.isTimedOut], [false, false]);
+      await test.pass(BLOCKED_REPORT_MS);
+      assertEquals(watchdog.blockedMs, null);
+    });
+  }
+}

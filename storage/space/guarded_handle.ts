@@ -1,4 +1,4 @@
-/** Writes that survive a full disk, and background calls that are watched for stalls. */
+/** Writes that survive a full disk, and calls that are watched for stalls. */
 import { type FileHandle, isOutOfResources, isOutOfSpace } from "../../lib/fs/files.ts";
 import type { DirectorySpace } from "./directory_space.ts";
 import { type FilePriority, priorityOf } from "./file_priority.ts";
@@ -76,12 +76,16 @@ export class GuardedHandle implements FileHandle {
     return this.file.descriptor;
   }
 
+  private time<T>(operation: string, call: () => T): T {
+    return this.disk.watchdog.time(operation, this.path, call);
+  }
+
   readAt(target: Uint8Array, position: number): number {
-    return this.file.readAt(target, position);
+    return this.time("read", () => this.file.readAt(target, position));
   }
 
   isCached(position: number, length: number): boolean {
-    return this.file.isCached(position, length);
+    return this.time("read", () => this.file.isCached(position, length));
   }
 
   readInBackground(target: Uint8Array, position: number): Promise<number> {
@@ -97,7 +101,11 @@ export class GuardedHandle implements FileHandle {
     const priority = this.priority ??= priorityOf(path);
     const write = { path, bytes: bytes.length, priority };
     try {
-      writeWithRetries(space, write, () => this.file.writeAt(bytes, position));
+      writeWithRetries(
+        space,
+        write,
+        () => this.time("write", () => this.file.writeAt(bytes, position)),
+      );
     } catch (error) {
       // Releasing space needs a file descriptor, so EMFILE can follow a partial write too.
       if (!isOutOfResources(error)) throw error;
@@ -113,11 +121,12 @@ export class GuardedHandle implements FileHandle {
   }
 
   truncate(length: number): void {
-    changeOrFail(this.disk.space, this.path, () => this.file.truncate(length));
+    const truncate = () => this.time("truncate", () => this.file.truncate(length));
+    changeOrFail(this.disk.space, this.path, truncate);
   }
 
   size(): number {
-    return this.file.size();
+    return this.time("status", () => this.file.size());
   }
 
   syncData(): Promise<void> {
@@ -130,11 +139,11 @@ export class GuardedHandle implements FileHandle {
   }
 
   sync(): void {
-    this.file.sync();
+    this.time("fsync", () => this.file.sync());
   }
 
   close(): void {
-    this.file.close();
+    this.time("close", () => this.file.close());
   }
 }
 
