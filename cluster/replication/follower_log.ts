@@ -25,6 +25,7 @@ export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch:
   log.raiseHighWatermark(data.highWatermark);
   // A follower that has all committed records also has all that were uploaded.
   if (log.logEndOffset >= data.highWatermark) log.setMarker(UNVERIFIED_MARKER, false);
+  log.isCopying &&= log.logEndOffset < data.highWatermark;
   const start = Math.min(data.logStartOffset, log.highWatermark);
   if (start > log.logStartOffset) log.raiseLogStart(start);
   return length;

@@ -36,13 +36,16 @@ export function admitGaps(
 ): boolean {
   if (!records?.length) return true;
   const { log } = followed.partition;
-  if (awaitsNothing(log)) followed.copiedGeneration = notice.epoch;
+  if (awaitsNothing(log)) {
+    followed.copiedGeneration = notice.epoch;
+    log.isCopying = true;
+  }
   const mayMissPurge = hasGap(records, log.logEndOffset, notice.endOffset);
   if (mayMissPurge && followed.copiedGeneration !== notice.epoch) return false;
   // The log inherits the purges. A leader of an earlier version sends no notice of them.
   if (mayMissPurge) log.purges.record(notice.endOffset);
-  else if (log.config.compact && hasGap(records, log.logEndOffset, highWatermark)) {
-    log.purges.record(highWatermark);
+  else if (notice.endOffset < 0 && log.config.compact) {
+    if (hasGap(records, log.logEndOffset, highWatermark)) log.purges.record(highWatermark);
   }
   return true;
 }

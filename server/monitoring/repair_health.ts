@@ -1,4 +1,5 @@
-/** Reports damaged replicas, their repairs and the last scrub. */
+/** Reports damaged replicas, their repairs, full copies and the last scrub. */
+import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { LOST_START_REMEDY, type RepairState } from "../../cluster/repair/repair_status.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Problem } from "../../services/host.ts";
@@ -66,5 +67,28 @@ export function* lostStartProblems(report: RepairReport): Iterable<Problem> {
     problem: `The first segments of ${pluralize(partitions, "partition")} are missing on every ` +
       `replica, so the log start offset was advanced${details}.`,
     remedy: `${LOST_START_REMEDY} This problem clears after a day or a restart.`,
+  };
+}
+
+/** Counts the replicas that are copying their whole log, other than for a reassignment. */
+export function countFullCopies({ services }: Pick<NodeView, "services">): number {
+  const { logs, replicas, nodeId } = services;
+  let count = 0;
+  for (const { isCopying, partition: { topic, partition } } of logs.all) {
+    const image = isCopying ? replicas.find(topic, partition)?.image : null;
+    if (!image || image.leader === NO_LEADER) continue;
+    if (!image.isr.includes(nodeId) && !image.addingReplicas.includes(nodeId)) count++;
+  }
+  return count;
+}
+
+export function* fullCopyProblems(partitions: number): Iterable<Problem> {
+  if (partitions === 0) return;
+  yield {
+    code: "replicaCopying",
+    values: { partitions },
+    problem: `This node is copying the whole log of ${pluralize(partitions, "partition")}.`,
+    remedy: "Wait until it joins the ISR. Do not restart this node or the partitions' leaders, " +
+      "because the copy of a compacted log may start over.",
   };
 }

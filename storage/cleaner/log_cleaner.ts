@@ -367,8 +367,8 @@ export class LogCleaner {
     const { active } = this;
     if (active === null || active.isCanceled) return;
     const { log, segments } = active;
-    if (purgedOffset > 0) log.purges.record(purgedOffset);
     try {
+      if (purgedOffset > 0) log.purges.record(purgedOffset);
       if (log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!))) {
         for (const baseOffset of replaced) segments.delete(baseOffset);
       } else this.cancelActive(); // The segments may have been deleted. The next pass cleans the rest.

@@ -13,7 +13,6 @@ import type { IndexSummary } from "../segment/index_entries.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { EpochEntry } from "../text_formats.ts";
 
-const VERSION = 0;
 const NAME = /^segments-\d{10}\.takhin\.deleted$/;
 
 export interface InventoriedSegment {
@@ -44,6 +43,8 @@ export interface Inventory {
   readonly fsyncedOffset: number;
   /** The log has no gaps from this offset on. */
   readonly contiguousFrom: number;
+  /** See `Purges.endOffset`. If it is absent, any gap may be a purge. */
+  readonly purgedOffset?: number;
   /** If set, the producer state from this offset on was built without some damaged batches. */
   readonly staleProducersFrom: number | null;
   /** The CRC of the producer snapshot at `fsyncedOffset`, whose content does not name its offset. */
@@ -55,8 +56,13 @@ export interface Inventory {
   readonly lostFrom?: number;
 }
 
+/** Releases that purge without updating `purgedOffset` remove an inventory of version 1 at startup. */
+function versionOf({ purgedOffset }: Inventory): number {
+  return purgedOffset === undefined ? 0 : 1;
+}
+
 export function inventoryBytes(inventory: Inventory): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify({ version: VERSION, ...inventory }));
+  return new TextEncoder().encode(JSON.stringify({ version: versionOf(inventory), ...inventory }));
 }
 
 /** Returns the only name under which this content is valid. */
@@ -110,7 +116,7 @@ function readIntact(files: FileSystem, directory: string, name: string): Invento
     const bytes = files.readFile(joinPath(directory, name));
     if (bytes.length === 0 || inventoryName(bytes) !== name) return null;
     const { version, ...inventory } = JSON.parse(new TextDecoder().decode(bytes));
-    return version === VERSION ? inventory : null;
+    return version === versionOf(inventory) ? inventory : null;
   } catch (error) {
     if (!isBadSector(error)) throw error;
     return null;

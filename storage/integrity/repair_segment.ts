@@ -48,7 +48,10 @@ export async function repairSegment(reader: SegmentReader, fetchCopy: FetchCopy)
     const isSame = knownDigest === null
       ? writer.size === segment.size
       : writer.digest === knownDigest;
-    if (parts.segments.config.compact && !isUncompacted && !isSame) await requireCopy(reader);
+    if (parts.segments.config.compact && !isUncompacted && !isSame) {
+      await requireCopy(reader);
+      parts.purges.record(endOffset);
+    }
     writer.swap();
   } finally {
     await writer.discard();

@@ -65,6 +65,8 @@ export class PartitionLog {
   readonly name: string;
   /** If true, retention does not advance the log start offset, because the leader does. */
   isFollower = false;
+  /** Whether this follower started with an empty log, and has not caught up since. */
+  isCopying = false;
   replica: {
     /** Compaction retains the tombstones and markers from this offset on. */
     readonly purgeLimit: number;
@@ -531,9 +533,9 @@ export class PartitionLog {
     this.health.guard(() => {
       this.leaderEpochs.copyFrom(original.leaderEpochs);
       this.producerState.copyFrom(original.producerState);
+      this.purges.copyFrom(original.purges);
       this.offsets.adoptHighWatermark(original.highWatermark);
     });
-    this.parts.purges = original.purges;
     this.raiseLogStart(original.logStartOffset);
     for (const marker of this.parts.markers) this.setMarker(marker, original.hasMarker(marker));
     this.copyRemoteStartFrom(original);

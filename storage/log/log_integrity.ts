@@ -36,6 +36,8 @@ export class LogIntegrity implements SegmentOwner {
   /** The files with corrupt ranges that repairs have removed. */
   private saved: readonly string[];
   private generation: number;
+  /** The `purgedOffset` of the inventory on disk. */
+  private storedPurgedOffset: number | undefined;
   /** The inventory on disk, if this process has written it and it is partial. */
   private partial: Inventory | null = null;
   /** Whether the inventory that the log was opened with says less than it could. */
@@ -55,6 +57,7 @@ export class LogIntegrity implements SegmentOwner {
     const { inventory } = state;
     this.fileName = state.inventoryName ?? null;
     this.generation = inventory?.generation ?? 0;
+    this.storedPurgedOffset = inventory?.purgedOffset;
     this.wasIncomplete = inventory?.isPartial ?? inventory?.contiguousFrom === ANY_GAPS;
     this.staleFrom = state.staleProducersFrom ?? null;
     this.isRepairPending = this.needsRepair;
@@ -105,6 +108,7 @@ export class LogIntegrity implements SegmentOwner {
     if (this.lostFrom !== null) this.requestCheck();
     if (progress.recoveryPoint < segments.active.baseOffset) syncs.scheduleClosedSegmentsSync();
     else if (this.fileName === null || this.wasIncomplete) this.saveSoon();
+    if (this.storedPurgedOffset !== this.purgedOffset && this.fileName !== null) this.saveSoon();
   }
 
   /** Marks the records up to `endOffset` as damaged, because the log has once reached it. */
@@ -219,9 +223,27 @@ export class LogIntegrity implements SegmentOwner {
     const before = this.partial ?? this.partialInventory();
     const segments = before.segments.filter(({ baseOffset }) => baseOffset !== deletes?.baseOffset);
     const contiguousFrom = addsGaps ? ANY_GAPS : before.contiguousFrom;
+    const { purgedOffset } = this;
     const isSaved = before === this.partial && contiguousFrom === before.contiguousFrom &&
-      segments.length === before.segments.length;
-    if (!isSaved) this.write({ ...before, contiguousFrom, segments });
+      segments.length === before.segments.length && purgedOffset === before.purgedOffset;
+    if (!isSaved) this.write({ ...before, contiguousFrom, purgedOffset, segments });
+  }
+
+  /** It is omitted during a repair, so that an earlier release still reads which segments are damaged. */
+  private get purgedOffset(): number | undefined {
+    const { purges: { endOffset }, segments: { config } } = this.parts;
+    return (config.compact || endOffset > 0) && !this.isRepairPending ? endOffset : undefined;
+  }
+
+  /** Replaces an inventory that understates the purges. A disk error takes the log offline. */
+  storePurges(): void {
+    const { parts, storedPurgedOffset = Infinity } = this;
+    try {
+      if (storedPurgedOffset < parts.purges.endOffset && !parts.isReleased) this.invalidate();
+    } catch (error) {
+      parts.onFailure(error);
+      throw error;
+    }
   }
 
   /** Saves the inventory once the current operation is complete. */
@@ -269,6 +291,7 @@ export class LogIntegrity implements SegmentOwner {
     const { environment: { files }, segments: { directory } } = this.parts;
     const next = { ...inventory, generation: ++this.generation };
     this.fileName = replaceInventory(files, directory, next, this.fileName ? [this.fileName] : []);
+    this.storedPurgedOffset = inventory.purgedOffset;
     this.partial = inventory.isPartial ? inventory : null;
   }
 
@@ -296,6 +319,7 @@ export class LogIntegrity implements SegmentOwner {
       topicId: this.topicId,
       fsyncedOffset: recoveryPoint,
       contiguousFrom: segments.contiguousFrom,
+      purgedOffset: this.purgedOffset,
       staleProducersFrom: this.staleProducersFrom,
       snapshotChecksum: isClosing && producerState.entries.size > 0
         ? checksumOfSnapshot(files, segments.directory, recoveryPoint)

@@ -16,6 +16,7 @@ import {
   inventoryName,
   readInventories,
   removeInventory,
+  replaceInventory,
 } from "../integrity/inventory.ts";
 import {
   applyInventory,
@@ -154,6 +155,14 @@ function usableInventory(
   }
   const found = inventoriesAmong(names);
   if (inventory !== null && found.length === 1) return inventory;
+  if (inventory?.purgedOffset !== undefined) {
+    // The segments may be a mix of a backup and a log that has purged more.
+    const weakened = { ...inventory, purgedOffset: undefined };
+    const name = replaceInventory(files, directory, weakened, found);
+    for (const each of found) names.delete(each);
+    if (name !== null) names.add(name);
+    return weakened;
+  }
   const kept = inventory && inventoryName(inventoryBytes(inventory));
   const unusable = found.filter((name) => name !== kept);
   removeInventory(files, directory, unusable);

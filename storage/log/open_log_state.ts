@@ -23,7 +23,7 @@ export class OpenLogState {
   readonly offsets: LogOffsets;
   /** Null if corruption is not repaired. */
   integrity: LogIntegrity | null = null;
-  purges: Purges;
+  readonly purges: Purges;
   /** See `remote_markers.ts`. */
   markers: readonly string[];
   /** Whether the producer state must be rebuilt after a truncation. */
@@ -52,9 +52,14 @@ export class OpenLogState {
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
     this.markers = state.markers ?? NO_MARKERS;
-    // Purges are not stored, so any offset gap from before the restart may be one.
+    // Without a stored offset, any offset gap from before the restart may be one.
     const mayHavePurged = state.segments.config.compact || state.wasCompacted;
-    this.purges = new Purges(mayHavePurged ? state.logEndOffset : 0);
+    // Segments that contradict the inventory may be newer than it.
+    const isDamaged = [...state.segments].some(({ integrity }) => integrity.needsRepair);
+    const stored = state.inventory?.purgedOffset;
+    const isUnknown = stored === undefined ? mayHavePurged : isDamaged;
+    const purgedOffset = Math.max(stored ?? 0, isUnknown ? state.logEndOffset : 0);
+    this.purges = new Purges(purgedOffset, () => this.integrity?.storePurges());
   }
 
   /** Whether the log may start before its first segment, with the earlier records in the store. */

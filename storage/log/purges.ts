@@ -7,7 +7,8 @@ export class Purges {
   private changes = 0;
   private replacements = 0;
 
-  constructor(endOffset = 0) {
+  /** @param store Stores `endOffset`, or throws. */
+  constructor(endOffset: number, private readonly store: () => void) {
     this.end = endOffset;
   }
 
@@ -38,9 +39,18 @@ export class Purges {
     this.record(endOffset);
   }
 
-  /** Records that something below `endOffset` may have been purged. */
+  /** Records that something below `endOffset` may be purged. Call it before the segments change. */
   record(endOffset: number): void {
     this.end = Math.max(this.end, endOffset);
     this.changes = (this.changes + 1) & 0x7fffffff;
+    this.store();
+  }
+
+  /** Continues the history of the log that this one is a copy of. */
+  copyFrom(original: Purges): void {
+    this.end = original.end;
+    this.changes = original.changes;
+    this.replacements = original.replacements;
+    this.store();
   }
 }

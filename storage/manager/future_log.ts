@@ -67,6 +67,8 @@ export function copyChunk(
   read: NonblockingRead | null = null,
 ): number {
   let copied = 0;
+  // After a crash, startup may promote the copy.
+  copy.purges.copyFrom(log.purges);
   // A new segment lets the copy delete everything that the log has deleted meanwhile.
   const start = copy.logEndOffset < log.localStartOffset ? attempt(read, () => copyStart(log)) : 0;
   if (copy.logEndOffset < start) copy.skipTo(start);

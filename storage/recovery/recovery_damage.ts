@@ -109,6 +109,7 @@ export class RecoveryDamage {
       snapshotChecksum: undefined,
       epochs: inventory.epochs.filter(({ startOffset }) => startOffset < fsyncedOffset),
       contiguousFrom: leavesGaps ? ANY_GAPS : inventory.contiguousFrom,
+      purgedOffset: leavesGaps ? undefined : inventory.purgedOffset,
       segments: [...unchanged, { baseOffset }],
     });
   }

@@ -100,6 +100,7 @@ export async function completeTransactions(
 
 async function download(rebuild: Rebuild): Promise<void> {
   const { log, manifest, objects, io } = rebuild;
+  const endOffset = continuationOffset(manifest);
   await rebuild.truncateFully(manifest.startOffset);
   for await (const entry of objects.entries(manifest)) {
     for (const chunk of entry.chunks) {
@@ -109,12 +110,13 @@ async function download(rebuild: Rebuild): Promise<void> {
       // The start offset may be inside the first chunk.
       const { baseOffset } = new BatchView(batches);
       if (log.size === 0 && baseOffset < log.logEndOffset) await rebuild.truncateFully(baseOffset);
+      log.purges.record(endOffset); // The store does not record what was purged.
       log.appendAssigned(batches);
       log.flush(false);
     }
   }
   requireInUse(log);
-  const endOffset = continuationOffset(manifest);
+  log.purges.record(endOffset);
   if (log.logEndOffset < endOffset) log.skipTo(endOffset);
   log.raiseHighWatermark(endOffset);
   log.raiseLogStart(manifest.startOffset);
