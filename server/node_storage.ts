@@ -4,6 +4,7 @@ import { membershipOf } from "../config/membership.ts";
 import { inNextIteration } from "../lib/async/clock.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
+import { startRunningTime } from "../lib/os/process_usage.ts";
 import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../storage/cleaner/cleaning.ts";
 import { CleaningInWorker } from "../storage/cleaner/cleaning_in_worker.ts";
@@ -60,6 +61,7 @@ export function createDisks(
       return isTemporary && configured < 0 ? TEMPORARY_RESERVE_BYTES : configured;
     },
     ioTimeoutMs: () => config.number("takhin.log.dir.io.timeout.ms"),
+    startRunningTime: files === systemFiles ? startRunningTime : undefined,
   });
 }
 

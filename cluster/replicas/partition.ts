@@ -351,10 +351,11 @@ export class Partition extends Watchable {
     return this.leadership?.purgeLimit(this.log.purges.endOffset) ?? Infinity;
   }
 
-  /** Returns a notice if a follower that fetches from `offset` may miss a tombstone or marker. */
+  /** Returns a notice if a follower that fetches from `offset` may get records with gaps. */
   purgeNotice(replica: number, offset: number): PurgeNotice | undefined {
-    const { purges: { endOffset, generation }, highWatermark } = this.log;
-    if (offset >= endOffset) return undefined;
+    const { purges: { endOffset, generation }, highWatermark, config } = this.log;
+    // Without a notice, a follower must assume that the gaps of a compacted log are purges.
+    if (offset >= Math.max(endOffset, config.compact ? highWatermark : 0)) return undefined;
     // Only committed records are purged, and the ISR and the ELR have all of them.
     const isEligible = this.state!.isr.includes(replica) || this.state!.elr.includes(replica);
     return isEligible && offset >= highWatermark ? undefined : { endOffset, epoch: generation };

@@ -17,6 +17,8 @@ export class FollowedPartition {
   isVerified = false;
   /** The generation of the leader's purges when the log was last empty in this epoch, if it was. */
   copiedGeneration: number | null = null;
+  /** The log start offset to report. It acknowledges DeleteRecords, so it must be durable. */
+  durableStartOffset = 0;
   /** The sequence number of the last request that included this partition. */
   private lastRequest = 0;
 
@@ -53,7 +55,7 @@ export class FollowedPartition {
       currentLeaderEpoch: this.leaderEpoch,
       fetchOffset: this.requestedOffset,
       lastFetchedEpoch: this.requestedEpoch,
-      logStartOffset: log.logStartOffset,
+      logStartOffset: this.durableStartOffset,
       partitionMaxBytes,
       replicaDirectoryId: ZERO_UUID,
       highWatermark: hasConsumers ? log.highWatermark : Infinity,

@@ -192,15 +192,14 @@ export class Leadership {
   /**
    * Returns the ISR with this follower added, or null if it cannot join yet. It must have reached
    * both the high watermark and the epoch start offset, because the previous leader may have
-   * committed records up to that offset. If it has only records below the leader's log start
-   * offset, it must delete them first, because the leader cannot check them for divergence.
+   * committed records up to that offset. It must also delete its records below the leader's log
+   * start offset, which the leader cannot check for divergence, and which it would serve if elected.
    */
   expandedIsr(follower: Follower, log: LeaderOffsets): readonly number[] | null {
     const { isrState, epochStartOffset } = this;
     const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
       follower.endOffset >= log.highWatermark && follower.endOffset >= epochStartOffset &&
-      (follower.endOffset > log.logStartOffset ||
-        Math.max(follower.logStartOffset, 0) >= log.logStartOffset) &&
+      Math.max(follower.logStartOffset, 0) >= log.logStartOffset &&
       this.isEligible(follower);
     return isReady ? [...isrState.committed, follower.id] : null;
   }

@@ -35,6 +35,9 @@ import { preserveUntilInSync } from "./preserved_segments.ts";
 /** Maximum requests in flight: one delayed at the leader and one with new partitions. */
 const REQUESTS_MAX = 2;
 
+/** The leader delays a fetch at most this long if the next one may acknowledge DeleteRecords. */
+const PENDING_START_WAIT_MS_MAX = 50;
+
 /** Errors that are expected while the leader's and the follower's metadata differ. */
 const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_ID",
@@ -89,6 +92,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   private readonly paused = new Map<FollowedPartition, Timer>();
   /** Partitions that wait for the next request for the leader's log start offsets. */
   private readonly unverifiedStarts: FollowedPartition[] = [];
+  /** Partitions whose log start offset is being checkpointed. */
+  private readonly pendingStarts = new Set<FollowedPartition>();
   private readonly warning: RateLimitedWarning;
 
   constructor(private readonly options: ReplicaFetcherOptions) {
@@ -120,6 +125,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.followed.delete(partition);
     this.delayed.delete(followed);
     this.unwritten.delete(followed);
+    this.pendingStarts.delete(followed);
     this.paused.get(followed)?.cancel();
     this.paused.delete(followed);
     this.session.remove(followed);
@@ -147,8 +153,19 @@ export class ReplicaFetcher implements PartitionWatcher {
       return;
     }
     if (!followed.partition.isFlushed) this.unflushed.add(followed.partition);
+    this.checkpointStart(followed);
     this.session.put(followed);
     this.schedule();
+  }
+
+  /** Starts making the log start offset durable. Returns whether the offset to report has changed. */
+  private checkpointStart(followed: FollowedPartition): boolean {
+    const { logs } = this.options;
+    const { durableStartOffset, partition: { log } } = followed;
+    if (logs.checkpointLogStart(log) === null) this.pendingStarts.delete(followed);
+    else this.pendingStarts.add(followed);
+    if (!log.isOffline) followed.durableStartOffset = logs.durableLogStart(log);
+    return followed.durableStartOffset !== durableStartOffset;
   }
 
   /** Sends the next request once the appends of this event loop iteration are flushed. */
@@ -213,6 +230,10 @@ export class ReplicaFetcher implements PartitionWatcher {
   private async send(): Promise<void> {
     const { config, nodeId, brokerEpoch, send } = this.options;
     const { session } = this;
+    for (const followed of this.pendingStarts) {
+      if (this.checkpointStart(followed) && followed.isRequested) session.put(followed);
+    }
+    const waitMsMax = this.pendingStarts.size > 0 ? PENDING_START_WAIT_MS_MAX : Infinity;
     // The first request must not be delayed, because its response establishes the session.
     const isFirst = !session.isEstablished && !session.isDenied;
     const bytesMax = config.number("replica.fetch.max.bytes");
@@ -221,7 +242,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     try {
       const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
-        maxWaitMs: isFirst ? 0 : config.number("replica.fetch.wait.max.ms"),
+        maxWaitMs: isFirst ? 0 : Math.min(config.number("replica.fetch.wait.max.ms"), waitMsMax),
         minBytes: config.number("replica.fetch.min.bytes"),
         maxBytes: config.number("replica.fetch.response.max.bytes"),
         ...request,
@@ -322,7 +343,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         });
       }
       followed.wasReset = false;
-      const { highWatermark, logStartOffset } = log;
+      const { highWatermark } = log;
       const bytes = records?.length ?? 0;
       const { throttle, nodeId } = this.options;
       throttle.record(partition, nodeId, bytes);
@@ -335,10 +356,10 @@ export class ReplicaFetcher implements PartitionWatcher {
       }
       const congested = bytes > 0 ? this.congestedWriteback(partition) : null;
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
-      if (partition.appendFetched(data)) this.unflushed.add(partition);
-      else if (log.logStartOffset === logStartOffset) {
-        if (log.highWatermark === highWatermark || !this.hasConsumers) return;
-      }
+      const hasGrown = partition.appendFetched(data);
+      if (log.logStartOffset !== followed.durableStartOffset) this.pendingStarts.add(followed);
+      if (hasGrown) this.unflushed.add(partition);
+      else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       const isInSync = log.logEndOffset >= data.highWatermark;
       if (throttle.shouldThrottle(partition, nodeId, isInSync)) this.delay(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);

@@ -56,6 +56,14 @@ function loadLinux(path: string) {
       result: "i32",
       optional: true,
     },
+    // Before glibc 2.34, these are in other libraries.
+    timer_create: { parameters: ["i32", "buffer", "buffer"], result: "i32", optional: true },
+    timer_settime: { parameters: ["u64", "i32", "buffer", "usize"], result: "i32", optional: true },
+    timer_delete: { parameters: ["u64"], result: "i32", optional: true },
+    sem_init: { parameters: ["pointer", "i32", "u32"], result: "i32", optional: true },
+    sem_getvalue: { parameters: ["pointer", "buffer"], result: "i32", optional: true },
+    sem_post: { type: "pointer", optional: true },
+    malloc: { parameters: ["usize"], result: "pointer" },
     // Only glibc has it.
     malloc_trim: { parameters: ["usize"], result: "i32", nonblocking: true, optional: true },
     socket: { parameters: ["i32", "i32", "i32"], result: "i32" },

@@ -1,10 +1,17 @@
 /** The resource usage of this process. Values that the OS does not report are null. */
 import process from "node:process";
 import { descriptorLimit } from "./descriptor_limit.ts";
+import { linuxLibc } from "./libc.ts";
 import { procFileSize, readProcFile } from "./proc_file.ts";
 
 /** The page size, which is the unit of `/proc/self/statm`. */
 const PAGE_BYTES = 4096;
+
+/** The resolution of `startRunningTime`. */
+const TICK_MS = 500;
+const CLOCK_MONOTONIC = 1;
+const SIGEV_THREAD = 2n;
+const SEMAPHORE_BYTES = 32n;
 
 export interface ProcessUsage {
   readonly cpuSeconds: number;
@@ -63,4 +70,39 @@ export function threadCpuMs(): number {
   if (nanoseconds !== undefined) return Number(nanoseconds) / 1e6;
   const { user, system } = process.cpuUsage();
   return (user + system) / 1e3;
+}
+
+/**
+ * Starts measuring how long the process runs, even while its event loop is blocked. A POSIX timer
+ * increments a semaphore from a thread of libc, which costs far less than a worker. The expirations
+ * during a pause of the process or its machine count as one. Returns null if it is unsupported.
+ */
+export function startRunningTime() {
+  const linux = linuxLibc();
+  if (!linux?.timer_create) return null;
+  // It is never freed, because a last notification may follow the timer's deletion.
+  const semaphore = linux.malloc(SEMAPHORE_BYTES);
+  if (semaphore === null || linux.sem_init!(semaphore, 0, 0) !== 0) return null;
+  const addressOf = Deno.UnsafePointer.value;
+  // A `struct sigevent` starts with the argument, the signal and notification type, and the function.
+  const event = new BigUint64Array(8);
+  event.set([addressOf(semaphore), SIGEV_THREAD << 32n, addressOf(linux.sem_post)]);
+  const timer = new BigUint64Array(1);
+  if (linux.timer_create(CLOCK_MONOTONIC, event, timer) !== 0) return null;
+  const tickNs = BigInt(TICK_MS * 1e6);
+  linux.timer_settime!(timer[0], 0, BigInt64Array.of(0n, tickNs, 0n, tickNs), 0n);
+  const ticks = new Int32Array(new ArrayBuffer(4));
+  const target = new Uint8Array(ticks.buffer);
+  let isStopped = false;
+  return {
+    elapsedMs(): number {
+      linux.sem_getvalue!(semaphore, target);
+      return ticks[0] * TICK_MS;
+    },
+    cpuWaitMs: (): number => cpuWaitMsOf(process.pid) ?? 0,
+    stop(): void {
+      if (!isStopped) linux.timer_delete!(timer[0]);
+      isStopped = true;
+    },
+  };
 }

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../testing/assert.ts";
-import { processUsage, threadCpuMs } from "./process_usage.ts";
+import { processUsage, startRunningTime, threadCpuMs } from "./process_usage.ts";
 import { procFileSize, readProcFile } from "./proc_file.ts";
 
 Deno.test("processUsage() returns plausible values for everything that the OS reports", () => {
@@ -21,4 +21,13 @@ Deno.test("threadCpuMs() increases with work and stays within the process's CPU 
 Deno.test("readProcFile() and procFileSize() return null for a missing file", () => {
   assertEquals(readProcFile("/proc/0/stat"), null);
   assertEquals(procFileSize("/proc/0/fd"), null);
+});
+
+Deno.test("startRunningTime() advances while the event loop is blocked", () => {
+  const running = startRunningTime();
+  if (running === null) return; // It requires Linux with glibc 2.34 or later.
+  const never = new Int32Array(new SharedArrayBuffer(4));
+  for (let i = 0; i < 600 && running.elapsedMs() === 0; i++) Atomics.wait(never, 0, 0, 100);
+  running.stop();
+  assert(running.elapsedMs() > 0);
 });

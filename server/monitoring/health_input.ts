@@ -10,7 +10,7 @@ import { connectHealthInput, connectWithoutNames } from "./connect_health.ts";
 import { diskHealthInput } from "./disk_health.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
-import { repairHealthInput } from "./repair_health.ts";
+import { countFullCopies, repairHealthInput } from "./repair_health.ts";
 import { tieringHealthInput, tieringWithoutNames } from "./tiering_health.ts";
 import { transactionHealthInput } from "./transaction_health.ts";
 import { deadLettersModule } from "../../broker/share/leader/lazy_share_leader.ts";
@@ -101,6 +101,7 @@ export function* healthInput(view: NodeView) {
     directories,
     disks: diskHealthInput(view),
     repairs: repairHealthInput(view),
+    fullCopies: countFullCopies(view),
     transactions: transactionHealthInput(view),
     metadata: services.raft.integrity,
     clock: clockHealthInput(view),

@@ -11,7 +11,7 @@ import { budgetProblems } from "./budget_monitor.ts";
 import { metadataProblems } from "./metadata_health.ts";
 import type { NodeView } from "./node_view.ts";
 import { describePeerProblem } from "./peer_problems.ts";
-import { lostStartProblems, repairProblems } from "./repair_health.ts";
+import { fullCopyProblems, lostStartProblems, repairProblems } from "./repair_health.ts";
 import { runtimeProblems } from "./runtime_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
 import { transactionProblems } from "./transaction_health.ts";
@@ -31,6 +31,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...metadataProblems(facts.metadata),
     ...repairProblems(facts.repairs),
     ...lostStartProblems(facts.repairs),
+    ...fullCopyProblems(facts.fullCopies),
     ...diskProblems(facts.disks),
     ...storageProblems(facts),
     ...credentialProblems(facts),
@@ -169,8 +170,9 @@ function* deadLetterProblems({ deadLetters }: NodeHealthInput): Iterable<Problem
   };
 }
 
-function* loadProblems({ eventLoopDelayMs }: NodeHealthInput): Iterable<Problem> {
-  if (eventLoopDelayMs > DELAY_MS_MAX) {
+function* loadProblems({ eventLoopDelayMs, disks }: NodeHealthInput): Iterable<Problem> {
+  // A disk that has blocked the event loop explains the delay.
+  if (eventLoopDelayMs > DELAY_MS_MAX && disks.every(({ blockedMs }) => blockedMs === null)) {
     yield {
       code: "overloaded",
       problem: `The event loop is overloaded: its p99 delay is ${Math.round(eventLoopDelayMs)} ms.`,

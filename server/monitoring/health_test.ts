@@ -77,6 +77,7 @@ const healthy: NodeHealthInput = {
   },
   directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
   disks: [],
+  fullCopies: 0,
   repairs: {
     counts: { lost: 0, waiting: 0, repairing: 0 },
     damaged: [],
@@ -136,6 +137,12 @@ Deno.test("health: each problem is reported with a remedy", () => {
   assertMatch(found({ partitions: { ...partitions, underMinIsr: 2 } }), /min.insync.replicas/);
   assertMatch(found({ partitions: { ...partitions, underReplicated: 2 } }), /under-replicated/);
   assertMatch(found({ eventLoopDelayMs: 900 }), /delay is 900 ms/);
+  assertMatch(found({ fullCopies: 2 }), /whole log of 2 partitions/);
+  const disk = { path: "/d", isFull: false, reserveBytes: 0, ballastBytes: 0, stalledMs: null };
+  assertMatch(
+    found({ eventLoopDelayMs: 900, disks: [{ ...disk, blockedMs: 43_000 }] }),
+    /^The disk of \/d .* 43 s\.$/,
+  );
 
   // The console's translations read the partition count from `values`.
   for (const fact of ["leaderless", "underMinIsr", "underReplicated"] as const) {

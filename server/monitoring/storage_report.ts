@@ -4,7 +4,12 @@ import type { StorageReport } from "../../services/host/reports.ts";
 import { clockHealthInput, clockProblems } from "./clock_health.ts";
 import { diskHealthInput, diskProblems } from "./disk_health.ts";
 import { metadataProblems } from "./metadata_health.ts";
-import { lostStartProblems, repairHealthInput } from "./repair_health.ts";
+import {
+  countFullCopies,
+  fullCopyProblems,
+  lostStartProblems,
+  repairHealthInput,
+} from "./repair_health.ts";
 import { transactionHealthInput, transactionProblems } from "./transaction_health.ts";
 
 export type { StorageReport };
@@ -22,6 +27,7 @@ export function storageReport(services: Services): StorageReport {
     problems: [
       ...metadataProblems(integrity),
       ...lostStartProblems(repairs),
+      ...fullCopyProblems(countFullCopies({ services })),
       ...diskProblems(disks),
       ...transactionProblems(transactionHealthInput({ services })),
       ...clockProblems(clockHealthInput({ services })),

@@ -33,7 +33,7 @@ export const DISK_METRICS = {
   ),
   stalled: gauge(
     "takhin_log_directory_stalled_seconds",
-    "Age of the oldest pending I/O call if the disk is stalled, and otherwise 0.",
+    "Duration of a stalled I/O call that is pending or has recently blocked the node, and otherwise 0.",
     ["logDirectory"],
   ),
 };
@@ -49,7 +49,7 @@ export function diskFamilies({ services: { logs } }: NodeView): Family[] {
     metric(DISK_METRICS.rejected, ({ space }) => space.rejectedBatches),
     metric(
       DISK_METRICS.stalled,
-      ({ watchdog }) => watchdog.isStalled ? watchdog.pendingMs / 1000 : 0,
+      ({ watchdog }) => (watchdog.isStalled ? watchdog.pendingMs : watchdog.blockedMs ?? 0) / 1000,
     ),
   ];
 }

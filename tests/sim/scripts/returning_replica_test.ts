@@ -1,6 +1,8 @@
 /** A replica of a compacted topic returns after its leader has compacted (ADR 62). */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { countFullCopies } from "../../../server/monitoring/repair_health.ts";
 import { ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { internalsOf } from "../core/internals.ts";
 import { committedKeys, ScriptedProducer, STATE_TOPIC } from "./scripted_producer.ts";
 
 const CONFIG = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "100" };
@@ -103,4 +105,61 @@ Deno.test("returning replica: after an unclean election, it gets back what it ha
     await cluster.elect("t", [1, 2]);
     await producer.commit("other");
     assertEquals(await committedKeys(cluster), ["key", "other"]);
+  }));
+
+/** Each fetch returns one batch, so that a test can interrupt a copy. */
+const SLOW_COPY = { ...CONFIG, "replica.fetch.max.bytes": "1" };
+
+/** Compacts `t` while node 3 is away, without a purge. Returns the list of its later fresh starts. */
+async function overwriteWithoutNode3(cluster: ScriptedCluster): Promise<string[]> {
+  await cluster.createTopic(STATE_TOPIC);
+  await cluster.createTopic("t", [1, 2, 3], { ...COMPACTED, "min.insync.replicas": "2" });
+  const producer = new ScriptedProducer(cluster, 1);
+  await producer.init();
+  await producer.commit("first");
+  await cluster.stop(3);
+  for (let i = 0; i < 30; i++) await producer.commit(`key ${i >> 1}`);
+  assert(cluster.replicaOn(1, "t")!.log.segments.contiguousFrom > 40, "the log is compacted");
+  const restarts: string[] = [];
+  cluster.node(3).logListeners.push((_level, message) => {
+    if (message.includes("replicating it again")) restarts.push(message);
+  });
+  return restarts;
+}
+
+Deno.test("returning replica: it keeps its log if the others have restarted, but purged nothing", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    const restarts = await overwriteWithoutNode3(cluster);
+    cluster.node(2).crash("killed");
+    await cluster.stop(1);
+    await cluster.start(1, 3);
+    await cluster.inSync("t", [1, 3]);
+    assertEquals([restarts, cluster.replicaOn(3, "t")!.log.purges.endOffset], [[], 0]);
+  }));
+
+Deno.test("empty replica: its copy is reported, and continues with another leader", () =>
+  ScriptedCluster.run(SLOW_COPY, async (cluster) => {
+    const restarts = await overwriteWithoutNode3(cluster);
+    for (const id of [1, 2]) cluster.node(id).crash("killed");
+    await cluster.start(1, 2);
+    const { disk } = cluster.node(3);
+    disk.remove(disk.paths.find((path) => path.includes("/t-0/"))!.replace(/\/[^/]*$/, ""));
+    const copies = () => countFullCopies(internalsOf(cluster.node(3).broker!));
+    await cluster.start(3);
+    await cluster.until("the copy is reported", () => copies() === 1);
+    const leader = cluster.leaderOf("t")!;
+    assert(cluster.replicaOn(3, "t")!.log.logEndOffset < 40, "the copy has gaps ahead");
+    cluster.node(leader).crash("killed");
+    await cluster.start(leader);
+    await cluster.inSync("t");
+    assertEquals([restarts, copies()], [[], 0]);
+  }));
+
+Deno.test("returning replica: it stores the purges of the log that it has copied", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await absence(cluster, {});
+    const { endOffset } = cluster.replicaOn(1, "t")!.log.purges;
+    cluster.node(1).crash("killed");
+    await cluster.start(1);
+    assert(endOffset > 0 && cluster.replicaOn(1, "t")!.log.purges.endOffset >= endOffset);
   }));

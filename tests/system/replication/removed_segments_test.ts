@@ -121,7 +121,8 @@ test("the oldest segments are removed while the nodes run", async (cluster, ids)
   ids.forEach((id) => remove(cluster, id, [0, 1]));
   await untilStart(cluster, ids, 10);
   for (const id of ids) assertEquals(cluster.valuesOn(id, "t"), VALUES.slice(10));
-  assertMatch(lossesOf(cluster).join(), /offsets 0 to 9/);
+  // If the leader changes in between, each leader reports the segment that it has skipped.
+  assertMatch(lossesOf(cluster).toSorted().join(), /offsets 0 to (4\).*offsets 5 to )?9/);
 });
 
 test("removed segments that are copied back are served again", async (cluster, ids) => {

@@ -210,6 +210,23 @@ TieredCluster.test(
 );
 
 TieredCluster.test(
+  "DeleteRecords during an outage of the store survives a kill of all nodes",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(16);
+    cluster.store.isDown = true;
+    await topic.deleteRecords(7);
+    cluster.kill();
+    await cluster.start(1, 2, 3);
+    assertEquals([1, 2, 3].map((id) => topic.log(id).logStartOffset), [7, 7, 7]);
+    cluster.store.isDown = false;
+    await cluster.inSync("t", [1, 2, 3]);
+    await topic.assertReadable(7);
+  },
+);
+
+TieredCluster.test(
   "a follower that is wiped during an outage rejoins the ISR after it, with the leader's log start",
   { nodes: 3 },
   async (cluster) => {

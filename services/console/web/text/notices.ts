@@ -48,9 +48,16 @@ const CHINESE: Readonly<Record<string, Translation>> = {
         message: "磁盘空间不足。",
         remedy: "缩短大主题的保留时间，或将分区迁移到其他 Broker。",
       },
-  diskStalled: ({ seconds }) => ({
-    message: `磁盘已有 ${seconds} 秒无响应。`,
+  diskStalled: ({ seconds, hasEnded }) => ({
+    message: hasEnded
+      ? `磁盘刚才无响应，导致整个节点阻塞了 ${seconds} 秒。`
+      : `磁盘已有 ${seconds} 秒无响应。`,
     remedy: "请检查磁盘和内核日志。磁盘恢复响应后，节点会自动恢复。",
+  }),
+  replicaCopying: (values) => ({
+    message: `此节点正在完整复制 ${partitionCount(values)}的日志。`,
+    remedy:
+      "请等待其加入 ISR。请勿重启此节点或这些分区的 Leader，否则 compact 主题的复制可能从头开始。",
   }),
   replicaDamaged: (values) => ({
     message: `${partitionCount(values)}的副本已损坏，尚未修复完成。`,
