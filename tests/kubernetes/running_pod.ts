@@ -1,8 +1,9 @@
 /** Runs one pod as a kubelet would: volumes, init containers, probes, restarts and termination. */
+import type { Host } from "../support/network/namespace_network.ts";
 import { sleep } from "../support/sleep.ts";
 import { API_PORT, type ControlPlane, NAMESPACE } from "./control_plane.ts";
 import type { Image } from "./image.ts";
-import { GATEWAY, type Network, type PodNetwork } from "./network.ts";
+import { GATEWAY, type Network } from "./network.ts";
 import type { Container, Pod, Probe } from "./objects.ts";
 import { run, startLogged } from "./tools.ts";
 import { volumePath, writeVolume } from "./volumes.ts";
@@ -25,7 +26,7 @@ export class RunningPod {
   isHeld = false;
   isReady = false;
   readonly ended: Promise<void>;
-  private network?: PodNetwork;
+  private network?: Host;
   private process?: Deno.ChildProcess;
   private termination?: Promise<void>;
 
@@ -96,7 +97,7 @@ export class RunningPod {
       return { source: volumePath(directory, pod, volume), target, readOnly };
     });
     const sandbox = { user: pod.spec.securityContext.runAsUser, env, mounts };
-    return ["ip", "netns", "exec", this.network!.namespace, ...image.wrap(sandbox, command)];
+    return [...this.network!.wrapper, ...image.wrap(sandbox, command)];
   }
 
   /** Like `kubectl exec`. */
