@@ -7,6 +7,7 @@
 import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
 import { PROJECT } from "../tests/support/processes/spawn.ts";
 import { requireKafka } from "./brokers/install_kafka.ts";
+import { FAULT_RUN_MINUTES } from "./faults/fault_run.ts";
 import { describeCommit, describeMachine } from "./machine.ts";
 import { PARTS } from "./parts.ts";
 import { UnsupportedError } from "./programs.ts";
@@ -39,7 +40,7 @@ const OPTIONS = {
     value: "N",
     summary: "Scale each workload to N percent, for trial runs only (default: 100).",
   },
-  minutes: { value: "N", summary: "Duration of the soak part in minutes (default: 2)." },
+  minutes: { value: "N", summary: "Duration of soak (default: 2) or faults (default: 40)." },
   partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
   "kafka-home": {
     value: "DIR",
@@ -141,6 +142,7 @@ function plan(args: Arguments): Plan {
     scale: percent / 100,
     rounds,
     soakMinutes,
+    faultMinutes: args.integer("minutes", 1) ?? FAULT_RUN_MINUTES,
     partitions,
     checkouts: otherCheckouts(args),
     measuresKafka: !args.has("without-kafka"),

@@ -53,7 +53,12 @@ import { tiered } from "./tiered/tiered.ts";
 export type StandalonePart = (
   rounds: number,
   directory: string,
-  options: { readonly partitions: number; readonly only: string; readonly scale: number },
+  options: {
+    readonly partitions: number;
+    readonly only: string;
+    readonly scale: number;
+    readonly faultMinutes: number;
+  },
 ) => Promise<Results | TextSection>;
 
 export interface PartEntry {
@@ -168,7 +173,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   ),
   faults: {
     ...standalone(
-      "three nodes with disk faults, clock steps and kills (30 minutes; needs root)",
+      "three nodes with disk and network faults, clock steps and kills (40 minutes; needs root)",
       (_rounds, directory, options) => faultResults(directory, options),
       "extra",
     ),

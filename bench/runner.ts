@@ -15,6 +15,7 @@ export interface Plan
   extends Pick<PartContext, "quick" | "only" | "scale" | "rounds" | "soakMinutes"> {
   readonly parts: readonly string[];
   readonly full: boolean;
+  readonly faultMinutes: number;
   readonly partitions: number;
   /** The directories of other checkouts of Takhin, by column name. */
   readonly checkouts: ReadonlyMap<string, string>;
@@ -64,7 +65,8 @@ export class Runner implements AsyncDisposable {
     if (!entry.sharesBrokers) await this.killBrokers();
     const directory = await Deno.makeTempDir({ dir: this.directory });
     const { roundMinutesMax = ROUND_MINUTES_MAX } = entry;
-    const minutesMax = roundMinutesMax * plan.rounds + (entry.minutes ?? plan.soakMinutes);
+    const minutesMax = roundMinutesMax * plan.rounds +
+      Math.max(entry.minutes ?? 0, plan.soakMinutes);
     const watchdog = setTimeout(() => {
       console.error(`bench: ${name} did not finish within ${minutesMax} minutes`);
       Broker.killAll();

@@ -1,10 +1,11 @@
-/** Three nodes under a steady load, with one fault on a random node every two minutes. */
+/** Three nodes under a steady load, with one fault on a random node at least every two minutes. */
 import { ClusterClient } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { untilPasses } from "../../tests/support/damage/until_passes.ts";
 import { pick } from "../../tests/support/damage/file_damage.ts";
 import { requireSameBatches, verifiedBatches } from "../../tests/support/damage/log_files.ts";
+import { NamespaceNetwork } from "../../tests/support/network/namespace_network.ts";
 import { createSites } from "../../tests/support/processes/node_site.ts";
 import { HOST } from "../../tests/support/processes/ports.ts";
 import { ProgramError } from "../../tests/support/processes/spawn.ts";
@@ -13,13 +14,13 @@ import { whyMountUnavailable } from "../../tests/support/small_disk.ts";
 import { addTopics } from "../../tests/support/topics.ts";
 import { UnsupportedError } from "../programs.ts";
 import { atLeast, atMost, type Figure, Results, TAKHIN } from "../results.ts";
+import { DAY_SECONDS, FAULTS, NETWORK_FAULTS } from "./fault_kinds.ts";
 import { compileInterposer, FaultyNode } from "./faulty_node.ts";
 import { PacedWriter, RECORD_BYTES, RECORDS_PER_SECOND, TIMELY_MS } from "./paced_writer.ts";
 
-export const FAULT_RUN_MINUTES = 30;
-const FAULT_COUNT = 15;
+export const FAULT_RUN_MINUTES = 40;
+const PERIOD_MINUTES_MAX = 2;
 const NODE_IDS = [1, 2, 3];
-const DAY_SECONDS = 86_400;
 
 /** Each node is the preferred leader of one topic of each type. */
 const TOPIC_TYPES = [
@@ -40,21 +41,6 @@ const TOPICS = TOPIC_TYPES.flatMap(({ name, configs }) =>
   }))
 );
 
-/** May return details for the progress output. */
-type Fault = (node: FaultyNode, random: SeededRandom) => Promise<void> | string | void;
-
-const FAULTS: Readonly<Record<string, Fault>> = {
-  "damage": (node, random) => node.damage(TOPICS.map(({ name }) => name), random),
-  "full disk": (node) => node.fillDisk(),
-  "hung fsync": (node) => node.interpose({ isHung: true }),
-  "clock step": (node, random) => {
-    const clockStepSeconds = pick(random, [8 * DAY_SECONDS, -1800]);
-    node.interpose({ clockStepSeconds });
-    return `${clockStepSeconds} s`;
-  },
-  "kill": (node) => node.kill(),
-};
-
 /** Background work runs within each period, so that it meets every fault. */
 function configsFor(periodMs: number): Record<string, string> {
   return {
@@ -69,8 +55,14 @@ function configsFor(periodMs: number): Record<string, string> {
   };
 }
 
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+
 class FaultRun {
+  /** The network faults that affected no packet. */
+  private missedFaults = 0;
+
   constructor(
+    private readonly network: NamespaceNetwork,
     private readonly nodes: readonly FaultyNode[],
     private readonly writers: readonly PacedWriter[],
     private readonly results: Results,
@@ -79,24 +71,33 @@ class FaultRun {
   /** Draws without replacement, so that all kinds occur equally often. */
   async injectFaults(
     kinds: readonly string[],
+    count: number,
     periodMs: number,
     random: SeededRandom,
   ): Promise<void> {
+    const { network } = this;
+    const topics = TOPICS.map(({ name }) => name);
     const startMs = performance.now();
     const until = (periods: number) =>
       sleep(Math.max(0, startMs + periods * periodMs - performance.now()));
     const remaining: string[] = [];
-    for (let i = 0; i < FAULT_COUNT; i++) {
+    for (let i = 0; i < count; i++) {
       if (remaining.length === 0) remaining.push(...kinds);
       const [kind] = remaining.splice(random.below(remaining.length), 1);
       const node = pick(random, this.nodes);
+      const peers = this.nodes.filter((each) => each !== node);
       await until(i + 0.1);
-      const details = await FAULTS[kind](node, random);
+      const details = await FAULTS[kind]({ node, peers, network, topics, random });
       console.log(`faults: ${kind} on node ${node.id} ${details ?? ""}`);
       await sleep(periodMs / 2);
+      if (kind in NETWORK_FAULTS && await network.affectedPackets() === 0) {
+        console.log("  no packet was affected");
+        this.missedFaults++;
+      }
+      await network.heal();
       await Promise.all(this.nodes.map((each) => each.heal()));
       await until(i + 1);
-      this.recordSlowest(kind);
+      this.recordOutage(kind);
     }
   }
 
@@ -108,19 +109,23 @@ class FaultRun {
     this.results.record({ digits: 0, ...figure }, TAKHIN, value);
   }
 
-  private recordSlowest(kind: string): void {
+  /** Attributes the writes of the period that has just ended to its fault. */
+  private recordOutage(kind: string): void {
     for (const { name, label } of TOPIC_TYPES) {
-      const slowestMs = Math.max(...this.writersOf(name).map((writer) => writer.slowestMs));
-      console.log(`  slowest write with ${label}: ${Math.round(slowestMs)} ms`);
-      this.record({ name: `${kind}: slowest write, ${label}`, unit: "ms" }, slowestMs);
+      const periods = this.writersOf(name).map((writer) => writer.endPeriod());
+      const slowestMs = periods.map(({ slowestMs }) => Math.round(slowestMs));
+      const late = sum(periods.map(({ late }) => late));
+      console.log(
+        `  ${label}: ${late} late; slowest by preferred leader: ${slowestMs.join(", ")} ms`,
+      );
+      this.record({ name: `${kind}: slowest write, ${label}`, unit: "ms" }, Math.max(...slowestMs));
+      this.record({ name: `${kind}: late writes, ${label}`, unit: "records" }, late);
     }
-    for (const writer of this.writers) writer.slowestMs = 0;
   }
 
   /** Throws if a replica stays damaged or a record is lost. */
   async verify(): Promise<void> {
     const { nodes, writers } = this;
-    const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
     for (const { name, label, target } of TOPIC_TYPES) {
       const total = sum(this.writersOf(name).map(({ acknowledged }) => acknowledged));
       const late = sum(this.writersOf(name).map(({ late }) => late));
@@ -149,7 +154,7 @@ class FaultRun {
       if (lost !== 0) throw new ProgramError(`${writer.topic} lost ${lost} acknowledged records`);
     }
     this.results.remark("No record was lost, and all replicas ended up intact and identical.");
-    const missed = sum(nodes.map(({ missedFaults }) => missedFaults));
+    const missed = this.missedFaults + sum(nodes.map(({ missedFaults }) => missedFaults));
     this.record({ name: "faults without effect", unit: "faults", target: atMost(0) }, missed);
     const exits = sum(nodes.map(({ exits }) => exits));
     this.record({ name: "unexpected exits", unit: "exits", target: atMost(0) }, exits);
@@ -159,42 +164,52 @@ class FaultRun {
 /** `only` selects kinds of faults, and `scale` shortens the periods. FAULT_SEED repeats a schedule. */
 export async function faultResults(
   directory: string,
-  { only, scale }: { readonly only: string; readonly scale: number },
+  { only, scale, faultMinutes }: {
+    readonly only: string;
+    readonly scale: number;
+    readonly faultMinutes: number;
+  },
 ): Promise<Results> {
-  const reason = await whyMountUnavailable();
-  if (reason !== null) throw new UnsupportedError(`cannot mount a tmpfs: ${reason}`);
+  const reason = await whyMountUnavailable() ?? await NamespaceNetwork.whyUnavailable();
+  if (reason !== null) throw new UnsupportedError(`cannot inject faults: ${reason}`);
   const kinds = Object.keys(FAULTS).filter((kind) => kind.includes(only));
   if (kinds.length === 0) {
     throw new ProgramError(`--only ${only} selects none of ${Object.keys(FAULTS).join(", ")}`);
   }
   const seed = Number(Deno.env.get("FAULT_SEED") ?? Date.now() % 1_000_000);
   console.log(`faults: FAULT_SEED=${seed}; the nodes' logs are in ${directory}`);
-  const periodMs = Math.round(scale * FAULT_RUN_MINUTES * 60_000 / FAULT_COUNT);
-  const sites = await createSites(directory, NODE_IDS.length, configsFor(periodMs));
+  // Every kind occurs equally often, so a short run has more frequent faults instead of fewer kinds.
+  const count = kinds.length * Math.ceil(faultMinutes / PERIOD_MINUTES_MAX / kinds.length);
+  const periodMs = Math.round(scale * faultMinutes * 60_000 / count);
   const library = await compileInterposer(directory);
   await using stack = new AsyncDisposableStack();
+  const network = stack.use(await NamespaceNetwork.create());
+  await network.connectCaller();
+  const hosts = await Array.fromAsync(NODE_IDS, () => network.addHost());
+  const addresses = hosts.map(({ address }) => address);
+  const sites = await createSites(directory, NODE_IDS.length, configsFor(periodMs), addresses);
   const nodes: FaultyNode[] = [];
   for (const id of NODE_IDS) {
-    nodes.push(stack.use(await FaultyNode.create(id, sites[id - 1], library)));
+    nodes.push(stack.use(await FaultyNode.create(id, sites[id - 1], hosts[id - 1], library)));
   }
   await Promise.all(nodes.map((node) => node.start()));
-  const bootstrapServers = sites.map(({ port }) => `${HOST}:${port}`).join();
+  const bootstrapServers = nodes.map(({ host, site }) => `${host.address}:${site.port}`).join();
   await addTopics(stack.use(new ClusterClient({ bootstrapServers })), TOPICS);
   const writers = TOPICS.map(({ name }) => stack.use(new PacedWriter(bootstrapServers, name)));
   const results = new Results(
     "Availability under faults",
-    `Three nodes on tmpfs get ${FAULT_COUNT} faults (seed ${seed}), one every ${
-      periodMs / 1000
-    } s. ` +
+    "Three nodes, each with a network namespace and ext4 on a loop device, get " +
+      `${count} faults (seed ${seed}), one every ${periodMs / 1000} s. ` +
       `A fault lasts ${periodMs / 2000} s, which is also the scrub interval. Each of ` +
       `${TOPICS.length} partitions gets ${RECORDS_PER_SECOND} records of ${RECORD_BYTES} bytes per ` +
-      "second with acks=all and min.insync.replicas=2. Latency counts from the scheduled send time.",
+      "second with acks=all and min.insync.replicas=2. Latency counts from the scheduled send time, " +
+      `and a write is late after ${TIMELY_MS / 1000} s.`,
   );
-  const run = new FaultRun(nodes, writers, results);
+  const run = new FaultRun(network, nodes, writers, results);
   // The faults must end before the cleanup, because they start nodes.
   let isDone = false;
   const outcomes = await Promise.allSettled([
-    run.injectFaults(kinds, periodMs, new SeededRandom(Math.imul(seed, 0x9e3779b1)))
+    run.injectFaults(kinds, count, periodMs, new SeededRandom(Math.imul(seed, 0x9e3779b1)))
       .finally(() => isDone = true),
     ...writers.map((writer) => writer.run(() => isDone)),
   ]);

@@ -1,15 +1,27 @@
-/** A node with its own tmpfs, wall clock and fsync, so that a fault affects nothing else. */
+/** A node with its own host, file system, wall clock and fsync, so that a fault affects nothing else. */
+import { statfsSync } from "node:fs";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { mountDisk } from "../../tests/cluster/disks.ts";
 import { FileDamage, pick } from "../../tests/support/damage/file_damage.ts";
 import { numberedFiles } from "../../tests/support/damage/log_files.ts";
+import type { Host } from "../../tests/support/network/namespace_network.ts";
 import type { NodeSite } from "../../tests/support/processes/node_site.ts";
 import { mustRun } from "../../tests/support/processes/run.ts";
 import { type RunningNode, startTakhin } from "../../tests/support/processes/running_node.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 
+const DISK_SIZE = "1G";
 const FILLER_CHUNK_BYTES = 1 << 20;
+/** The part of the free space that is filled by writing, because the node writes concurrently. */
+const FILLER_WRITTEN_BYTES = 8 << 20;
+
+/** Mounts a new ext4 file system on a loop device, which the kernel releases after the unmount. */
+async function mountExt4(directory: string): Promise<void> {
+  const image = `${directory}.img`;
+  await Deno.mkdir(directory, { recursive: true });
+  await mustRun(["mkfs.ext4", "-q", "-m", "0", image, DISK_SIZE]);
+  await mustRun(["mount", "-o", "loop", image, directory]);
+}
 
 /** Builds `interpose.c` in a directory, and returns the library's path. */
 export async function compileInterposer(directory: string): Promise<string> {
@@ -38,6 +50,7 @@ export class FaultyNode implements AsyncDisposable {
   private constructor(
     readonly id: number,
     readonly site: NodeSite,
+    readonly host: Host,
     private readonly library: string,
   ) {
     this.controlPath = `${site.config}.faults`;
@@ -46,9 +59,14 @@ export class FaultyNode implements AsyncDisposable {
     this.interpose({});
   }
 
-  static async create(id: number, site: NodeSite, library: string): Promise<FaultyNode> {
-    await mountDisk(site.data);
-    return new FaultyNode(id, site, library);
+  static async create(
+    id: number,
+    site: NodeSite,
+    host: Host,
+    library: string,
+  ): Promise<FaultyNode> {
+    await mountExt4(site.data);
+    return new FaultyNode(id, site, host, library);
   }
 
   /** Starts the node unless it is running. */
@@ -56,7 +74,7 @@ export class FaultyNode implements AsyncDisposable {
     if (this.process?.hasExited === false) return;
     if (this.process !== null) this.exits++;
     const environment = { LD_PRELOAD: this.library, FAULT_CONTROL: this.controlPath };
-    this.process = await startTakhin(this.site, environment);
+    this.process = await startTakhin(this.site, environment, this.host.wrapper);
   }
 
   async kill(): Promise<void> {
@@ -72,7 +90,10 @@ export class FaultyNode implements AsyncDisposable {
   }
 
   async fillDisk(): Promise<void> {
-    using file = await Deno.open(this.fillerPath, { write: true, create: true });
+    // Writing all of it would also load the device under the other nodes' file systems.
+    const { bavail, bsize } = statfsSync(this.site.data);
+    await mustRun(["fallocate", "-l", `${bavail * bsize - FILLER_WRITTEN_BYTES}`, this.fillerPath]);
+    using file = await Deno.open(this.fillerPath, { append: true });
     const chunk = new Uint8Array(FILLER_CHUNK_BYTES);
     try {
       for (;;) await file.write(chunk);

@@ -27,8 +27,8 @@ export class PacedWriter implements Disposable {
   acknowledged = 0;
   /** The number of records that took longer than `TIMELY_MS`. */
   late = 0;
-  /** The longest latency since this was last reset to 0. */
-  slowestMs = 0;
+  private lateBeforePeriod = 0;
+  private slowestMs = 0;
   private readonly client: ClusterClient;
 
   constructor(bootstrapServers: string, readonly topic: string) {
@@ -55,6 +55,14 @@ export class PacedWriter implements Disposable {
       this.late += records.filter((_, i) => ageOf(first + i) > TIMELY_MS).length;
       this.slowestMs = Math.max(this.slowestMs, ageOf(first));
     }
+  }
+
+  /** Returns the number of late records and the longest latency since the previous call. */
+  endPeriod(): { readonly late: number; readonly slowestMs: number } {
+    const period = { late: this.late - this.lateBeforePeriod, slowestMs: this.slowestMs };
+    this.lateBeforePeriod = this.late;
+    this.slowestMs = 0;
+    return period;
   }
 
   /** Consumes the topic, and returns the number of acknowledged records that are not at their offset. */

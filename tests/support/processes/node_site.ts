@@ -50,7 +50,7 @@ export async function createSite(
   directory: string,
   extra: Configs = {},
   directories = 1,
-  { clusterId = randomUuid(systemRandom), controllerPort = freePort() } = {},
+  { clusterId = randomUuid(systemRandom), controllerPort = freePort(), host = HOST } = {},
 ): Promise<NodeSite> {
   await Deno.mkdir(directory, { recursive: true });
   const port = freePort();
@@ -60,7 +60,8 @@ export async function createSite(
     : Array.from({ length: directories }, (_, i) => joinPath(data, String(i)));
   const config = writeProperties(joinPath(directory, "server.properties"), {
     ...singleNodeConfigs(port, controllerPort, logDirs.join(",")),
-    "advertised.listeners": `PLAINTEXT://${HOST}:${port}`,
+    "listeners": `PLAINTEXT://${host}:${port},CONTROLLER://${host}:${controllerPort}`,
+    "advertised.listeners": `PLAINTEXT://${host}:${port}`,
     "inter.broker.listener.name": "PLAINTEXT",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
@@ -82,19 +83,24 @@ const REPLICATED = {
   "share.coordinator.state.topic.min.isr": "2",
 };
 
-/** Like `createSite`, for a cluster of at least three nodes, each in a separate subdirectory. */
+/**
+ * Like `createSite`, for a cluster of at least three nodes, each in a separate subdirectory. `hosts`
+ * are their addresses (default: loopback).
+ */
 export function createSites(
   directory: string,
   count: number,
   extra: Configs = {},
+  hosts: readonly string[] = Array(count).fill(HOST),
 ): Promise<NodeSite[]> {
   const clusterId = randomUuid(systemRandom);
   const ports = Array.from({ length: count }, freePort);
-  const voters = ports.map((port, i) => `${i + 1}@${HOST}:${port}`).join(",");
+  const voters = ports.map((port, i) => `${i + 1}@${hosts[i]}:${port}`).join(",");
   return Promise.all(ports.map((controllerPort, i) => {
     const id = String(i + 1);
     const identity = { "node.id": id, "cluster.id": clusterId, "controller.quorum.voters": voters };
     const configs = { ...REPLICATED, ...extra, ...identity };
-    return createSite(joinPath(directory, `node-${id}`), configs, 1, { clusterId, controllerPort });
+    const options = { clusterId, controllerPort, host: hosts[i] };
+    return createSite(joinPath(directory, `node-${id}`), configs, 1, options);
   }));
 }

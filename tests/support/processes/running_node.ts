@@ -36,8 +36,9 @@ export class RunningNode extends RunningProgram {
 export function startTakhin(
   site: NodeSite,
   environment?: Readonly<Record<string, string>>,
+  wrapper?: readonly string[],
 ): Promise<RunningNode> {
-  const invocation = takhinInvocation(["start", "--config", site.config], { environment });
+  const invocation = takhinInvocation(["start", "--config", site.config], { environment, wrapper });
   return new RunningNode("Takhin", site, ...invocation).ready(new RegExp(TAKHIN_READY));
 }
 

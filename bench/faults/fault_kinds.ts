@@ -1,0 +1,51 @@
+/** The faults of the availability benchmark. Each affects one node. */
+import type { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { pick } from "../../tests/support/damage/file_damage.ts";
+import type { NamespaceNetwork } from "../../tests/support/network/namespace_network.ts";
+import type { FaultyNode } from "./faulty_node.ts";
+
+export const DAY_SECONDS = 86_400;
+const LOSS_PERCENT = 20;
+const SLOW_LINK_KILOBITS_PER_SECOND = 800;
+
+interface FaultContext {
+  readonly node: FaultyNode;
+  readonly peers: readonly FaultyNode[];
+  readonly network: NamespaceNetwork;
+  readonly topics: readonly string[];
+  readonly random: SeededRandom;
+}
+
+/** May return details for the progress output. */
+type Fault = (context: FaultContext) => Promise<void> | string | void;
+
+const hostsOf = (nodes: readonly FaultyNode[]) => nodes.map(({ host }) => host);
+
+export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
+  "blocked replication port": ({ node, peers, network }) =>
+    network.drop({ from: hostsOf(peers), to: [node.host], port: node.site.port }),
+  // Blocking only the node's own port would have no effect unless it is the active controller.
+  "blocked controller port": async ({ node, peers, network }) => {
+    await network.drop({ to: [node.host], port: node.site.controllerPort });
+    for (const { host, site } of peers) {
+      await network.drop({ from: [node.host], to: [host], port: site.controllerPort });
+    }
+  },
+  "isolation": ({ node, network }) => network.isolate(node.host),
+  "packet loss": ({ node, peers, network }) =>
+    network.isolate(node.host, hostsOf(peers), LOSS_PERCENT),
+  "slow link": ({ node, network }) => network.limitRate(node.host, SLOW_LINK_KILOBITS_PER_SECOND),
+};
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  "damage": ({ node, topics, random }) => node.damage(topics, random),
+  "full disk": ({ node }) => node.fillDisk(),
+  "hung fsync": ({ node }) => node.interpose({ isHung: true }),
+  "clock step": ({ node, random }) => {
+    const clockStepSeconds = pick(random, [8 * DAY_SECONDS, -1800]);
+    node.interpose({ clockStepSeconds });
+    return `${clockStepSeconds} s`;
+  },
+  "kill": ({ node }) => node.kill(),
+  ...NETWORK_FAULTS,
+};
