@@ -64,6 +64,8 @@ import type { Environment } from "./environment.ts";
 
 export type { BrokerListener };
 
+const RECENT_TXN_COMMIT_MS = 60_000;
+
 export class Broker {
   /** Makes long tasks yield to the event loop, so that clients are still served. */
   private readonly scheduler: Scheduler;
@@ -601,6 +603,17 @@ export class Broker {
     return image.brokers.keys().some((id) => id !== this.nodeId && isActive(image, id));
   }
 
+  /** Redirecting is pointless if the whole cluster is stopping, so most of it must stay active. */
+  private handOver(): Promise<void> {
+    const { lastTransactionalCommitMs: lastMs } = this.coordinators.groups;
+    const isRecent = this.environment.clock.monotonic() - lastMs < RECENT_TXN_COMMIT_MS;
+    return this.control.lifecycle.shutDown(false, () => {
+      const { image } = this.metadata.loader;
+      const others = [...image.brokers.keys()].filter((id) => id !== this.nodeId);
+      return isRecent && others.filter((id) => isActive(image, id)).length > others.length / 2;
+    });
+  }
+
   private async closeGracefully(): Promise<void> {
     this.monitoring.state.transitionTo("stopping");
     this.mirror.stop();
@@ -609,7 +622,7 @@ export class Broker {
     // Transfer leadership while still serving. The last broker has no successor, so it serves
     // clients first and is fenced afterward.
     const isAlone = !this.hasOtherBrokers;
-    if (!isAlone) await this.control.lifecycle.shutDown();
+    if (!isAlone) await this.handOver();
     await this.monitoring.closeHttpServices();
     this.serviceRunner.closeShared();
     this.serviceHost.close();

@@ -29,8 +29,10 @@ export async function planNodes(
   const planned = planCluster(common, NODES, { files: systemFiles, random: systemRandom });
   const nodes = await Promise.all(planned.nodes.map(async ({ configs }) => {
     const { "log.dirs": nodeDirectory, listeners, ...otherConfigs } = configs;
+    // Older checkouts reject this key.
+    const { "takhin.shutdown.redirect.ms": _, ...portable } = otherConfigs;
     const [clients, controllers] = listeners.split(",");
-    const settings = { ...otherConfigs, ...overrides, "listeners": controllers };
+    const settings = { ...portable, ...overrides, "listeners": controllers };
     const id = Number(configs["node.id"]);
     const node = {
       id,

@@ -369,13 +369,17 @@ export class BrokerLifecycle implements RaftListener {
    * another eligible replica becomes leaderless. The last broker of a cluster does not wait for
    * controllers that have already stopped.
    */
-  async shutDown(isLast = false): Promise<void> {
+  async shutDown(isLast = false, shouldRedirect = () => false): Promise<void> {
     this.isRunning = false;
     this.stop();
     const { config, activeController, hasQuorum } = this.options;
     if (this.epoch < 0 || !config.boolean("controlled.shutdown.enable")) return;
     if (isLast && (activeController() < 0 || !hasQuorum())) return;
     try {
+      if (shouldRedirect()) {
+        if (await this.requestShutdown()) return;
+        await this.redirectWhile(shouldRedirect);
+      }
       await this.retryUntil(
         CONTROLLED_SHUTDOWN_MS_MAX,
         () => this.requestShutdown(),
@@ -386,6 +390,18 @@ export class BrokerLifecycle implements RaftListener {
         error: String(error),
       });
     }
+  }
+
+  /**
+   * Delays the next heartbeat, which would get this broker fenced. A librdkafka producer hangs if its
+   * group coordinator leaves the metadata before it has returned NOT_COORDINATOR (librdkafka issue 5511).
+   */
+  private async redirectWhile(isUseful: () => boolean): Promise<void> {
+    const { clock, config, logger } = this.options;
+    const msMax = config.number("takhin.shutdown.redirect.ms");
+    if (msMax > 0) logger.info("redirecting transactional producers before shutdown", { msMax });
+    const endMs = clock.monotonic() + msMax;
+    while (clock.monotonic() < endMs && isUseful()) await sleep(clock, RETRY_BACKOFF_MS);
   }
 
   /** Resolves to true once the controller allows the shutdown, or to null if it is still working on it. */

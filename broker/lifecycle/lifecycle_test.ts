@@ -116,6 +116,30 @@ Deno.test("BrokerLifecycle: retries a controlled shutdown until it is approved, 
   assertEquals(controller.heartbeats.length, 2, "no heartbeat is sent without a quorum");
 });
 
+Deno.test("BrokerLifecycle: delays fencing after the handover, while redirecting is useful and within its limit", async () => {
+  for (
+    const { heartbeats, usefulMs, expectedMs } of [
+      { heartbeats: 2, usefulMs: Infinity, expectedMs: 4000 },
+      { heartbeats: 2, usefulMs: 1000, expectedMs: 1000 },
+      { heartbeats: 2, usefulMs: 0, expectedMs: 0 },
+      // The first heartbeat fences a broker without leaderships.
+      { heartbeats: 1, usefulMs: Infinity, expectedMs: 0 },
+    ]
+  ) {
+    const controller = new FakeController(heartbeats);
+    const node = new LifecycleFixture(controller, []);
+    await node.lifecycle.registerBroker([]);
+    const startMs = node.clock.monotonic();
+    const elapsedMs = () => node.clock.monotonic() - startMs;
+    const stopping = node.lifecycle.shutDown(false, () => {
+      if (elapsedMs() > 0) assertEquals(controller.heartbeats.length, 1);
+      return elapsedMs() < usefulMs;
+    });
+    await node.advanceUntil(stopping, 500);
+    assertEquals([elapsedMs(), controller.heartbeats.length], [expectedMs, heartbeats]);
+  }
+});
+
 const CLEAN: DirectoryState = { clean: true, brokerEpoch: 1 };
 
 /** Returns an unfenced broker with two log directories. */

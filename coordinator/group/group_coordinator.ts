@@ -71,6 +71,8 @@ export class GroupCoordinator {
   shareRebalances = 0;
   /** How often a heartbeat has bumped the epoch of a streams group. */
   streamsRebalances = 0;
+  /** The monotonic time of the last transactional offset commit. */
+  lastTransactionalCommitMs = -Infinity;
   private readonly runtime: CoordinatorRuntime<GroupRecord, GroupShard>;
 
   constructor(private readonly options: GroupCoordinatorOptions) {
@@ -214,6 +216,7 @@ export class GroupCoordinator {
     guard: VerificationGuard | null,
     command: (shard: GroupShard) => CoordinatorResult<GroupRecord, R>,
   ): Promise<R> {
+    this.lastTransactionalCommitMs = this.options.clock.monotonic();
     try {
       return await this.runtime.writeTransactional(groupId, producer, guard, command);
     } catch (error) {

@@ -201,6 +201,7 @@ export function nodeConfigs(
     const controller = `${CONTROLLER_LISTENER}://127.0.0.1:${controllers + id - 1}`;
     const configs: Record<string, string> = {
       "broker.rack": host,
+      "takhin.shutdown.redirect.ms": "0",
       ...clusterDefaults(count),
       ...base,
       ...protectedFiles(config, ids),

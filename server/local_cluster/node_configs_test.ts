@@ -118,3 +118,9 @@ Deno.test("nodeConfigs() gives all nodes the same object store if tiered storage
   assertEquals(valuesOf({ ...common, [key]: "s3://bucket" }, key), Array(3).fill("s3://bucket"));
   assertEquals(valuesOf({}, key), Array(3).fill(undefined));
 });
+
+Deno.test("nodeConfigs() disables the redirect at shutdown, unless it is configured", () => {
+  const key = "takhin.shutdown.redirect.ms";
+  assertEquals(valuesOf({}, key), ["0", "0", "0"]);
+  assertEquals(valuesOf({ [key]: "5" }, key), ["5", "5", "5"]);
+});

@@ -3,6 +3,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
@@ -22,7 +23,7 @@ import { ListTransactions } from "../../../protocol/messages/66_list_transaction
 import { ClusterClient, GROUP, TRANSACTION } from "../../support/cluster_client.ts";
 import { batchOf, NAMED_VERSION } from "../../support/wire_records.ts";
 import { visibleRecords } from "../../support/visible_records.ts";
-import { TestCluster } from "../../support/test_cluster.ts";
+import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const NODES = [1, 2, 3];
@@ -362,4 +363,44 @@ Deno.test("coordinators: transactions complete after their coordinator is killed
   for (const partition of NODES.keys()) {
     assertEquals(await readCommittedValues(client, partition), rounds.map((_, i) => `value ${i}`));
   }
+});
+
+Deno.test("coordinators: only a coordinator of transactional offsets redirects before it stops, until the cluster stops too", async () => {
+  const configs = {
+    ...CONFIGS,
+    "offsets.topic.replication.factor": "3",
+    "transaction.state.log.replication.factor": "3",
+    "takhin.shutdown.redirect.ms": "3600000",
+    "broker.session.timeout.ms": "3600000",
+  };
+  const { client, ...started } = await start(configs, true);
+  await using cluster = started.cluster;
+  const [groupId] = await keysOf(client, GROUP);
+  const producer = new Producer(client, "redirected", 2);
+  await producer.init();
+  await producer.commitOffset(groupId, 1);
+  await producer.end(true);
+
+  const [coordinator, bystander] = cluster.nodes;
+  const stopped = new Set<number>();
+  const stop = ({ id, broker }: TestNode) => void broker!.close().then(() => stopped.add(id));
+  stop(bystander);
+  await waitUntil(() => stopped.delete(bystander.id), "the other node to stop without a delay");
+  await cluster.startNode(bystander, configs);
+  const connection = cluster.connect(coordinator);
+  const brokerCount = async () =>
+    (await connection.request(Metadata, 12, { topics: [] })).brokers.length;
+  await waitUntil(async () => await brokerCount() === NODES.length, "the other node to rejoin");
+
+  stop(coordinator);
+  await waitUntil(async () => {
+    const { groups } = await connection.request(DescribeGroups, 5, { groups: [groupId] });
+    return errorName(groups[0].errorCode) === "NOT_COORDINATOR";
+  }, "the redirect");
+  await producer.commitOffset(groupId, 2);
+  await producer.end(true);
+  assertEquals(await brokerCount(), NODES.length);
+
+  cluster.nodes.slice(1).forEach(stop);
+  await waitUntil(() => stopped.size === NODES.length, "the cluster to stop");
 });
