@@ -4,6 +4,7 @@
  * elects a leader. Pure.
  */
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
+import type { BrokenLinks } from "./broken_links.ts";
 import {
   LeaderRecoveryState,
   NO_LEADER,
@@ -30,6 +31,7 @@ export interface PartitionChangeContext {
   readonly topicId: string;
   readonly partitionId: number;
   readonly isAcceptableLeader: (replica: number) => boolean;
+  readonly links?: BrokenLinks;
   /** `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly elrEnabled: boolean;
@@ -182,11 +184,14 @@ class PartitionChange {
     const { partition, replicas } = this;
     const election = this.target.election ?? "online";
     const preferred = replicas[0];
-    if (election === "preferred" && this.isValidLeader(preferred)) {
+    const isReachable = (replica: number) =>
+      this.isValidLeader(replica) && this.context.links?.isReachable(replica, this.isr) !== false;
+    if (election === "preferred" && isReachable(preferred)) {
       return { leader: preferred, unclean: false };
     }
     if (this.isValidLeader(partition.leader)) return { leader: partition.leader, unclean: false };
-    const online = replicas.find((replica) => this.isValidLeader(replica));
+    const online = replicas.find(isReachable) ??
+      replicas.find((replica) => this.isValidLeader(replica));
     if (online !== undefined) {
       return { leader: online, unclean: isUncleanElectionPending(partition) };
     }

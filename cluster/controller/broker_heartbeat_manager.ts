@@ -13,8 +13,9 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { LeaderAndEpoch, LeaderContact, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { baseFailureTimeoutMs, FailureDetector } from "../failure_detector.ts";
-import { fenceBroker } from "./brokers.ts";
+import { fenceBroker, requireBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
+import { electReachableLeaders } from "./periodic_elections.ts";
 
 /**
  * Delays between connection probes after a broker disconnects. One probe is not enough, because a
@@ -42,7 +43,7 @@ interface Session {
 
 export interface BrokerHeartbeatManagerOptions {
   readonly nodeId: number;
-  readonly controller: Pick<Controller, "inspect" | "submit" | "isActive">;
+  readonly controller: Pick<Controller, "inspect" | "submit" | "isActive" | "links">;
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** `broker.session.timeout.ms`. */
@@ -63,6 +64,8 @@ export class BrokerHeartbeatManager implements RaftListener {
   private timer: Timer | null = null;
   /** Time of the last session check. */
   private lastCheckMs = 0;
+  private hasNewLinkReport = false;
+  private isHandingOver = false;
   private readonly failureDetector: FailureDetector;
 
   constructor(private readonly options: BrokerHeartbeatManagerOptions) {
@@ -124,6 +127,28 @@ export class BrokerHeartbeatManager implements RaftListener {
     if (session === undefined) return;
     session.isFollowing = true;
     this.failureDetector.onMessage(id);
+  }
+
+  /** Records the brokers that a follower cannot reach. Throws NOT_CONTROLLER or STALE_BROKER_EPOCH. */
+  onLinkReport(id: number, epoch: number, unreachable: readonly number[]): void {
+    const { image: { brokers }, options: { controller } } = this;
+    controller.inspect((context) => requireBroker(id, epoch, context));
+    controller.links.report(id, unreachable.filter((each) => brokers.has(each)), this.nowMs);
+    this.hasNewLinkReport = true;
+  }
+
+  private handOver(): void {
+    const { controller, logger } = this.options;
+    this.hasNewLinkReport = false;
+    this.isHandingOver = true;
+    controller.submit(electReachableLeaders).then((moved) => {
+      for (const [broker, names] of moved) {
+        const fields = { broker, partitions: names.length, example: names[0] };
+        logger.warn("moved leadership from a broker that its followers cannot reach", fields);
+      }
+    }, (error) => {
+      if (controller.isActive) logger.warn("failed to move leadership", { error: String(error) });
+    }).finally(() => this.isHandingOver = false);
   }
 
   /** Handles the loss of a broker's heartbeat connection. */
@@ -198,6 +223,8 @@ export class BrokerHeartbeatManager implements RaftListener {
       if (session.lastHeartbeatMs > endMs) continue;
       void this.fence(id, session, "broker session timed out");
     }
+    this.options.controller.links.expire(nowMs);
+    if (this.hasNewLinkReport && !this.isHandingOver) this.handOver();
     if (sessions.size === 0) this.stop();
   }
 
@@ -237,6 +264,7 @@ export class BrokerHeartbeatManager implements RaftListener {
     this.timer?.cancel();
     this.timer = null;
     this.sessions.clear();
+    this.options.controller.links.expire(Infinity);
     this.failureDetector.stop();
   }
 }

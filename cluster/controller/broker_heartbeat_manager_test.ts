@@ -25,6 +25,7 @@ class Fixture {
     nodeId: 1,
     controller: {
       isActive: true,
+      links: this.cluster.links,
       inspect: (query) => query(this.cluster.context),
       submit: (operation) => this.submit(operation),
     },

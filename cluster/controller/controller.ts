@@ -26,6 +26,7 @@ import type { BrokerRegistrationRequest } from "../../protocol/messages/62_broke
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
 import type { SnapshotId } from "../../raft/log/snapshot.ts";
+import { BrokenLinks } from "../broken_links.ts";
 import { applyInSteps, applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_image.ts";
 import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
@@ -100,6 +101,7 @@ export class Controller implements RaftListener {
   private transaction = new MetadataTransaction();
   private limits = new MetadataLimits();
   private active = false;
+  readonly links = new BrokenLinks();
   /**
    * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
    */
@@ -185,7 +187,7 @@ export class Controller implements RaftListener {
 
   private get context(): ControllerContext {
     const { config, nodeId, random, ignoresCase } = this.options;
-    return { image: this.latest.image, config, nodeId, random, ignoresCase };
+    return { image: this.latest.image, config, nodeId, random, ignoresCase, links: this.links };
   }
 
   private get baseState(): BaseState {

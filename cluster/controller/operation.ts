@@ -8,6 +8,7 @@ import type { Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, errorMessage, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import type { BrokenLinks } from "../broken_links.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
 export interface ControllerContext {
@@ -19,6 +20,7 @@ export interface ControllerContext {
   readonly random: Random;
   /** Whether the controller's file system ignores case, so that the brokers' probably do. */
   readonly ignoresCase?: boolean;
+  readonly links?: BrokenLinks;
 }
 
 /** Records to append as one batch, and the response to return once they are committed. */

@@ -60,6 +60,7 @@ function changeContextFactory(
       partitionId,
       isAcceptableLeader: (replica) =>
         isAlive(replica) && isInOnlineDirectory(image, partition, replica),
+      links: context.links,
     };
   };
 }

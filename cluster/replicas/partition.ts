@@ -36,6 +36,7 @@ import type { PartitionTier } from "./partition_tier.ts";
 import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
 import { appendFetched, type FetchedData } from "../replication/follower_log.ts";
+import type { IsrLog } from "../replication/isr_log.ts";
 import { type DelayVisitor, Leadership, type LeadershipHost } from "../replication/leadership.ts";
 
 export { NO_LEADER_EPOCH };
@@ -56,6 +57,7 @@ export interface PartitionHost extends LeadershipHost {
   readonly isOutOfSession: boolean;
   /** Whether the node has stopped replicating and is about to close its logs. */
   readonly isStopped?: boolean;
+  readonly isrLog?: IsrLog;
 }
 
 export class Partition extends Watchable {
@@ -159,6 +161,7 @@ export class Partition extends Watchable {
       return;
     }
     const isNewEpoch = image.leaderEpoch > this.epoch;
+    if (image.leader === this.host.nodeId) this.logIsrChange(image);
     this.state = image;
     invariant(image.leaderEpoch >= this.epoch, "the leader epoch never decreases");
     this.epoch = image.leaderEpoch;
@@ -176,6 +179,17 @@ export class Partition extends Watchable {
     }
     this.raiseHighWatermark();
     this.notify();
+  }
+
+  private logIsrChange({ isr, replicas }: PartitionImage): void {
+    const { host, log: { name }, state } = this;
+    if (state === null || state.isr === isr || host.isStopped) return;
+    for (const id of isr) if (!state.isr.includes(id)) host.isrLog?.add(name, id, null);
+    for (const id of state.isr.filter((each) => !isr.includes(each))) {
+      let why = this.leadership?.shrinkReason(id) ?? "it restarted, or its disk or log failed";
+      if (!host.isEligibleForIsr(id, -1)) why = "it is fenced or shutting down";
+      host.isrLog?.add(name, id, replicas.includes(id) ? why : "its replica was reassigned");
+    }
   }
 
   private startEpoch(): void {

@@ -250,6 +250,14 @@ export class Leadership {
     this.host.propose(proposal);
   }
 
+  /** Returns why the proposal in flight removes the follower, or null if it does not. */
+  shrinkReason(id: number): string | null {
+    if (this.proposal?.isr.some(({ brokerId }) => brokerId === id) !== false) return null;
+    return this.find(id)?.wasAliveWithin(this.host.lagMsMax() / 2, this.host.nowMs())
+      ? "it lagged for longer than replica.lag.time.max.ms"
+      : "its fetches stopped arriving";
+  }
+
   /** Ignores the result of the proposal in flight. */
   dropProposal(): void {
     this.proposal = null;

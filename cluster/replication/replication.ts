@@ -16,10 +16,12 @@ import type { Partition, PartitionHost } from "../replicas/partition.ts";
 import { baseFailureTimeoutMs, FailureDetector } from "../failure_detector.ts";
 import { IsrProposals, type IsrProposalsOptions } from "./isr_proposals.ts";
 import type { IsrProposal } from "./isr.ts";
+import { IsrLog } from "./isr_log.ts";
 import { LogComparison } from "./log_comparison.ts";
 import { PartitionScans } from "./partition_scans.ts";
 import { ReplicaFetchers, type ReplicaFetchersOptions } from "./replica_fetchers.ts";
 import { ReplicationThrottle } from "./replication_throttle.ts";
+import { UnreachableLeaders } from "./unreachable_leaders.ts";
 
 /** Interval between checks of the broker's session with the controller. */
 const SESSION_CHECK_MS = 500;
@@ -53,6 +55,8 @@ export class Replication implements PartitionHost {
   private readonly proposals: IsrProposals;
   private readonly scans: PartitionScans;
   private readonly fetchers: ReplicaFetchers;
+  private readonly leaders: UnreachableLeaders;
+  readonly isrLog: IsrLog;
   readonly comparison: LogComparison;
   /** Detects unresponsive followers. */
   private readonly failureDetector: FailureDetector;
@@ -76,7 +80,9 @@ export class Replication implements PartitionHost {
     this.proposals = new IsrProposals(options);
     this.leaderThrottle = new ReplicationThrottle("leader", options, image);
     const throttle = new ReplicationThrottle("follower", options, image);
-    this.fetchers = new ReplicaFetchers({ ...options, throttle });
+    this.isrLog = new IsrLog(options.logger, options.clock);
+    this.leaders = new UnreachableLeaders(options, image);
+    this.fetchers = new ReplicaFetchers({ ...options, throttle, brokers: this.leaders });
     this.comparison = new LogComparison({
       ...options,
       image,
@@ -227,6 +233,8 @@ export class Replication implements PartitionHost {
     this.scans.stop();
     this.failureDetector.stop();
     this.fetchers.stop();
+    this.leaders.stop();
+    this.isrLog.flush();
     this.comparison.stop();
     this.proposals.stop();
   }

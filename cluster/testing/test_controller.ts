@@ -29,6 +29,7 @@ import {
 } from "../controller/operation.ts";
 import { createTopics } from "../controller/topics.ts";
 import { ELR_VERSION, METADATA_VERSION, SUPPORTED_FEATURES } from "../features.ts";
+import { BrokenLinks } from "../broken_links.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
 
@@ -101,8 +102,11 @@ export class TestController {
     for (const id of brokers) this.addBroker(id);
   }
 
+  readonly links = new BrokenLinks();
+
   get context(): ControllerContext {
-    return { image: this.image, config: this.config, nodeId: 1, random: this.random };
+    const { image, config, random, links } = this;
+    return { image, config, nodeId: 1, random, links };
   }
 
   /** Applies records after a serialization round trip. */

@@ -1,0 +1,60 @@
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { CLIENT_PORT } from "../core/machine.ts";
+import { FIREWALL_ACTIONS } from "../core/network.ts";
+import { LINKS, peersOf, runWithLoad } from "./loaded_cluster.ts";
+
+for (const action of FIREWALL_ACTIONS) {
+  for (const role of ["active controller", "broker"]) {
+    Deno.test(`handover: an unreachable ${role} leads nothing until its port opens (${action})`, () =>
+      runWithLoad(async (cluster, load) => {
+        const controller = await cluster.activeController();
+        const faulty = role === "broker" ? peersOf(controller)[0] : controller;
+        const peers = peersOf(faulty);
+        await cluster.createTopic("idle", [faulty, peers[0]]);
+        for (const id of peers) cluster.network.closePort(id, faulty, CLIENT_PORT, action);
+        await load.writesSucceed();
+        await cluster.createTopic("new", [faulty, ...peers]);
+        await cluster.sim.sleep(6_000);
+        const topics = [`t${faulty}`, "idle", "new"];
+        for (const topic of topics) {
+          const { leaderEpoch, isrSize, replicaCount } = cluster.replicaOn(faulty, topic)!;
+          assertEquals([topic, leaderEpoch, isrSize], [topic, 1, replicaCount]);
+        }
+        const lines = load.takeLines(/moved leadership|left the ISR|fenced/);
+        assert(lines.length > 0);
+        assertEquals(lines.filter((line) => !line.includes(`reach: {"broker":${faulty},`)), []);
+        cluster.network.heal();
+        const isBack = () => topics.every((topic) => cluster.leaderOf(topic) === faulty);
+        await cluster.until("leadership returns", isBack);
+      }));
+  }
+
+  Deno.test(`handover: no leader changes if every link is bad (${action})`, () =>
+    runWithLoad(async ({ network, sim }, load) => {
+      for (const [from, to] of LINKS) network.closePort(from, to, CLIENT_PORT, action);
+      await sim.sleep(20_000);
+      assertEquals(load.leaderEpochs, [0, 0, 0]);
+    }));
+}
+
+Deno.test("handover: a follower that reaches no broker takes over nothing, and its removal is logged", () =>
+  runWithLoad(async (cluster, load) => {
+    await cluster.createTopic("pair", [1, 3]);
+    for (const id of [1, 2]) cluster.network.closePort(3, id, CLIENT_PORT, "drop");
+    await cluster.sim.sleep(52_000);
+    assertEquals([cluster.leaderOf("pair"), load.leaderEpochs], [1, [0, 0, 0]]);
+    assertEquals(load.takeLines(/ISR.*"t2-0"/), [
+      'broker left the ISR: {"broker":3,"partitions":1,"example":"t2-0","why":"its fetches stopped arriving"}',
+    ]);
+  }));
+
+Deno.test("handover: a leader keeps its partition if the only follower is paused", () =>
+  runWithLoad(async (cluster, load) => {
+    await cluster.createTopic("pair", [1, 3]);
+    cluster.node(3).hang();
+    await cluster.sim.sleep(6_000);
+    cluster.node(3).resume();
+    await cluster.sim.sleep(5_000);
+    assertEquals(load.takeLines(/moved leadership.*"broker":[12]/), []);
+    assertEquals(cluster.leaderOf("pair"), 1);
+  }));
