@@ -5,7 +5,7 @@
  *
  * On a busy machine every node is slow, so the timeout adapts to each node's usual gap between
  * messages, like TCP's retransmission timeout (RFC 6298). Time during which this process was paused
- * is excluded.
+ * is excluded. After false alarms, detection backs off toward the session timeout (ADR 70).
  */
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 
@@ -31,9 +31,47 @@ const TIMEOUT_FACTOR_MAX = 1.5;
 /** Weight of the latest sample in the moving averages. */
 const SMOOTHING_FACTOR = 1 / 8;
 
+/** A slow link is remembered for about a minute, because its gaps are shorter under load. */
+const INTERVAL_DECAY = 63 / 64;
+
+/** A node's false alarms are forgotten after this long without their cause. */
+const FALSE_ALARM_MEMORY_MS = 300_000;
+
 /** Returns the timeout for a node that is not usually slow. */
 export const baseFailureTimeoutMs = (sessionMs: number) =>
   Math.max(sessionMs * SESSION_FRACTION, TIMEOUT_MS_MIN);
+
+/** One kind of alarm about one process. An alarm is false if the process returns within its session. */
+class Alarms {
+  private raisedMs = -Infinity;
+  private lastCauseMs = -Infinity;
+  private count = 0;
+
+  falseCount(nowMs: number): number {
+    return nowMs - this.lastCauseMs <= FALSE_ALARM_MEMORY_MS ? this.count : 0;
+  }
+
+  /** The cause has occurred, whether or not it raises an alarm. */
+  onCause(nowMs: number): void {
+    this.count = this.falseCount(nowMs);
+    this.lastCauseMs = nowMs;
+  }
+
+  raise(sinceMs: number): void {
+    this.raisedMs = sinceMs;
+  }
+
+  onMessage(nowMs: number, sessionMs: number): void {
+    if (nowMs - this.raisedMs < sessionMs) this.count++;
+    this.raisedMs = -Infinity;
+  }
+}
+
+interface History {
+  readonly epoch: number | undefined;
+  readonly timeouts: Alarms;
+  readonly refusals: Alarms;
+}
 
 class Peer {
   /** The longest gap between messages in the current sampling period. */
@@ -43,6 +81,9 @@ class Peer {
   private deviationMs = 0;
   /** Time of the last message other than a probe response. */
   lastMessageMs: number;
+  /** The longest recent gap between messages that occurred twice in a row, unlike that of a pause. */
+  intervalMs = 0;
+  private lastGapMs = 0;
   /** Time of the first unacknowledged probe, or null. */
   probeStartMs: number | null = null;
   isProbeInFlight = false;
@@ -51,6 +92,14 @@ class Peer {
   /** @param lastContactMs Monotonic time of the last message or probe response. */
   constructor(public lastContactMs: number) {
     this.lastMessageMs = lastContactMs;
+  }
+
+  recordMessage(nowMs: number): void {
+    const gapMs = nowMs - this.lastMessageMs;
+    this.intervalMs = Math.max(this.intervalMs, Math.min(gapMs, this.lastGapMs));
+    this.lastGapMs = gapMs;
+    this.lastMessageMs = nowMs;
+    this.recordContact(nowMs);
   }
 
   recordContact(nowMs: number): void {
@@ -70,6 +119,7 @@ class Peer {
       SMOOTHING_FACTOR;
     this.meanGapMs += (longestGapMs - this.meanGapMs) * SMOOTHING_FACTOR;
     this.longestGapMs = 0;
+    this.intervalMs *= INTERVAL_DECAY;
   }
 
   get timeoutMs(): number {
@@ -81,6 +131,8 @@ export interface FailureDetectorOptions {
   /** `broker.session.timeout.ms` */
   readonly sessionMs: () => number;
   readonly clock: Clock;
+  /** Returns the broker epoch. A restarted node has no false alarms. */
+  readonly epochOf: (id: number) => number | undefined;
   /** Sends a request to which a healthy node responds immediately. */
   readonly probe: (id: number) => Promise<unknown>;
   /**
@@ -91,6 +143,8 @@ export interface FailureDetectorOptions {
 
 export class FailureDetector {
   private readonly peers = new Map<number, Peer>();
+  /** At most one per broker ID. Unlike a peer, it outlasts a failure. */
+  private readonly histories = new Map<number, History>();
   private timer: Timer | null = null;
   private lastCheckMs = 0;
   private lastSampleMs = 0;
@@ -102,16 +156,42 @@ export class FailureDetector {
    * tracked yet.
    */
   onMessage(id: number, sinceMs = this.options.clock.monotonic()): void {
+    const history = this.histories.get(id);
+    history?.timeouts.onMessage(sinceMs, this.options.sessionMs());
+    history?.refusals.onMessage(sinceMs, this.options.sessionMs());
     const peer = this.peers.get(id);
     if (peer === undefined) {
       const added = new Peer(sinceMs);
       this.peers.set(id, added);
       this.start();
       if (this.isSuspect(added)) void this.probe(id, added);
-    } else {
-      peer.recordContact(sinceMs);
-      peer.lastMessageMs = sinceMs;
+    } else peer.recordMessage(sinceMs);
+  }
+
+  /** Returns the usual time between a node's messages, or 0 if it is unknown. */
+  intervalMs(id: number): number {
+    return this.peers.get(id)?.intervalMs ?? 0;
+  }
+
+  /**
+   * Records a failed connection to a node that has disconnected. Returns whether to consider the
+   * process dead: not if it has outlived such a failure before, as it does behind a firewall.
+   */
+  onRefused(id: number): boolean {
+    const { refusals } = this.historyOf(id);
+    const nowMs = this.options.clock.monotonic();
+    refusals.onCause(nowMs);
+    refusals.raise(nowMs);
+    return refusals.falseCount(nowMs) === 0;
+  }
+
+  private historyOf(id: number): History {
+    const epoch = this.options.epochOf(id);
+    let history = this.histories.get(id);
+    if (history === undefined || history.epoch !== epoch) {
+      this.histories.set(id, history = { epoch, timeouts: new Alarms(), refusals: new Alarms() });
     }
+    return history;
   }
 
   /** Stops tracking a node. */
@@ -156,8 +236,16 @@ export class FailureDetector {
       baseTimeoutMs * TIMEOUT_FACTOR_MAX,
     );
     if (hasProbeTimedOut && gapMs >= timeoutMs) {
-      peer.hasFailed = this.options.onUnresponsive(id);
-    } else if (this.isSuspect(peer)) void this.probe(id, peer);
+      const { timeouts } = this.historyOf(id);
+      timeouts.onCause(nowMs);
+      // A single pause does not predict another.
+      if (gapMs >= timeoutMs * 2 ** (timeouts.falseCount(nowMs) - 1)) {
+        peer.hasFailed = this.options.onUnresponsive(id);
+        if (peer.hasFailed) timeouts.raise(peer.lastContactMs);
+        return;
+      }
+    }
+    if (this.isSuspect(peer)) void this.probe(id, peer);
   }
 
   private isSuspect({ lastContactMs }: Peer): boolean {

@@ -11,9 +11,11 @@ class Fixture {
   readonly failed: number[] = [];
   readonly hanging = new Set<number>();
   responseMs = 0;
-  private readonly detector = new FailureDetector({
+  epoch = 1;
+  readonly detector = new FailureDetector({
     sessionMs: () => SESSION_MS,
     clock: this.clock,
+    epochOf: () => this.epoch,
     probe: (id) => this.respond(id),
     onUnresponsive: (id) => this.failed.push(id) > 0,
   });
@@ -68,7 +70,7 @@ Deno.test("FailureDetector: a consistently slow node gets a longer timeout", asy
   assertEquals(await fixture.advance(2_000), [2]);
 });
 
-Deno.test("FailureDetector: the timeout stays capped after a link has flapped", async () => {
+Deno.test("FailureDetector: the adaptive timeout stays capped after a link has flapped", async () => {
   const fixture = new Fixture();
   fixture.responseMs = Infinity;
   for (let i = 0; i < 20; i++) {
@@ -77,6 +79,7 @@ Deno.test("FailureDetector: the timeout stays capped after a link has flapped", 
     fixture.hanging.delete(2);
     await fixture.advance(500, { senders: [2] });
   }
+  fixture.epoch++; // This clears the false alarms, but not the averages.
   fixture.hanging.add(2);
   assertEquals(await fixture.advance(2_500), [2]);
 });
@@ -88,4 +91,42 @@ Deno.test("FailureDetector: a local pause does not count against other nodes", a
   fixture.clock.jump(5_000);
   assertEquals(await fixture.advance(500), []);
   assertEquals(await fixture.advance(1_500), [2]);
+});
+
+/** Pauses node 2 repeatedly. Returns how often it was reported during each pause. */
+async function pause(fixture: Fixture, pauseMs: number, times: number): Promise<number[]> {
+  fixture.hanging.add(2);
+  const alarms: number[] = [];
+  for (let i = 0; i < times; i++) {
+    await fixture.advance(1_000, { senders: [2] });
+    alarms.push((await fixture.advance(pauseMs)).length);
+  }
+  return alarms;
+}
+
+Deno.test("FailureDetector: false alarms end for any pause that is shorter than the session", async () => {
+  for (const pauseMs of [2_000, 4_000, 8_000]) {
+    const alarms = await pause(new Fixture(), pauseMs, 40);
+    assertEquals([alarms[0], alarms.slice(4).includes(1)], [1, false]);
+  }
+  assertEquals(await pause(new Fixture(), SESSION_MS, 6), [1, 1, 1, 1, 1, 1]);
+});
+
+Deno.test("FailureDetector: forgets false alarms after a restart or five minutes without a pause", async () => {
+  const fixture = new Fixture();
+  assertEquals(await pause(fixture, 2_300, 3), [1, 1, 0]);
+  fixture.epoch++;
+  assertEquals(await pause(fixture, 2_300, 3), [1, 1, 0]);
+  await fixture.advance(301_000, { senders: [2] });
+  assertEquals(await pause(fixture, 2_300, 1), [1]);
+});
+
+Deno.test("FailureDetector: a refused connection proves nothing about a process that has outlived one", () => {
+  const fixture = new Fixture();
+  const { detector } = fixture;
+  assertEquals([detector.onRefused(2), detector.onRefused(2)], [true, true]);
+  detector.onMessage(2);
+  assertEquals([detector.onRefused(2), detector.onRefused(3)], [false, true]);
+  fixture.epoch++;
+  assertEquals(detector.onRefused(2), true);
 });

@@ -71,7 +71,14 @@ export class BrokerHeartbeatManager implements RaftListener {
   constructor(private readonly options: BrokerHeartbeatManagerOptions) {
     const { sessionMs, clock, probeBroker: probe } = options;
     const onUnresponsive = (id: number) => this.fenceUnresponsive(id);
-    this.failureDetector = new FailureDetector({ sessionMs, clock, probe, onUnresponsive });
+    const epochOf = (id: number) => this.sessions.get(id)?.epoch;
+    this.failureDetector = new FailureDetector({
+      sessionMs,
+      clock,
+      epochOf,
+      probe,
+      onUnresponsive,
+    });
   }
 
   private get nowMs(): number {
@@ -200,9 +207,9 @@ export class BrokerHeartbeatManager implements RaftListener {
     for (const delayMs of PROBE_DELAYS_MS) {
       if (delayMs > 0) await sleep(this.options.clock, delayMs);
       if (!isStillDisconnected()) return;
-      const isDead = await this.options.isConnectionRefused(id);
+      const isRefused = await this.options.isConnectionRefused(id);
       if (!isStillDisconnected()) return;
-      if (isDead) {
+      if (isRefused && this.failureDetector.onRefused(id)) {
         return await this.fence(id, session!, "broker process is dead (connection refused)");
       }
     }

@@ -19,8 +19,8 @@ export interface LeadershipHost {
   nowMs(): number;
   /** How long a follower may lag and stay in the ISR (`replica.lag.time.max.ms`). */
   lagMsMax(): number;
-  /** How long a broker may be unresponsive before it is considered failed. */
-  failureTimeoutMs(): number;
+  /** How long a broker may be unresponsive before it is considered failed. With an ID, allows for its link. */
+  failureTimeoutMs(brokerId?: number): number;
   /** This broker's epoch. */
   brokerEpoch(): number;
   /**
@@ -270,7 +270,7 @@ export class Leadership {
     const others = all.filter((id) => id !== this.host.nodeId);
     return others.length === 0 ||
       others.some((id) =>
-        this.find(id)?.wasAliveWithin(this.host.failureTimeoutMs(), now) === true
+        this.find(id)?.wasAliveWithin(this.host.failureTimeoutMs(id), now) === true
       );
   }
 

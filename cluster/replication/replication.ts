@@ -91,6 +91,7 @@ export class Replication implements PartitionHost {
     this.failureDetector = new FailureDetector({
       clock: options.clock,
       sessionMs: () => this.sessionMs,
+      epochOf: (id) => image().brokers.get(id)?.epoch,
       probe: (id) => options.brokers.request(id, ApiVersions, {}),
       onUnresponsive: (id) => this.onFollowerUnresponsive(id),
     });
@@ -100,8 +101,9 @@ export class Replication implements PartitionHost {
     return this.options.config.number("broker.session.timeout.ms");
   }
 
-  failureTimeoutMs(): number {
-    return brokerFailureTimeoutMs(this.options.config);
+  failureTimeoutMs(brokerId = -1): number {
+    const slowLinkMs = FETCH_WAITS_PER_TIMEOUT * this.failureDetector.intervalMs(brokerId);
+    return Math.max(brokerFailureTimeoutMs(this.options.config), slowLinkMs);
   }
 
   nowMs(): number {
@@ -216,8 +218,12 @@ export class Replication implements PartitionHost {
    */
   onFollowerDisconnected(brokerId: number): void {
     if (this.isStopped) return;
+    const deadlineMs = this.nowMs() + this.failureTimeoutMs();
     this.options.brokers.request(brokerId, ApiVersions, {}).catch((error) => {
-      if (error instanceof PeerUnreachableError && !this.isStopped) this.onFollowerDead(brokerId);
+      // The machine of a dead process refuses within a round trip. A timeout proves nothing.
+      const isRefused = error instanceof PeerUnreachableError && this.nowMs() < deadlineMs;
+      if (!isRefused || this.isStopped) return;
+      if (this.failureDetector.onRefused(brokerId)) this.onFollowerDead(brokerId);
     });
   }
 
