@@ -9,12 +9,12 @@
  */
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { LeaderAndEpoch, LeaderContact, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { baseFailureTimeoutMs, FailureDetector } from "../failure_detector.ts";
 import { fenceBroker, requireBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
+import { isNotController } from "./operation.ts";
 import { electReachableLeaders } from "./periodic_elections.ts";
 
 /**
@@ -154,7 +154,8 @@ export class BrokerHeartbeatManager implements RaftListener {
         logger.warn("moved leadership from a broker that its followers cannot reach", fields);
       }
     }, (error) => {
-      if (controller.isActive) logger.warn("failed to move leadership", { error: String(error) });
+      if (isNotController(error)) return;
+      logger.warn("failed to move leadership", { error: String(error) });
     }).finally(() => this.isHandingOver = false);
   }
 
@@ -259,7 +260,7 @@ export class BrokerHeartbeatManager implements RaftListener {
       if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why: reason });
     } catch (error) {
       // The next controller starts new sessions.
-      if (error instanceof KafkaError && error.code === ErrorCode.NOT_CONTROLLER) return;
+      if (isNotController(error)) return;
       logger.error("failed to fence broker", { broker: id, epoch, error: String(error) });
       clock.schedule(RETRY_BACKOFF_MS, () => {
         if (controller.isActive && !this.sessions.has(id)) void this.fence(id, session, reason);

@@ -77,6 +77,10 @@ export function apiErrorOf(error: unknown): ApiError {
   throw error;
 }
 
+/** An operation can fail this way before the controller learns that it is no longer active. */
+export const isNotController = (error: unknown): boolean =>
+  error instanceof KafkaError && error.code === ErrorCode.NOT_CONTROLLER;
+
 /** Throws POLICY_VIOLATION if an operation produces too many records. */
 export function checkRecordLimit(records: readonly unknown[]): void {
   if (records.length <= RECORDS_PER_REQUEST_MAX) return;

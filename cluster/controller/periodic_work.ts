@@ -5,7 +5,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { RaftListener } from "../../raft/raft_listener.ts";
 import type { Controller } from "./controller.ts";
-import type { ControllerContext } from "./operation.ts";
+import { type ControllerContext, isNotController } from "./operation.ts";
 import {
   type Elections,
   electPreferredLeaders,
@@ -79,7 +79,7 @@ export class PeriodicWork implements RaftListener {
       } while (isUnfinished(elected) && controller.isActive);
     } catch (error) {
       // If leadership was lost, the next controller runs the elections.
-      if (controller.isActive) {
+      if (controller.isActive && !isNotController(error)) {
         logger.error("failed to elect partition leaders", { error: String(error) });
       }
     }
@@ -94,7 +94,7 @@ export class PeriodicWork implements RaftListener {
       logger.info("cleaned up after reassignments", { elected, deletedConfigs: deleted.join() });
     } catch (error) {
       // If leadership was lost, the next controller cleans up.
-      if (controller.isActive) {
+      if (controller.isActive && !isNotController(error)) {
         logger.error("failed to clean up after reassignments", { error: String(error) });
       }
     }

@@ -58,3 +58,13 @@ Deno.test("handover: a leader keeps its partition if the only follower is paused
     assertEquals(load.takeLines(/moved leadership.*"broker":[12]/), []);
     assertEquals(cluster.leaderOf("pair"), 1);
   }));
+
+Deno.test("handover: a paused controller is replaced, and blames no other node when it resumes", () =>
+  runWithLoad(async (cluster, load) => {
+    const node = cluster.node(await cluster.activeController());
+    node.hang();
+    await cluster.sim.sleep(6_000);
+    node.resume();
+    await cluster.sim.sleep(5_000);
+    assertEquals(load.takeLines(/moved leadership|failed to/), []);
+  }));
