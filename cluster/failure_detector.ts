@@ -43,27 +43,25 @@ export const baseFailureTimeoutMs = (sessionMs: number) =>
 
 /** One kind of alarm about one process. An alarm is false if the process returns within its session. */
 class Alarms {
-  private raisedMs = -Infinity;
+  /** The start of the gap in which the last alarm was raised, until the next message. */
+  openSinceMs = -Infinity;
+  falseCount = 0;
+  longestFalseGapMs = 0;
   private lastCauseMs = -Infinity;
-  private count = 0;
-
-  falseCount(nowMs: number): number {
-    return nowMs - this.lastCauseMs <= FALSE_ALARM_MEMORY_MS ? this.count : 0;
-  }
 
   /** The cause has occurred, whether or not it raises an alarm. */
   onCause(nowMs: number): void {
-    this.count = this.falseCount(nowMs);
+    const isForgotten = nowMs - this.lastCauseMs > FALSE_ALARM_MEMORY_MS;
+    if (isForgotten) this.falseCount = this.longestFalseGapMs = 0;
     this.lastCauseMs = nowMs;
   }
 
-  raise(sinceMs: number): void {
-    this.raisedMs = sinceMs;
-  }
-
   onMessage(nowMs: number, sessionMs: number): void {
-    if (nowMs - this.raisedMs < sessionMs) this.count++;
-    this.raisedMs = -Infinity;
+    const gapMs = nowMs - this.openSinceMs;
+    this.openSinceMs = -Infinity;
+    if (gapMs >= sessionMs) return;
+    this.falseCount++;
+    this.longestFalseGapMs = Math.max(this.longestFalseGapMs, gapMs);
   }
 }
 
@@ -181,8 +179,8 @@ export class FailureDetector {
     const { refusals } = this.historyOf(id);
     const nowMs = this.options.clock.monotonic();
     refusals.onCause(nowMs);
-    refusals.raise(nowMs);
-    return refusals.falseCount(nowMs) === 0;
+    refusals.openSinceMs = nowMs;
+    return refusals.falseCount === 0;
   }
 
   private historyOf(id: number): History {
@@ -239,9 +237,9 @@ export class FailureDetector {
       const { timeouts } = this.historyOf(id);
       timeouts.onCause(nowMs);
       // A single pause does not predict another.
-      if (gapMs >= timeoutMs * 2 ** (timeouts.falseCount(nowMs) - 1)) {
+      if (timeouts.falseCount < 2 || gapMs >= 2 * timeouts.longestFalseGapMs) {
         peer.hasFailed = this.options.onUnresponsive(id);
-        if (peer.hasFailed) timeouts.raise(peer.lastContactMs);
+        if (peer.hasFailed) timeouts.openSinceMs = peer.lastContactMs;
         return;
       }
     }

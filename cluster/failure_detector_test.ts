@@ -107,7 +107,7 @@ async function pause(fixture: Fixture, pauseMs: number, times: number): Promise<
 Deno.test("FailureDetector: false alarms end for any pause that is shorter than the session", async () => {
   for (const pauseMs of [2_000, 4_000, 8_000]) {
     const alarms = await pause(new Fixture(), pauseMs, 40);
-    assertEquals([alarms[0], alarms.slice(4).includes(1)], [1, false]);
+    assertEquals([alarms[0], alarms.slice(2).includes(1)], [1, false]);
   }
   assertEquals(await pause(new Fixture(), SESSION_MS, 6), [1, 1, 1, 1, 1, 1]);
 });

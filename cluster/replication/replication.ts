@@ -219,7 +219,9 @@ export class Replication implements PartitionHost {
   onFollowerDisconnected(brokerId: number): void {
     if (this.isStopped) return;
     const deadlineMs = this.nowMs() + this.failureTimeoutMs();
-    this.options.brokers.request(brokerId, ApiVersions, {}).catch((error) => {
+    const probe = () => this.options.brokers.request(brokerId, ApiVersions, {});
+    // The first probe may use a connection that was reset together with the follower's.
+    probe().catch(probe).catch((error) => {
       // The machine of a dead process refuses within a round trip. A timeout proves nothing.
       const isRefused = error instanceof PeerUnreachableError && this.nowMs() < deadlineMs;
       if (!isRefused || this.isStopped) return;

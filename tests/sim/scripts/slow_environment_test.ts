@@ -22,7 +22,7 @@ const inactiveVoter = async (cluster: ScriptedCluster) =>
 Deno.test("slow environment: a node that pauses regularly stops being fenced, unless it is killed", () =>
   runWithLoad(async (cluster, load) => {
     const node = cluster.node(await inactiveVoter(cluster));
-    await assertSettles(load, 3, async () => {
+    await assertSettles(load, 2, async () => {
       node.hang();
       await cluster.sim.sleep(3_000);
       node.resume();
@@ -47,7 +47,7 @@ Deno.test("slow environment: a node that rejects probes is not found dead at eve
 Deno.test("slow environment: connects of 5 seconds stop causing alarms", () =>
   runWithLoad(async (cluster, load) => {
     for (const [from, to] of LINKS) cluster.network.delay(from, to, { connectMs: 5_000 });
-    await assertSettles(load, 3, async () => {
+    await assertSettles(load, 2, async () => {
       for (const [from, to] of LINKS) cluster.network.resetConnections(from, to, CLIENT_PORT);
       await cluster.sim.sleep(7_000);
     });
@@ -60,6 +60,7 @@ for (const roundTripMs of [150, 500, 1_000]) {
         cluster.network.delay(from, to, { packetMs: roundTripMs / 2 });
       }
       await cluster.sim.sleep(10_000);
+      load.takeLines(ALARM); // The sudden change can look like a pause.
       for (let i = 0; i < 100; i++) {
         await cluster.sim.sleep(100);
         assertEquals(NODE_IDS.filter((id) => cluster.replicaOn(id, `t${id}`)!.isIsolated), []);
