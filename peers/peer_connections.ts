@@ -95,7 +95,7 @@ export interface PeerConnectionsOptions {
    */
   readonly readTimeoutMs?: () => number;
   /** How long a request waits for its connection. The attempt continues, for the benefit of later requests. */
-  readonly connectWaitMs?: () => number;
+  readonly connectWaitMs?: (apiKey: number) => number | undefined;
   /** A pending attempt is replaced if this value changes. */
   readonly addressOf?: (nodeId: number) => string | undefined;
   /** Returns the record for the outcomes of requests. */
@@ -136,7 +136,7 @@ export class PeerConnections {
   ): Promise<Decoded<Message<S>>> {
     const link = this.linkTo(to, api);
     const { clock, healthOf } = this.options;
-    const connection = await this.connectionOf(link).catch((error) => {
+    const connection = await this.connectionOf(link, api).catch((error) => {
       throw unreachable(to, error);
     });
     const startMs = clock.monotonic();
@@ -160,8 +160,8 @@ export class PeerConnections {
     }
   }
 
-  private connectionOf({ connection, opening }: Link): Promise<PeerConnection> {
-    const waitMs = connection === null ? this.options.connectWaitMs?.() : undefined;
+  private connectionOf({ connection, opening }: Link, { key }: Api): Promise<PeerConnection> {
+    const waitMs = connection === null ? this.options.connectWaitMs?.(key) : undefined;
     if (waitMs === undefined) return opening;
     return awaitWithTimeout(this.options.clock, waitMs, opening).then((opened) =>
       opened ?? Promise.reject(new Error(`still connecting after ${waitMs} ms`))

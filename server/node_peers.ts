@@ -14,6 +14,7 @@ import {
   type PeerConnectionsOptions,
 } from "../peers/peer_connections.ts";
 import type { PeerAddress, PeerKind } from "../peers/peer_health.ts";
+import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import type { PeerProblem } from "../protocol/node_report.ts";
 import type { RaftNode } from "../raft/raft_node.ts";
@@ -29,6 +30,15 @@ export const peerMonitorModule = new LazyModule(() => import("../cluster/peer_mo
 
 /** A later refusal is of no use, because the failure detector has then fenced the broker. */
 const REFUSAL_MS_MAX = 2_000;
+
+const CONNECT_WAIT_MS = 2_000;
+
+/**
+ * A client may be waiting, and should get a retriable error early in case this node is isolated. Fetches and probes wait
+ * for the connection, because their failure counts against the other node.
+ */
+const connectWaitMs = (apiKey: number): number | undefined =>
+  apiKey === Fetch.key || apiKey === ApiVersions.key ? undefined : CONNECT_WAIT_MS;
 
 export interface NodePeersOptions {
   readonly nodeId: number;
@@ -71,7 +81,7 @@ export class NodePeers {
     // A member that is searching for the leader must not wait for one unreachable voter.
     this.controllers = this.pool("controllers", raftRequestMs, { connectWaitMs: raftRequestMs });
     this.activeController = this.pool("controllers", requestMs, { readTimeoutMs });
-    this.brokers = this.pool("brokers", requestMs, { readTimeoutMs });
+    this.brokers = this.pool("brokers", requestMs, { readTimeoutMs, connectWaitMs });
     const connect = (id: number) => this.connect("brokers", id, requestMs());
     this.clientConnections = new BrokerConnections({ connect, image, listener });
   }

@@ -37,5 +37,9 @@ export function findFaultyNodes(
   ]);
   const unexplained = links.filter(({ node, peer }) => !certain.has(node) && !certain.has(peer));
   const byKind = Map.groupBy(unexplained, ({ kind }) => kind);
-  return ascending(new Set([...certain, ...byKind.values().flatMap(commonEnds)]));
+  // A name server that fails for all nodes may be noticed first in the lookups of one healthy peer.
+  const blamed = [...byKind].flatMap(([kind, ofKind]) =>
+    commonEnds(ofKind).filter((id) => kind !== "dns" || ofKind.some(({ node }) => node === id))
+  );
+  return ascending([...certain, ...blamed]);
 }
