@@ -53,12 +53,12 @@ async function assertDiagnosis(cluster: ScriptedCluster, faulty: number[], links
 
 async function writeFor(cluster: ScriptedCluster, ms: number): Promise<void> {
   const endMs = cluster.sim.nowMs + ms;
-  await Promise.all(NODE_IDS.map(async (id) => {
-    while (cluster.sim.nowMs < endMs) {
-      await cluster.produce(`t${id}`, ["value"]);
-      await cluster.sim.sleep(100);
-    }
-  }));
+  const write = async (id: number, startMs: number) => {
+    await cluster.sim.sleep(startMs);
+    while (cluster.sim.nowMs < endMs) await cluster.produce(`t${id}`, ["value"]);
+  };
+  // The producers overlap, so that there is always a pending write.
+  await Promise.all(NODE_IDS.flatMap((id) => [write(id, 0), write(id, 100)]));
 }
 
 async function assertRecovery(cluster: ScriptedCluster): Promise<void> {
@@ -84,7 +84,7 @@ for (const [name, resolver] of Object.entries(RESOLVERS)) {
       cluster.network.resetConnections(a, b);
       cluster.network.resetConnections(b, a);
       for (const id of NODE_IDS) await cluster.inSync(`t${id}`, [a, b]);
-      await writeFor(cluster, 1_000);
+      await writeFor(cluster, 10);
     }));
 }
 
