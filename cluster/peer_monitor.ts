@@ -7,7 +7,7 @@ import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { Steps } from "../lib/async/steps.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { hostAddresses } from "../lib/net/host_addresses.ts";
-import type { Connect } from "../lib/net/sockets.ts";
+import type { Connect, Socket } from "../lib/net/sockets.ts";
 import { CpuThrottling } from "../lib/os/cpu_throttling.ts";
 import { toAnyAddress } from "../peers/any_address.ts";
 import { ClientConnection } from "../peers/connection.ts";
@@ -77,6 +77,8 @@ export class PeerMonitor {
   /** Opens a plain connection, to the cached addresses if DNS is slow. */
   readonly connectSocket: Connect;
   private readonly hosts: HostCache;
+  /** A socket's remote address can differ from this one, for example behind an eBPF load balancer. */
+  private readonly dialed = new WeakMap<Socket, string>();
   private readonly peers = new Map<number, PeerHealth>();
   private readonly probed = new WeakSet<ListenerHealth>();
   private logged = new Map<string, PeerProblem>();
@@ -88,7 +90,12 @@ export class PeerMonitor {
   constructor(private readonly options: PeerMonitorOptions) {
     const { connect, clock, scheduler, resolve = hostAddresses } = options;
     this.hosts = new HostCache(resolve, clock, scheduler);
-    this.connectSocket = toAnyAddress(connect, clock, (host) => this.hosts.addresses(host));
+    const dial: Connect = async (to) => {
+      const socket = await connect(to);
+      this.dialed.set(socket, to.hostname);
+      return socket;
+    };
+    this.connectSocket = toAnyAddress(dial, clock, (host) => this.hosts.addresses(host));
     this.timer = every(clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
@@ -124,7 +131,12 @@ export class PeerMonitor {
       Math.max(config.number("socket.connection.setup.timeout.ms"), SETUP_TIMEOUT_MS_MIN),
       Math.max(config.number("socket.connection.setup.timeout.max.ms"), SETUP_TIMEOUT_MS_MIN),
     );
-    const connect = secure(kind, this.connectSocket);
+    let address = host;
+    const connect = secure(kind, async (to) => {
+      const socket = await this.connectSocket(to);
+      address = this.dialed.get(socket)!;
+      return socket;
+    });
     const limits = { requestTimeoutMs, connectTimeoutMs, signal: this.stopping.signal };
     try {
       const opened = await ClientConnection.connect({
@@ -136,7 +148,7 @@ export class PeerMonitor {
         ...limits,
       });
       health.onConnected();
-      this.hosts.confirm(host, opened.remoteAddress, opened);
+      this.hosts.confirm(host, address, opened);
       return opened;
     } catch (error) {
       // The timeout of an old attempt says nothing about a listener that has since accepted another.

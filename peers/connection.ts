@@ -120,11 +120,6 @@ export class ClientConnection {
     }
   }
 
-  /** The IP address of the other side. */
-  get remoteAddress(): string {
-    return this.socket.remoteAddr.hostname;
-  }
-
   get isClosed(): boolean {
     return this.failure !== null;
   }

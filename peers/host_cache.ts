@@ -17,6 +17,12 @@ const LOOKUP_WAIT_MS = 100;
 /** The shortest timeout after which a resolver tries its next name server. */
 const SLOW_LOOKUP_MS = 1_000;
 
+/** Round-robin DNS may omit a valid address from this many answers in a row. */
+const MISSES_MAX = 2;
+
+/** An answer may be outdated for its TTL. After that a connection is trusted, so that bad answers cannot break it. */
+const CONFIRMATION_MS = 300_000;
+
 /** Consecutive lookups that failed or were slow. */
 export interface LookupFailure {
   readonly error: string;
@@ -33,15 +39,15 @@ class Host {
   /** Whether the latest lookup has returned `addresses`. */
   isCurrent = false;
   failure: LookupFailure | null = null;
-  /** The open connections whose address no lookup has confirmed yet. */
-  readonly unconfirmed = new Map<Closable, string>();
+  /** The connections that are not trusted yet, and how many more answers may lack the address of each. */
+  readonly routes = new Map<Closable, { address: string; openedMs: number; missesLeft: number }>();
 
-  closeMisrouted(): void {
-    const current = this.addresses.map(canonicalAddress);
-    for (const [connection, address] of this.unconfirmed) {
-      if (this.isCurrent && !current.includes(canonicalAddress(address))) connection.close();
-      if (this.isCurrent || connection.isClosed) this.unconfirmed.delete(connection);
-    }
+  checkRoute(connection: Closable): void {
+    const route = this.routes.get(connection)!;
+    if (this.addresses.includes(route.address)) {
+      route.missesLeft = MISSES_MAX;
+      if (this.lookupStartMs - route.openedMs >= CONFIRMATION_MS) this.routes.delete(connection);
+    } else if (route.missesLeft-- === 0) connection.close();
   }
 }
 
@@ -78,11 +84,13 @@ export class HostCache {
     return this.hosts.get(name)?.failure ?? null;
   }
 
-  /** Closes a new connection once DNS shows that its address was outdated, because another node may have it now. */
+  /** Closes a connection once DNS shows that its address was outdated, because another node may have it now. */
   confirm(name: string, address: string, connection: Closable): void {
     const host = this.hosts.get(name);
-    host?.unconfirmed.set(connection, address);
-    host?.closeMisrouted();
+    if (host === undefined) return;
+    for (const each of host.routes.keys()) if (each.isClosed) host.routes.delete(each);
+    host.routes.set(connection, { address, openedMs: this.clock.monotonic(), missesLeft: 0 });
+    if (host.isCurrent) host.checkRoute(connection);
   }
 
   private lookUp(name: string): Host {
@@ -100,7 +108,7 @@ export class HostCache {
     const error = await this.resolve(name).then((addresses) => {
       host.addresses = addresses;
       host.isCurrent = true;
-      host.closeMisrouted();
+      for (const connection of host.routes.keys()) host.checkRoute(connection);
       const elapsedMs = Math.round(this.clock.monotonic() - startMs);
       return elapsedMs < SLOW_LOOKUP_MS ? null : `the lookup of ${name} took ${elapsedMs} ms`;
     }, (error: Error) => error.message);

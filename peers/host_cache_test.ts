@@ -3,6 +3,11 @@ import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { HostCache } from "./host_cache.ts";
 
+function testConnection() {
+  const connection = { isClosed: false, close: (): void => void (connection.isClosed = true) };
+  return connection;
+}
+
 function testCache() {
   const clock = new ManualClock();
   const lookups: PromiseWithResolvers<string[]>[] = [];
@@ -38,7 +43,7 @@ Deno.test("HostCache: a dead name server blocks one thread per host, and eight i
 Deno.test("HostCache: closes a connection to a cached address only if the host has moved", async () => {
   for (const [next, isClosed] of [["10.0.0.1", false], ["10.0.0.2", true]] as const) {
     const { cache, lookUp } = testCache();
-    const connection = { isClosed: false, close: (): void => void (connection.isClosed = true) };
+    const connection = testConnection();
     await lookUp("10.0.0.1");
     const [cached] = await lookUp(new Error("ENOTFOUND"));
     cache.confirm("node", cached, connection);
@@ -47,5 +52,18 @@ Deno.test("HostCache: closes a connection to a cached address only if the host h
     assertEquals(connection.isClosed, isClosed);
     await lookUp("10.0.0.3"); // A confirmed connection survives round-robin DNS.
     assertEquals(connection.isClosed, isClosed);
+    await lookUp("10.0.0.3");
+    await lookUp("10.0.0.3");
+    assertEquals(connection.isClosed, true);
   }
+});
+
+Deno.test("HostCache: bad answers do not close a connection whose address was stable", async () => {
+  const { clock, cache, lookUp } = testCache();
+  const connection = testConnection();
+  cache.confirm("node", (await lookUp("10.0.0.1"))[0], connection);
+  clock.advance(300_000);
+  await lookUp("10.0.0.1");
+  for (let i = 0; i < 10; i++) await lookUp("10.0.0.9");
+  assertEquals(connection.isClosed, false);
 });

@@ -30,6 +30,9 @@ const BACKOFF_MS = 50;
 /** Nodes do not negotiate, and during a rolling upgrade the other node may reject a later version. */
 const API_VERSIONS_VERSION = 4;
 
+/** Without these fields, the other node counts a probe as a failed request. */
+const SOFTWARE = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
+
 /**
  * A node handles the requests of a connection one at a time. APIs that can block, on a long poll or
  * on lagging replicas, get a dedicated connection to avoid head-of-line blocking.
@@ -140,12 +143,12 @@ export class PeerConnections {
       throw unreachable(to, error);
     });
     const startMs = clock.monotonic();
-    const version = api.key === ApiVersions.key
-      ? API_VERSIONS_VERSION
-      : parseVersions(api.request.versions).max;
+    const [version, request] = api.key === ApiVersions.key
+      ? [API_VERSIONS_VERSION, { ...SOFTWARE, ...body }]
+      : [parseVersions(api.request.versions).max, body];
     const readTimeoutMs = failFast ? link.readTimeoutMs : Infinity;
     try {
-      const response = await connection.request(api, version, body, readTimeoutMs);
+      const response = await connection.request(api, version, request, readTimeoutMs);
       const elapsedMs = clock.monotonic() - startMs;
       // A node that is always slow keeps its longer timeout, or every other request would reconnect.
       const neededMs = Math.min(link.readTimeoutMs, 2 * elapsedMs);

@@ -11,7 +11,7 @@ const COMMON =
 
 /** Matches IPv4 addresses, and IPv6 addresses in full or `::` form. */
 const ADDRESS =
-  /\b(?:\d{1,3}\.){3}\d{1,3}\b|(?<![\w:])(?:(?=[\da-f:]*::)[\da-f:]{3,39}|(?:[\da-f]{1,4}:){7}[\da-f]{1,4})(?![\w:])/gi;
+  /\b(?:\d{1,3}\.){3}\d{1,3}\b|(?<![\w:])(?:(?=[\da-f:]*::)[\da-f:]{3,46}|(?:[\da-f]{1,4}:){7}[\da-f]{1,4}(?::\d{1,5}:?)?)(?![\w:])/gi;
 
 /** Loopback and wildcard addresses, which identify no one. */
 const LOCAL_ADDRESSES = /^(?:127\.0\.0\.1|0\.0\.0\.0|::1|::)$/;

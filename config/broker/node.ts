@@ -100,11 +100,6 @@ export const NODE_CONFIGS = {
   "controlled.shutdown.enable": boolean(true, {
     doc: "Whether a broker moves partition leadership to other brokers before it shuts down.",
   }),
-  "takhin.shutdown.redirect.ms": int(4000, {
-    doc: "How long a stopping broker redirects clients if it has coordinated a transactional " +
-      "offset commit in the last minute, in milliseconds. With --nodes, the default is 0.",
-    min: 0,
-  }),
   "server.max.startup.time.ms": long(MAX_LONG, {
     doc: "Maximum startup time of a node, in milliseconds.",
     min: 0,

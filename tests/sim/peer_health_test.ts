@@ -3,6 +3,7 @@ import { readStatus } from "../../cli/commands/cluster/status.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { CLIENT_ADDRESS, DEFAULT_TIMEOUTS, ScriptedCluster } from "./clusters/scripted_cluster.ts";
+import { internalsOf } from "./core/internals.ts";
 import { CLIENT_PORT, CONTROLLER_PORT, NODE_IDS } from "./core/machine.ts";
 import { FIREWALL_ACTIONS } from "./core/network.ts";
 
@@ -170,4 +171,31 @@ Deno.test("peer health: status gets all reports although its own connects are sl
   withCluster(async (cluster) => {
     for (const id of NODE_IDS) cluster.network.delay(CLIENT_ADDRESS, id, { connectMs: 5_000 });
     assertEquals((await statusFrom(cluster, 1)).reportingNodes, NODE_IDS);
+  }));
+
+Deno.test("peer health: status does not prefer an isolated node to older ones without reports", () =>
+  withCluster(async (cluster) => {
+    const [isolated, healthy] = othersOf(await cluster.activeController());
+    for (const id of othersOf(isolated)) {
+      internalsOf(cluster.node(id).broker!).services.reports.localReport = () =>
+        Promise.resolve(null);
+    }
+    cluster.isolateFromPeers(isolated);
+    await cluster.sim.sleep(SETTLE_MS);
+    assertEquals((await statusFrom(cluster, healthy)).faultyNodes, [isolated]);
+  }));
+
+Deno.test("peer health: outdated DNS answers do not leave voters connected to the wrong node", () =>
+  withCluster(async (cluster) => {
+    const controller = await cluster.activeController();
+    const [a, b] = othersOf(controller);
+    for (const [id, other] of [[a, b], [b, a]]) {
+      cluster.node(id).resolve = (host) => lookUp(host.replace(`.${other}`, `.${id}`));
+      cluster.network.resetConnections(id, other, CONTROLLER_PORT);
+    }
+    await cluster.sim.sleep(10_000);
+    for (const id of [a, b]) cluster.node(id).resolve = lookUp;
+    await cluster.sim.sleep(2 * SETTLE_MS);
+    cluster.node(controller).crash("killed");
+    await cluster.inSync(`t${controller}`, [a, b]);
   }));

@@ -24,6 +24,8 @@ export interface PeerStatus {
 
 const ageOf = ({ metadataAgeMs }: PeersReport): number => metadataAgeMs ?? Number.MAX_VALUE;
 
+export const isCurrent = (report: PeersReport): boolean => ageOf(report) <= METADATA_AGE_MS_MAX;
+
 /** Returns the reports, with that of the latest metadata first. A fenced node may be running, and know the cause. */
 export async function readPeerReports(
   monitored: MonitoredCluster,
@@ -50,9 +52,11 @@ export function peerStatus(
   const stale = byId.filter((report) => ageOf(report) - ageOf(reports[0]) > METADATA_AGE_MS_MAX);
   const down = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
   const reportingNodes = byId.map(({ nodeId }) => nodeId);
+  // An isolated node reports all others, so the reports of fenced nodes alone prove nothing.
+  const links = reportingNodes.every((id) => down.includes(id)) ? [] : peerProblems;
   return {
     reportingNodes,
-    faultyNodes: findFaultyNodes(peerProblems, reportingNodes, down),
+    faultyNodes: findFaultyNodes(links, reportingNodes, down),
     staleNodes: stale.map(({ nodeId }) => nodeId),
     peerProblems,
   };
@@ -77,7 +81,7 @@ export function printPeerStatus(status: PeerStatus, nodes: readonly ClusterNode[
     // A faulty node finds fault with all others.
     const isOwnFault = isFaulty(node) && !isFaulty(peer) && kind !== "dns";
     const advice = isOwnFault ? `Check the network and the load of node ${node}.` : remedy;
-    printLine(`\nnode ${node}: ${printable(problem)}\n  ${advice}`);
+    printLine(`\nnode ${node}: ${printable(problem)}\n  ${printable(advice)}`);
   }
   const more = peerProblems.length - SHOWN_MAX;
   if (more > 0) printLine(`\nand ${more} more (--json shows all)`);

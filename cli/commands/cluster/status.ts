@@ -15,7 +15,7 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
-import { peerStatus, printPeerStatus, readPeerReports } from "./peer_status.ts";
+import { isCurrent, peerStatus, printPeerStatus, readPeerReports } from "./peer_status.ts";
 import {
   latestReplica,
   type Quorum,
@@ -83,7 +83,11 @@ export async function readStatus(monitored: MonitoredCluster, resolve = hostAddr
   const reports = await readPeerReports(monitored, known);
   // The bootstrap server may be isolated from the controller, and have an outdated view.
   const latest = known.find(({ id }) => id === reports[0]?.nodeId);
-  if (latest !== undefined) cluster.prefer(latest);
+  // A node without a report, such as one of an older release, may know more than an outdated one.
+  const haveAllReported = known.every(({ id, isUp }) =>
+    !isUp || reports.some(({ nodeId }) => nodeId === id)
+  );
+  if (latest !== undefined && (haveAllReported || isCurrent(reports[0]))) cluster.prefer(latest);
   const { clusterId, nodes: registered } = await readNodes(cluster);
   const assigned = await readPartitions(cluster);
   const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
