@@ -53,6 +53,8 @@ export class Leadership {
   readonly isrState = new Isr();
   /** The log end offset when this broker became leader in the current epoch. */
   private epochStartOffset = 0;
+  /** No acknowledged DeleteRecords is above this offset. It is null until first used in an epoch. */
+  private acknowledgedStart: number | null = null;
   /** The eligible leader replicas (KIP-966). */
   private eligible: readonly number[] = [];
   /** The proposal in flight. */
@@ -83,6 +85,7 @@ export class Leadership {
     this.eligible = elr;
     if (epochStartOffset === null) return;
     this.epochStartOffset = epochStartOffset;
+    this.acknowledgedStart = null;
     const now = host.nowMs();
     for (const follower of this.followers) {
       follower.resetForEpoch(isr.includes(follower.id), epochStartOffset, now);
@@ -95,7 +98,7 @@ export class Leadership {
 
   /**
    * Returns the smallest log start offset of all live replicas. A follower that has not fetched
-   * counts as -1.
+   * counts as -1. DeleteRecords may acknowledge the result, so new ISR members must reach it.
    */
   lowWatermark(logStartOffset: number): number {
     let lowest = logStartOffset;
@@ -104,6 +107,7 @@ export class Leadership {
         lowest = follower.logStartOffset;
       }
     }
+    this.acknowledgedStart = Math.max(this.acknowledgedStart ?? logStartOffset, lowest);
     return lowest;
   }
 
@@ -192,14 +196,19 @@ export class Leadership {
   /**
    * Returns the ISR with this follower added, or null if it cannot join yet. It must have reached
    * both the high watermark and the epoch start offset, because the previous leader may have
-   * committed records up to that offset. It must also delete its records below the leader's log
-   * start offset, which the leader cannot check for divergence, and which it would serve if elected.
+   * committed records up to that offset. If it has only records below the leader's log start
+   * offset, it must delete them first, because the leader cannot check them for divergence. Otherwise
+   * the acknowledged deletions suffice, because the start may move faster than it can be stored.
    */
   expandedIsr(follower: Follower, log: LeaderOffsets): readonly number[] | null {
     const { isrState, epochStartOffset } = this;
+    this.acknowledgedStart ??= log.logStartOffset;
+    const requiredStart = follower.endOffset > log.logStartOffset
+      ? Math.min(this.acknowledgedStart, log.logStartOffset)
+      : log.logStartOffset;
     const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
       follower.endOffset >= log.highWatermark && follower.endOffset >= epochStartOffset &&
-      Math.max(follower.logStartOffset, 0) >= log.logStartOffset &&
+      Math.max(follower.logStartOffset, 0) >= requiredStart &&
       this.isEligible(follower);
     return isReady ? [...isrState.committed, follower.id] : null;
   }

@@ -4,16 +4,28 @@ import { errorName } from "../../../protocol/errors.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { LOG_START_CHECKPOINT } from "../../../storage/text_formats.ts";
 import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../clusters/scripted_cluster.ts";
-import { NODE_IDS } from "../core/machine.ts";
+import { type Machine, NODE_IDS } from "../core/machine.ts";
 
 const CONFIG = { "log.flush.start.offset.checkpoint.interval.ms": "3600000" };
 const VALUES = ["a", "b", "c"];
 
-async function deleteRecords(cluster: ScriptedCluster, timeoutMs = 10_000): Promise<string> {
+async function deleteRecords(
+  cluster: ScriptedCluster,
+  timeoutMs = 10_000,
+  offset = 2,
+): Promise<string> {
   using client = await cluster.connect(cluster.leaderOf("t")!);
-  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 2 }] }];
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset }] }];
   const response = await client.request(DeleteRecords, 2, { topics, timeoutMs });
   return errorName(response.topics[0].partitions[0].errorCode);
+}
+
+function beforeCheckpoint({ disk }: Machine, run: () => Promise<void>): void {
+  const replace = disk.replaceInBackground.bind(disk);
+  disk.replaceInBackground = async (path, content) => {
+    if (path.endsWith(LOG_START_CHECKPOINT)) await run();
+    return await replace(path, content);
+  };
 }
 
 for (const replicas of [[1], NODE_IDS]) {
@@ -61,13 +73,8 @@ Deno.test("DeleteRecords: a replica that was away stores the start before it joi
     cluster.isolateFromPeers(3);
     await cluster.inSync("t", [1, 2]);
     assertEquals(await deleteRecords(cluster, 30_000), "NONE");
-    const { disk } = cluster.node(3);
     const checkpoint = Promise.withResolvers<void>();
-    const replace = disk.replaceInBackground.bind(disk);
-    disk.replaceInBackground = async (path, content) => {
-      if (path.endsWith(LOG_START_CHECKPOINT)) await checkpoint.promise;
-      return await replace(path, content);
-    };
+    beforeCheckpoint(cluster.node(3), () => checkpoint.promise);
     cluster.network.heal();
     await cluster.until("node 3 has the start", () => cluster.valuesOn(3, "t").length === 1);
     await cluster.sim.sleep(4000);
@@ -75,3 +82,22 @@ Deno.test("DeleteRecords: a replica that was away stores the start before it joi
     checkpoint.resolve();
     await cluster.inSync("t");
   }));
+
+for (const retained of [0, 1]) {
+  Deno.test(`DeleteRecords: a replica joins the ISR while all but ${retained} records keep being deleted`, () =>
+    ScriptedCluster.run({ ...CONFIG, ...DEFAULT_TIMEOUTS }, async (cluster) => {
+      await cluster.createTopic("t");
+      await cluster.stop(3);
+      await cluster.produce("t", VALUES);
+      assertEquals(await deleteRecords(cluster), "NONE");
+      beforeCheckpoint(cluster.node(3), () => cluster.sim.sleep(1000));
+      const started = cluster.start(3);
+      const leader = cluster.replicaOn(1, "t")!;
+      await cluster.until("node 3 is in the ISR", async () => {
+        await cluster.produce("t", ["d"]);
+        await deleteRecords(cluster, 0, leader.log.highWatermark - retained);
+        return leader.isrSize === 3;
+      });
+      await started;
+    }));
+}
