@@ -238,8 +238,11 @@ export class LogIntegrity implements SegmentOwner {
   /** Replaces an inventory that understates the purges. A disk error takes the log offline. */
   storePurges(): void {
     const { parts, storedPurgedOffset = Infinity } = this;
+    if (storedPurgedOffset >= parts.purges.endOffset || parts.isReleased) return;
     try {
-      if (storedPurgedOffset < parts.purges.endOffset && !parts.isReleased) this.invalidate();
+      this.invalidate();
+      // An fsync of copied records alone would not make the old inventory's removal durable.
+      parts.syncs.scheduleDirectorySync();
     } catch (error) {
       parts.onFailure(error);
       throw error;

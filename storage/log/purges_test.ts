@@ -79,3 +79,15 @@ Deno.test("purges: a future log stores the offset before and after it replaces t
   manager.futures.replace(log).purges.record(3);
   assertEquals(stored(), [3]);
 });
+
+Deno.test("purges: an inherited offset is as durable as the records that follow it", async () => {
+  const { test, files, log } = await filled();
+  await files.syncDirectoryInBackground(DIRECTORY);
+  log.purges.record(END_OFFSET + 1);
+  log.appendAssigned(textBatch(["e", "f"], { baseOffset: END_OFFSET }));
+  test.endIteration();
+  await log.sync();
+  const restarted = open(files.withSyncedNames()).log;
+  assertEquals(restarted.logEndOffset, END_OFFSET + 2);
+  assert(restarted.purges.endOffset > END_OFFSET, `the offset is ${restarted.purges.endOffset}`);
+});
