@@ -162,7 +162,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   private checkpointStart(followed: FollowedPartition): boolean {
     const { logs } = this.options;
     const { durableStartOffset, partition: { log } } = followed;
-    if (logs.checkpointLogStart(log) === null) this.pendingStarts.delete(followed);
+    if (logs.pollLogStart(log)) this.pendingStarts.delete(followed);
     else this.pendingStarts.add(followed);
     if (!log.isOffline) followed.durableStartOffset = logs.durableLogStart(log);
     return followed.durableStartOffset !== durableStartOffset;

@@ -35,6 +35,10 @@ export type CheckpointKind = keyof typeof FILE_NAMES;
 /** Logs compared between two yields, because yielding costs more than one comparison. */
 const LOGS_PER_STEP = 64;
 
+/** After a write, `pollLogStart` waits for this multiple of its duration, up to the maximum. */
+const BACKOFF_FACTOR = 9;
+const BACKOFF_MS_MAX = 1000;
+
 const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[];
 
 export interface DirectoryCheckpointsOptions {
@@ -52,6 +56,7 @@ export class DirectoryCheckpoints {
   private readonly checkpoints: Readonly<Record<CheckpointKind, CheckpointFile>>;
   /** The logs whose start is listed even at a segment boundary, because deletions are not fsynced. */
   private readonly explicitStarts = new WeakSet<PartitionLog>();
+  private nextPolledWriteMs = -Infinity;
 
   constructor(
     private readonly directory: LogDirectory,
@@ -112,6 +117,25 @@ export class DirectoryCheckpoints {
     if (this.durableLogStart(log) >= log.logStartOffset) return null;
     this.explicitStarts.add(log);
     return this.write("logStartOffsets");
+  }
+
+  /**
+   * Returns whether the log start offset is durable, which repeated calls achieve. The writes back
+   * off, because retention can keep moving the starts of followers for minutes.
+   */
+  pollLogStart(log: PartitionLog): boolean {
+    if (this.durableLogStart(log) >= log.logStartOffset) return true;
+    this.explicitStarts.add(log);
+    const { clock } = this.options;
+    const startMs = clock.monotonic();
+    if (startMs < this.nextPolledWriteMs) return false;
+    this.nextPolledWriteMs = Infinity;
+    const backOff = () => {
+      const endMs = clock.monotonic();
+      this.nextPolledWriteMs = endMs + Math.min(BACKOFF_FACTOR * (endMs - startMs), BACKOFF_MS_MAX);
+    };
+    this.write("logStartOffsets").then(backOff, backOff); // A failure takes the directory offline.
+    return false;
   }
 
   /** Whether a restart could read a recovery point above the log end offset. */

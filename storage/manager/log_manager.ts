@@ -269,6 +269,12 @@ export class LogManager {
     return directory === undefined ? null : this.io.checkpointsOf(directory).writeLogStart(log);
   }
 
+  /** See `DirectoryCheckpoints.pollLogStart`. Returns true if the log is offline or deleted. */
+  pollLogStart(log: PartitionLog): boolean {
+    const directory = this.directoryOf.get(log);
+    return directory === undefined || this.io.checkpointsOf(directory).pollLogStart(log);
+  }
+
   /** The log start offset that would survive a power failure, unless the log is offline or deleted. */
   durableLogStart(log: PartitionLog): number {
     const directory = this.directoryOf.get(log);

@@ -1,5 +1,5 @@
 /** Records stay deleted once DeleteRecords is acknowledged (ADR 40). */
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { LOG_START_CHECKPOINT } from "../../../storage/text_formats.ts";
@@ -101,3 +101,20 @@ for (const retained of [0, 1]) {
       await started;
     }));
 }
+
+Deno.test("DeleteRecords: a start that keeps moving leaves a follower's disk mostly idle", () =>
+  ScriptedCluster.run({ ...CONFIG, ...DEFAULT_TIMEOUTS }, async (cluster) => {
+    const { sim } = cluster;
+    await cluster.createTopic("t");
+    let busyMs = 0;
+    beforeCheckpoint(cluster.node(3), async () => {
+      await sim.sleep(100);
+      busyMs += 100;
+    });
+    for (const endMs = sim.nowMs + 3000; sim.nowMs < endMs; await sim.sleep(50)) {
+      await cluster.produce("t", ["a"]);
+      await deleteRecords(cluster, 0, -1);
+    }
+    assert(busyMs < 1000, `checkpoints took ${busyMs} ms`);
+    assertEquals(await deleteRecords(cluster, 10_000, -1), "NONE");
+  }));
