@@ -75,3 +75,9 @@ Deno.test("bundle: a name from a later part is replaced in earlier parts and in 
   assertStringIncludes(archive, "reading topic-1");
   assertStringIncludes(archive, "topic-1 is offline");
 });
+
+Deno.test("Anonymizer replaces an IPv6 address that is followed by a port", () => {
+  const errors = ["2001:db8:1:2:3:4:5:6", "2001:db8::6"]
+    .map((address) => anonymized(`cannot connect to ${address}:9093: timed out`));
+  assertEquals(errors.filter((text) => text.includes("db8")), []);
+});
