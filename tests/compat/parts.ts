@@ -1,6 +1,7 @@
 /** The parts of `compat`, with the data that determines when and at which size each runs. */
 import { credentials } from "./credentials/drill.ts";
 import { disaster } from "./disaster/drill.ts";
+import { grayFailures } from "./gray_failures/mod.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
 import { mirrorAccess } from "./mirror/access.ts";
@@ -500,6 +501,20 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "exclusive",
     seconds: { small: 20, full: 60 },
     protects: ["storage/", "broker/produce/"],
+  },
+  gray_failures: {
+    run: grayFailures,
+    lane: "exclusive",
+    rotates: true,
+    seconds: { small: 50, full: 1150 },
+    protects: [
+      "peers/",
+      "server/node_peers.ts",
+      "cluster/replication/",
+      "cli/commands/cluster/status.ts",
+      "tests/compat/gray_failures/",
+      "tests/support/network/",
+    ],
   },
   differential: {
     run: differential,

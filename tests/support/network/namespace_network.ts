@@ -4,10 +4,12 @@
  * run concurrently, and a sender cannot tell that its packet was dropped.
  */
 import { mustRun } from "../processes/run.ts";
+import { RunningProgram } from "../processes/running_program.ts";
 import { ProgramError } from "../processes/spawn.ts";
 import { Namespace } from "./namespace.ts";
 
 const BRIDGE = "bridge0";
+const DELAY_DEVICE = "delay0";
 const CHAIN = "bridge faults forward";
 const HOST_NUMBER_MAX = 254;
 
@@ -122,6 +124,31 @@ export class NamespaceNetwork implements AsyncDisposable {
     const bucket = `rate ${kilobitsPerSecond}kbit burst ${BURST_BYTES} latency ${QUEUE_MS_MAX}ms`;
     await this.hub.run(`tc qdisc replace dev ${link} root tbf ${bucket}`);
     this.limitedLinks.add(link);
+  }
+
+  /** Delays each packet between these hosts, until the result is disposed of. It needs Python. */
+  async delay(hosts: readonly Host[], oneWayMs: number): Promise<AsyncDisposable> {
+    const { hub } = this;
+    await using resources = new AsyncDisposableStack();
+    const script = `${import.meta.dirname}/delay_relay.py`;
+    const command = [...hub.wrapper, "python3", script, DELAY_DEVICE, String(oneWayMs)];
+    const relay = resources.use(new RunningProgram("the relay", command, { stdin: "piped" }));
+    await relay.ready(/^ready$/);
+    // The bridge must send nothing to the relay, which would return it in a loop.
+    await hub.run(`ip link set ${DELAY_DEVICE} master ${BRIDGE}`);
+    const receiveOnly = "learning off flood off mcast_flood off bcast_flood off";
+    await hub.run(`ip link set ${DELAY_DEVICE} type bridge_slave ${receiveOnly}`);
+    await hub.run(`ip link set ${DELAY_DEVICE} up`);
+    const redirect = `action mirred egress redirect dev ${DELAY_DEVICE}`;
+    for (const { link } of hosts) {
+      await hub.run(`tc qdisc add dev ${link} ingress`);
+      resources.defer(async () => void await hub.run(`tc qdisc delete dev ${link} ingress`));
+      for (const { address } of hosts) {
+        const match = `protocol ip u32 match ip dst ${address}`;
+        await hub.run(`tc filter add dev ${link} ingress ${match} ${redirect}`);
+      }
+    }
+    return resources.move();
   }
 
   /** Returns how often the current faults have dropped or throttled a packet. */
