@@ -48,7 +48,7 @@ async function runStatus(lab: Lab, node: LabNode, ...options: string[]): Promise
 }
 
 function parseStatus(json: string): Status {
-  const { controller, nodes, faultyNodes = [], peerProblems = [] } = JSON.parse(json);
+  const { controller, nodes, faultyNodes, peerProblems } = JSON.parse(json);
   return { controller, nodes, faultyNodes, peerProblems };
 }
 
