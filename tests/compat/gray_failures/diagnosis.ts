@@ -5,8 +5,8 @@ export type Cause =
   | { readonly kind: "none" }
   /** The fault ends without a repair. */
   | { readonly kind: "transient" }
-  /** The name servers of all nodes. */
-  | { readonly kind: "dns" }
+  /** The name servers of one node, or by default of all nodes. */
+  | { readonly kind: "dns"; readonly id?: number }
   /** A node or its links. With `mayHang`, the node need not respond to clients. */
   | { readonly kind: "node"; readonly id: number; readonly mayHang?: true };
 
@@ -22,10 +22,11 @@ const downNodes = ({ nodes }: Status) => nodes.filter(({ isUp }) => !isUp).map((
 
 /** Returns the nodes and links that the status blames, although the cause does not explain it. */
 export function falseAlarms(status: Status, cause: Cause): string[] {
-  const isFaulty = (id: number) => cause.kind === "dns" || cause.kind === "node" && cause.id === id;
+  const isFaulty = (id: number) =>
+    (cause.kind === "dns" || cause.kind === "node") && (cause.id ?? id) === id;
   const nodes = [...new Set([...status.faultyNodes, ...downNodes(status)])];
   const links = status.peerProblems.filter(({ node, peer, kind }) =>
-    kind === "dns" ? cause.kind !== "dns" : !isFaulty(node) && !isFaulty(peer)
+    kind === "dns" ? cause.kind !== "dns" || !isFaulty(node) : !isFaulty(node) && !isFaulty(peer)
   );
   return [
     ...nodes.filter((id) => !isFaulty(id)).map((id) => `node ${id}`),

@@ -16,7 +16,6 @@ const LOSS_PERCENT = 20;
 /** Two thirds of the producer's rate. */
 const SLOW_LINK_KILOBITS_PER_SECOND = 800;
 const ROUND_TRIP_MS = 150;
-const LIMITED_CORES = 0.1;
 
 export interface Scene {
   readonly lab: Lab;
@@ -69,6 +68,11 @@ async function failOver({ lab, controller }: Scene): Promise<void> {
   }
 }
 
+async function throttle({ voter, repairs }: Scene, cores: number): Promise<void> {
+  const limit = repairs.use(await limitCpu(voter.process.pid, cores));
+  await until(async () => await limit.throttledPeriods() > 0, "the node is throttled");
+}
+
 export const FAULTS: Readonly<Record<string, Fault>> = {
   "healthy": () => Promise.resolve({ kind: "none" }),
 
@@ -93,6 +97,14 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     requireTrue(!await succeeds(lookup(scene.voter)), "lookups still succeed");
     await failOver(scene);
     return { kind: "dns" };
+  },
+
+  async "one-resolver"(scene) {
+    const { lab, controller } = scene;
+    await lab.network.isolate(lab.nameServers[0].host, [controller.host]);
+    await requireDelay(lookup(controller), SLOW_LOOKUP_MS);
+    await failOver(scene);
+    return { kind: "dns", id: controller.id };
   },
 
   async "replication-port"({ lab, voter }) {
@@ -152,9 +164,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     return { kind: "transient" };
   },
 
-  async "cpu-limit"({ voter, repairs }) {
-    const limit = repairs.use(await limitCpu(voter.process.pid, LIMITED_CORES));
-    await until(async () => await limit.throttledPeriods() > 0, "the node is throttled");
-    return { kind: "node", id: voter.id };
+  async "cpu-limit"(scene) {
+    await throttle(scene, 0.1);
+    return { kind: "node", id: scene.voter.id };
+  },
+
+  async "cpu-starved"(scene) {
+    await throttle(scene, 0.01);
+    return { kind: "node", id: scene.voter.id, mayHang: true };
   },
 };

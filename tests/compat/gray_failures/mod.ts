@@ -15,7 +15,7 @@ import { longestGapMs, PARTITIONS, slowestWriteMs } from "./history.ts";
 import { Lab } from "./lab.ts";
 import type { System } from "./lab_node.ts";
 import { Load } from "./load.ts";
-import { record, requireDiagnosis, waitUntilHealthy } from "./operator.ts";
+import { record, requireDiagnosis, requireLocalDiagnosis, waitUntilHealthy } from "./operator.ts";
 
 const SYSTEMS: readonly System[] = ["Takhin", "Kafka"];
 
@@ -69,6 +69,13 @@ async function observe({ report, lab, load, fault }: Trial, cause: Cause): Promi
     await report.check(
       `Takhin, ${fault}: ${expectation}`,
       () => requireDiagnosis(lab, cause, endMs),
+    );
+  }
+  const local = lab.nodes.find(({ id }) => cause.kind === "dns" && id === cause.id);
+  if (lab.system === "Takhin" && local !== undefined) {
+    await report.check(
+      `Takhin, ${fault}: status names the cause on the affected host`,
+      () => requireLocalDiagnosis(lab, local, cause),
     );
   }
   await sleep(Math.max(0, endMs - Date.now()));

@@ -39,10 +39,15 @@ export function record({ directory }: Lab, text: string): Promise<void> {
   return Deno.writeTextFile(`${directory}/operator.log`, entry, { append: true });
 }
 
-async function runStatus(lab: Lab, node: LabNode, ...options: string[]): Promise<ProgramResult> {
+async function runStatus(
+  lab: Lab,
+  node: LabNode,
+  options: readonly string[] = [],
+  wrapper = lab.clientWrapper,
+): Promise<ProgramResult> {
   const connection = ["--bootstrap-server", node.bootstrap, "--command-config", lab.clientConfig];
   const args = ["cluster", "status", ...connection, ...options];
-  const result = await runProgram(args, { wrapper: lab.clientWrapper });
+  const result = await runProgram(args, { wrapper });
   await record(lab, `status from node ${node.id}: ${result.stdout}${result.stderr}`);
   return result;
 }
@@ -76,7 +81,7 @@ async function inspect(lab: Lab, node: LabNode, cause: Cause): Promise<string | 
     requireTrue(cause.kind !== "none", `/health of node ${node.id} reports: ${problem}`);
     requireSoundAdvice(`/health of node ${node.id}`, remedy, cause);
   }
-  const { code, stdout, stderr } = await runStatus(lab, node, "--json");
+  const { code, stdout, stderr } = await runStatus(lab, node, ["--json"]);
   if (code !== 0) return `status from node ${node.id} fails: ${stderr}`;
   const status = parseStatus(stdout);
   const blamed = falseAlarms(status, cause).join(" and ");
@@ -102,6 +107,15 @@ export async function requireDiagnosis(lab: Lab, cause: Cause, endMs: number): P
   }));
 }
 
+/** Runs `cluster status` on a node's own host, where the fault affects the command too. */
+export async function requireLocalDiagnosis(lab: Lab, node: LabNode, cause: Cause): Promise<void> {
+  const { code, stdout, stderr } = await runStatus(lab, node, ["--json"], node.wrapper);
+  requireTrue(code === 0, `status fails: ${stderr}`);
+  const status = parseStatus(stdout);
+  const isCorrect = namesCause(status, cause) && falseAlarms(status, cause).length === 0;
+  requireTrue(isCorrect, describe(node, status));
+}
+
 /** Waits until all replicas are in the ISR, leadership is balanced and all alarms have cleared. */
 export function waitUntilHealthy(lab: Lab, load: Load): Promise<void> {
   return pollUntilClear(async () => {
@@ -111,7 +125,7 @@ export function waitUntilHealthy(lab: Lab, load: Load): Promise<void> {
       if (problems.length > 0) return `/health of node ${node.id} reports: ${problems[0].problem}`;
     }
     const [node] = lab.nodes;
-    const { code, stdout, stderr } = await runStatus(lab, node, "--json");
+    const { code, stdout, stderr } = await runStatus(lab, node, ["--json"]);
     if (code !== 0) return `status from node ${node.id} fails: ${stderr}`;
     const status = parseStatus(stdout);
     const isHealthy = status.controller !== null &&
