@@ -510,8 +510,9 @@ export const PARTS: Readonly<Record<string, Part>> = {
     protects: [
       "peers/",
       "server/node_peers.ts",
+      "cluster/peer_monitor.ts",
       "cluster/replication/",
-      "cli/commands/cluster/status.ts",
+      "cli/commands/cluster/",
       "tests/compat/gray_failures/",
       "tests/support/network/",
     ],

@@ -32,7 +32,10 @@ def elect():
 
 
 def write():
-    """Prints `PARTITION OFFSET KEY SENT_MS ACKNOWLEDGED_MS` for each record, until the input closes."""
+    """Prints `PARTITION OFFSET KEY SENT_MS ACKNOWLEDGED_MS` for each record, until the input closes.
+
+    Each input line is a factor for the rate.
+    """
     pending = [0 for _ in partitions]
 
     def delivered(error, message):
@@ -55,7 +58,13 @@ def write():
         "on_delivery": delivered,
     })
     keys = itertools.count()
-    while not select.select([sys.stdin], [], [], len(partitions) / RECORDS_PER_SECOND)[0]:
+    factor = 1
+    while True:
+        if select.select([sys.stdin], [], [], len(partitions) / (factor * RECORDS_PER_SECOND))[0]:
+            line = sys.stdin.buffer.raw.readline()
+            if not line:
+                break
+            factor = int(line)
         for partition in partitions:
             if pending[partition] < PENDING_RECORDS_MAX:
                 pending[partition] += 1

@@ -6,6 +6,7 @@ import { requireTrue } from "../report.ts";
 import type { Cause } from "./diagnosis.ts";
 import type { Lab } from "./lab.ts";
 import { type LabNode, PORTS } from "./lab_node.ts";
+import type { Load } from "./load.ts";
 import { freezeDisk, limitCpu, waitsForFrozenDisk } from "./machine.ts";
 
 /** It is below the resolver's timeout of five seconds, so lookups succeed. */
@@ -16,9 +17,12 @@ const LOSS_PERCENT = 20;
 /** Two thirds of the producer's rate. */
 const SLOW_LINK_KILOBITS_PER_SECOND = 800;
 const ROUND_TRIP_MS = 150;
+/** At the normal rate, a tenth of a core is enough. */
+const CPU_LOAD_FACTOR = 10;
 
 export interface Scene {
   readonly lab: Lab;
+  readonly load: Load;
   /** The active controller before the fault. Every node leads partitions. */
   readonly controller: LabNode;
   /** One of the other nodes. */
@@ -165,6 +169,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
 
   async "cpu-limit"(scene) {
+    scene.repairs.use(await scene.load.multiply(CPU_LOAD_FACTOR));
     await throttle(scene, 0.1);
     return { kind: "node", id: scene.voter.id };
   },

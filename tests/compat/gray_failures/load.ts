@@ -44,6 +44,12 @@ export class Load implements AsyncDisposable {
     return new Load(lab);
   }
 
+  /** Multiplies the rate until the result is disposed of. */
+  async multiply(factor: number): Promise<AsyncDisposable> {
+    await this.producer.write(`${factor}\n`);
+    return { [Symbol.asyncDispose]: () => this.producer.write("1\n") };
+  }
+
   async electPreferredLeaders(): Promise<void> {
     await runClient(this.lab, "elect");
   }

@@ -45,18 +45,14 @@ function selected<T extends string>(variable: string, choices: readonly T[]): T[
   });
 }
 
-async function inject({ lab, fault }: Trial, repairs: AsyncDisposableStack): Promise<Cause> {
+async function inject({ lab, load, fault }: Trial, repairs: AsyncDisposableStack): Promise<Cause> {
   const controller = await eventually("there is an active controller", async () => {
     const controllerId = await lab.nodes[0].storedController();
     return lab.nodes.find(({ id }) => id === controllerId);
   });
   repairs.defer(() => lab.network.heal());
-  const cause = await FAULTS[fault]({
-    lab,
-    controller,
-    voter: lab.peersOf(controller)[0],
-    repairs,
-  });
+  const [voter] = lab.peersOf(controller);
+  const cause = await FAULTS[fault]({ lab, load, controller, voter, repairs });
   await record(lab, `injected ${fault}: ${JSON.stringify(cause)}`);
   return cause;
 }

@@ -1,4 +1,4 @@
-/** A Linux network namespace that cannot outlive the test, even if the test is killed. */
+/** A Linux network namespace without a name, so that it disappears with its last process. */
 import { outputOf } from "../processes/run.ts";
 import { RunningProgram } from "../processes/running_program.ts";
 
