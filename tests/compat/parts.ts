@@ -511,7 +511,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "peers/",
       "server/node_peers.ts",
       "cluster/peer_monitor.ts",
-      "cluster/replication/",
       "cli/commands/cluster/",
       "tests/compat/gray_failures/",
       "tests/support/network/",

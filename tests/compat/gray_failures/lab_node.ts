@@ -83,7 +83,9 @@ export class LabNode implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
-    const { wrapper, config } = this;
+    const { config } = this;
+    // The test's clients and commands must not slow a node, which would be a second fault.
+    const wrapper = ["nice", "-n", "-5", ...this.wrapper];
     const isKafka = this.system === "Kafka";
     const [command, options] = isKafka
       ? [[...wrapper, ...javaCommand(KAFKA_HEAP_MIB, "info"), KAFKA_MAIN, config], {}]

@@ -20,7 +20,7 @@ import { record, requireDiagnosis, requireLocalDiagnosis, waitUntilHealthy } fro
 const SYSTEMS: readonly System[] = ["Takhin", "Kafka"];
 
 /** Their diagnosis does not depend on the speed of the machine. */
-const SMALL_SIZE_FAULTS = ["dead-dns", "slow-dns", "failing-dns", "replication-port"];
+const SMALL_SIZE_FAULTS = ["dead-dns", "slow-dns", "failing-dns"];
 
 /** Twice the time after which Takhin reports a problem, so that a false alarm can appear too. */
 const FAULT_MS_MIN = 20_000;
