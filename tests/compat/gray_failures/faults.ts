@@ -154,6 +154,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
 
   async "stalled-disk"({ voter, repairs }) {
     repairs.use(await freezeDisk(voter.disk));
+    voter.wasDiskFrozen = true;
     await until(() => waitsForFrozenDisk(voter.process.pid), "the node waits for its disk");
     return { kind: "node", id: voter.id, mayHang: true };
   },

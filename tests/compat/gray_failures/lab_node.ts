@@ -27,6 +27,8 @@ export class LabNode implements AsyncDisposable {
   readonly bootstrap: string;
   /** The mount point of the file system with its log directory. */
   readonly disk: string;
+  /** Whether the test has frozen the disk, which `/health` still reports after the repair. */
+  wasDiskFrozen = false;
   private readonly config: string;
   private running: RunningProgram | null = null;
 

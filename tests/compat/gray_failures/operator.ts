@@ -66,8 +66,10 @@ async function readProblems(lab: Lab, node: LabNode): Promise<Problem[]> {
   const curl = [...node.host.wrapper, "curl", "-sS", "--noproxy", "*", HEALTH_URL];
   const { problems } = JSON.parse(await outputOf(curl, { timeoutMs: TIMEOUT_MS }));
   await record(lab, `/health of node ${node.id}: ${JSON.stringify(problems)}`);
-  // On a busy test machine, this alarm is true without any fault.
-  return problems.filter(({ code }: Problem) => code !== "overloaded");
+  const isPastStall = ({ problem }: Problem) =>
+    node.wasDiskFrozen && /stalled recently/.test(problem);
+  // On a busy test machine, `overloaded` is true without any fault.
+  return problems.filter((each: Problem) => each.code !== "overloaded" && !isPastStall(each));
 }
 
 function requireSoundAdvice(source: string, text: string, cause: Cause): void {
