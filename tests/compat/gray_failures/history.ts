@@ -42,16 +42,16 @@ export function slowestWriteMs(writes: readonly Write[], sinceMs: number): numbe
     .reduce((max, { sentMs, acknowledgedMs }) => Math.max(max, acknowledgedMs - sentMs), 0);
 }
 
-/** Throws `CheckError` unless each write is stored exactly once, at its acknowledged offset. */
-export function requireStored(writes: readonly Write[], stored: readonly StoredRecord[]): void {
+/** Throws `CheckError` unless each write is stored at its offset. Returns the number of duplicates. */
+export function requireStored(writes: readonly Write[], stored: readonly StoredRecord[]): number {
   const byKey = Map.groupBy(stored, ({ key }) => key);
   for (const { partition, offset, key } of writes) {
     const found = byKey.get(key) ?? [];
     requireTrue(
-      found.length === 1 && found[0].partition === partition &&
-        (offset < 0 || found[0].offset === offset),
+      found.some((each) => each.partition === partition && (offset < 0 || each.offset === offset)),
       `record ${key} was acknowledged at offset ${offset} of partition ${partition}, ` +
         `but the topic has ${JSON.stringify(found)}`,
     );
   }
+  return stored.length - byKey.size;
 }

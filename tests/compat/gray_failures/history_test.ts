@@ -18,12 +18,13 @@ Deno.test("longestGapMs() finds one partition's gap at the start, in the middle 
   }
 });
 
-Deno.test("requireStored() rejects a lost, duplicated or moved record", () => {
+Deno.test("requireStored() rejects a lost or moved record, and counts duplicates", () => {
   const writes = writesAt(0);
   const [first, ...rest] = writes;
-  requireStored(rest, writes);
+  assertEquals(requireStored(rest, writes), 0);
   const moved = { ...first, offset: 8 };
-  for (const found of [[], [first, moved], [moved], [{ ...first, partition: 1 }]]) {
+  assertEquals(requireStored(writes, [...writes, moved]), 1);
+  for (const found of [[], [moved], [{ ...first, partition: 1 }]]) {
     assertThrows(() => requireStored(writes, [...found, ...rest]), CheckError);
   }
 });

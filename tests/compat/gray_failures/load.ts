@@ -78,8 +78,11 @@ export class Load implements AsyncDisposable {
   /** Stops the producer, and compares its acknowledgments with the topic. */
   async verify(): Promise<string> {
     if (!(await this.producer.closeInput()).success) throw this.producer.error("failed");
-    requireStored(this.writes, (await runClient(this.lab, "read")).map(parseLine));
-    return `${this.writes.length} records`;
+    const stored = (await runClient(this.lab, "read")).map(parseLine);
+    const duplicates = requireStored(this.writes, stored);
+    // With Kafka, a retry during a long outage can be stored twice despite idempotence.
+    requireTrue(duplicates === 0 || this.lab.system === "Kafka", `duplicates: ${duplicates}`);
+    return `${this.writes.length} records, ${duplicates} duplicates`;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

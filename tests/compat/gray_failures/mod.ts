@@ -121,7 +121,7 @@ async function runSystem(report: Report, system: System, faults: string[]): Prom
   for (const fault of faults.slice(rows.length + 1)) {
     report.skip(`${system}, ${fault}`, "the cluster did not recover from an earlier fault");
   }
-  await report.check(`${system}: every acknowledged record is stored once`, () => load.verify());
+  await report.check(`${system}: every acknowledged record is stored`, () => load.verify());
   return rows;
 }
 
