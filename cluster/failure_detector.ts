@@ -41,6 +41,10 @@ const FALSE_ALARM_MEMORY_MS = 300_000;
 export const baseFailureTimeoutMs = (sessionMs: number) =>
   Math.max(sessionMs * SESSION_FRACTION, TIMEOUT_MS_MIN);
 
+/** Returns the age at which metadata is stale. On a healthy node, it gets as old as two fetches take. */
+export const staleMetadataAgeMs = (sessionMs: number, usualFetchMs: number) =>
+  Math.max(baseFailureTimeoutMs(sessionMs), Math.min(3 * usualFetchMs, sessionMs));
+
 /** One kind of alarm about one process. An alarm is false if the process returns within its session. */
 class Alarms {
   /** The start of the gap in which the last alarm was raised, until the next message. */

@@ -159,6 +159,11 @@ export class RaftNode {
     return this.driver?.quorum.caughtUpMs(this.options.clock.monotonic()) ?? -Infinity;
   }
 
+  /** How long a fetch from the leader usually takes. */
+  get usualFetchMs(): number {
+    return this.driver?.quorum.fetching.usualFetchMs ?? 0;
+  }
+
   /** All records below this offset are committed. */
   get highWatermark(): number {
     return this.driver?.quorum.highWatermark ?? 0;

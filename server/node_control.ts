@@ -73,6 +73,7 @@ export class NodeControl {
       directories: logDirectories,
       metadataEnd: () => raft.highWatermark,
       caughtUpMs: () => raft.caughtUpMs,
+      usualFetchMs: () => raft.usualFetchMs,
     });
     this.producerIds = new ProducerIds(
       this.channel,
@@ -90,6 +91,7 @@ export class NodeControl {
       isConnectionRefused: (id) => peers.isConnectionRefused(id),
       probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
       lastLeader: () => raft.lastLeaderContact,
+      quorumContactMs: () => raft.caughtUpMs,
     });
     this.internalTopics = new InternalTopicMonitor({
       config,

@@ -4,7 +4,7 @@
  */
 import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
+import { baseFailureTimeoutMs, staleMetadataAgeMs } from "../../cluster/failure_detector.ts";
 import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
 import { ENCRYPT_NEW_TOPICS } from "../../cluster/controller/topic_encryption.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
@@ -66,6 +66,8 @@ export interface LifecycleOptions {
    * clock.
    */
   readonly caughtUpMs: () => number;
+  /** Returns how long a metadata fetch usually takes. */
+  readonly usualFetchMs: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** Called if a failed log directory could not be reported to the controller in time. */
@@ -412,7 +414,12 @@ export class BrokerLifecycle implements RaftListener {
     } catch (error) {
       // Moving thousands of leaderships can take a healthy controller longer than one timeout.
       const isTimeout = hasCode(error, ErrorCode.REQUEST_TIMED_OUT);
-      if (isTimeout && this.isInSession && this.options.hasQuorum()) return null;
+      const { clock, config, caughtUpMs, usualFetchMs, hasQuorum } = this.options;
+      const staleMs = staleMetadataAgeMs(
+        config.number("broker.session.timeout.ms"),
+        usualFetchMs(),
+      );
+      if (isTimeout && clock.monotonic() - caughtUpMs() < staleMs && hasQuorum()) return null;
       throw error;
     }
   }

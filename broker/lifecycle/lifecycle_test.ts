@@ -291,7 +291,8 @@ Deno.test("BrokerLifecycle: the broker exits if it loses its registration", asyn
 
 Deno.test("BrokerLifecycle: waits for a slow controlled shutdown while the metadata quorum responds", async () => {
   const { controller, node } = await runningNode();
-  node.caughtUpMs = Infinity;
+  node.usualFetchMs = 1_500;
+  node.caughtUpMs = node.clock.monotonic() - 2 * node.usualFetchMs;
   controller.failure = new KafkaError("REQUEST_TIMED_OUT");
   const stopping = node.lifecycle.shutDown();
   await nextIteration();

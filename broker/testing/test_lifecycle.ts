@@ -109,6 +109,7 @@ export class LifecycleFixture {
 
   hasQuorum = true;
   caughtUpMs = -Infinity;
+  usualFetchMs = 0;
 
   constructor(controller: FakeController, directoryStates: readonly DirectoryState[]) {
     this.directories = directoryStates.map((state, i) => ({
@@ -130,6 +131,7 @@ export class LifecycleFixture {
       incarnationId: "incarnation",
       directories: this.directories as unknown as LogDirectory[],
       caughtUpMs: () => this.caughtUpMs,
+      usualFetchMs: () => this.usualFetchMs,
       metadataEnd: () => this.metadataEnd,
       clock: this.clock,
       logger: this.logger,

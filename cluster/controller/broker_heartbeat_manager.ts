@@ -57,6 +57,8 @@ export interface BrokerHeartbeatManagerOptions {
    * none.
    */
   readonly lastLeader: () => LeaderContact | null;
+  /** Returns the last time at which a majority of the voters had fetched. */
+  readonly quorumContactMs: () => number;
 }
 
 export class BrokerHeartbeatManager implements RaftListener {
@@ -192,6 +194,9 @@ export class BrokerHeartbeatManager implements RaftListener {
   private fenceUnresponsive(id: number): boolean {
     const session = this.sessions.get(id);
     if (session === undefined) return true;
+    // This controller may be the isolated node. Its record would fence a healthy broker on reconnect.
+    const { quorumContactMs, sessionMs } = this.options;
+    if (this.nowMs - quorumContactMs() > baseFailureTimeoutMs(sessionMs()) / 2) return false;
     const haveOthersReported = this.sessions.values().every((each) =>
       each === session || each.hasSentHeartbeat
     );

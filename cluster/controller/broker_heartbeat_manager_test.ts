@@ -32,6 +32,7 @@ class Fixture {
     clock: this.clock,
     logger: silentLog,
     sessionMs: () => SESSION_MS,
+    quorumContactMs: () => this.clock.monotonic(),
     isConnectionRefused: (id) => Promise.resolve(this.notListening.has(id)),
     probeBroker: (id) => this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve(),
     lastLeader: () => this.lastLeader,

@@ -17,6 +17,9 @@ import {
 /** The backoff after a failed fetch, as a fraction of the fetch timeout. */
 const RETRY_BACKOFF_FRACTION = 0.05;
 
+/** Slow fetches are remembered, because one that returns records does not wait at the leader. */
+const FETCH_TIME_DECAY = 63 / 64;
+
 export interface FetcherOptions {
   readonly self: ReplicaKey;
   readonly log: QuorumLog;
@@ -53,6 +56,9 @@ export class MetadataFetcher {
    */
   private catchUpTarget = { sentMs: -Infinity, committed: 0 };
   caughtUpMs = -Infinity;
+  /** The longest recent duration of a fetch that occurred twice in a row, unlike that of a pause. */
+  usualFetchMs = 0;
+  private lastFetchMs = 0;
 
   constructor(private readonly options: FetcherOptions) {
     this.nextMs = options.nowMs;
@@ -99,8 +105,11 @@ export class MetadataFetcher {
   }
 
   /** Records a fetch response that carried the leader's `highWatermark`. */
-  recordResponse(leaderId: number, highWatermark: number, committed: number): void {
+  recordResponse(leaderId: number, highWatermark: number, committed: number, nowMs: number): void {
     const { sentMs } = this;
+    const repeatedMs = Math.min(this.lastFetchMs, nowMs - sentMs);
+    this.usualFetchMs = Math.max(this.usualFetchMs * FETCH_TIME_DECAY, repeatedMs);
+    this.lastFetchMs = nowMs - sentMs;
     this.lastLeaderContact = { leaderId, contactMs: sentMs };
     // Keep the target until it is reached, or a steady stream of records would keep moving it.
     if (this.catchUpTarget.sentMs <= this.caughtUpMs) {

@@ -422,7 +422,7 @@ export class Quorum {
     const isFromLeader = this.role.kind === "follower" && from === this.state.leaderId;
     if (!isFromLeader || outcome === null) return this.fetching.retryLater(nowMs);
     this.resetFetchTimer(nowMs);
-    this.fetching.recordResponse(from, highWatermark, this.committed);
+    this.fetching.recordResponse(from, highWatermark, this.committed, nowMs);
     if (outcome.kind === "records") this.leaderHighWatermark = highWatermark;
     this.effects.push(this.fetching.store(from, outcome, this.committed, nowMs));
   }

@@ -1,6 +1,6 @@
 /** `/health/in-sync`: whether a rolling update may move on from this node to the next. */
 import { type MetadataImage, NO_LEADER } from "../../cluster/image/metadata_image.ts";
-import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
+import { staleMetadataAgeMs } from "../../cluster/failure_detector.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { NodeView } from "./node_view.ts";
 import { notReadyReason } from "./health_input.ts";
@@ -50,7 +50,10 @@ export class InSyncProbe {
     const notReady = notReadyReason(this.view);
     if (notReady !== null) return notReady;
     // By then the controller may have removed this node from ISRs without the node knowing.
-    const ageMsMax = baseFailureTimeoutMs(config.number("broker.session.timeout.ms"));
+    const ageMsMax = staleMetadataAgeMs(
+      config.number("broker.session.timeout.ms"),
+      raft.usualFetchMs,
+    );
     if (clock.monotonic() - raft.caughtUpMs >= ageMsMax) {
       return "metadata is stale: the node has not caught up with an active controller";
     }

@@ -16,7 +16,7 @@ const topicsWith = (...partitions: Partial<PartitionImage>[]) =>
 function probedNode(roles = "broker,controller") {
   const node = {
     state: { name: "running" },
-    raft: { caughtUpMs: NOW_MS },
+    raft: { caughtUpMs: NOW_MS, usualFetchMs: 500 },
     image: { brokers: new Map([[1, { fenced: false }]]), topicsById: topicsWith({}) },
     offline: 0,
     scans: 0,

@@ -1,6 +1,9 @@
 /** Fast failure detection must not keep failing nodes that Kafka's timeouts would tolerate. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
+import { InSyncProbe } from "../../../server/monitoring/in_sync_probe.ts";
+import type { NodeView } from "../../../server/monitoring/node_view.ts";
 import type { ScriptedCluster } from "../clusters/scripted_cluster.ts";
+import { internalsOf } from "../core/internals.ts";
 import { CLIENT_PORT, NODE_IDS } from "../core/machine.ts";
 import { LINKS, type Load, peersOf, runWithLoad } from "./loaded_cluster.ts";
 
@@ -53,6 +56,17 @@ Deno.test("slow environment: connects of 5 seconds stop causing alarms", () =>
     });
   }));
 
+Deno.test("slow environment: a controller that loses every connection fences no broker", () =>
+  runWithLoad(async (cluster, load) => {
+    for (const [from, to] of LINKS) {
+      cluster.network.delay(from, to, { connectMs: 5_000 });
+      cluster.network.resetConnections(from, to);
+    }
+    await cluster.sim.sleep(12_000);
+    await load.writesSucceed();
+    assertEquals(load.leaderEpochs, [0, 0, 0]);
+  }));
+
 for (const roundTripMs of [150, 500, 1_000]) {
   Deno.test(`slow environment: leaders keep serving with a round trip of ${roundTripMs} ms`, () =>
     runWithLoad(async (cluster, load) => {
@@ -61,9 +75,14 @@ for (const roundTripMs of [150, 500, 1_000]) {
       }
       await cluster.sim.sleep(10_000);
       load.takeLines(ALARM); // The sudden change can look like a pause.
+      const probes = NODE_IDS.map((id) => {
+        const { services } = internalsOf(cluster.node(id).broker!);
+        return new InSyncProbe({ services, state: { name: "running" } } as unknown as NodeView);
+      });
       for (let i = 0; i < 100; i++) {
         await cluster.sim.sleep(100);
         assertEquals(NODE_IDS.filter((id) => cluster.replicaOn(id, `t${id}`)!.isIsolated), []);
+        for (const probe of probes) assertEquals(await probe.pendingReason(), null);
       }
       await load.writesSucceed();
       assertEquals(load.takeLines(ALARM), []);
