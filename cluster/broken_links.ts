@@ -43,12 +43,18 @@ export class BrokenLinks {
     return from.every((follower) => this.count(follower, id) === 0);
   }
 
-  /** Whether no in-sync follower reaches the leader, and the whole ISR reaches `successor`. */
-  shouldHandOver({ leader, isr }: PartitionImage, successor: number): boolean {
+  /** Whether no in-sync follower reaches the leader, and the next ISR reaches `successor`. */
+  shouldHandOver(partition: PartitionImage, successor: number): boolean {
+    const { leader, isr } = partition;
     const reportsMin = this.lastFaultMs.has(successor) ? REPORTS_AFTER_FAULT_MIN : REPORTS_MIN;
     return successor !== leader &&
       isr.every((id) => id === leader || this.count(id, leader) >= reportsMin) &&
-      this.isReachable(successor, isr) && !this.isAtFault(successor);
+      this.isReachable(successor, this.isrAfterHandover(partition)) && !this.isAtFault(successor);
+  }
+
+  /** A former leader that cannot fetch either would hold back the high watermark. */
+  isrAfterHandover({ leader, isr }: PartitionImage): readonly number[] {
+    return this.isAtFault(leader) ? isr.filter((id) => id !== leader) : isr;
   }
 
   /** Whether the follower is the only one that cannot reach several brokers. */

@@ -43,7 +43,7 @@ export function electUncleanLeaders(context: ControllerContext): Elections {
 
 /**
  * Moves leadership away from brokers that no in-sync follower can reach (ADR 70). They stay in the
- * ISR, because they can still fetch. Responds with the names of the partitions, by former leader.
+ * ISR if they can still fetch. Responds with the names of the partitions, by former leader.
  */
 export function* electReachableLeaders(
   context: ControllerContext,
@@ -57,7 +57,8 @@ export function* electReachableLeaders(
     const base = changeContext(topic, partitionId, context);
     const isAcceptableLeader = (id: number) =>
       successors.includes(id) && base.isAcceptableLeader(id);
-    const record = changePartition(partition, {}, { ...base, isAcceptableLeader });
+    const isr = context.links?.isrAfterHandover(partition);
+    const record = changePartition(partition, { isr }, { ...base, isAcceptableLeader });
     if (record === null || !successors.includes(record.data.leader)) continue;
     if (!moved.has(partition.leader)) moved.set(partition.leader, []);
     moved.get(partition.leader)!.push(`${topic.name}-${partitionId}`);

@@ -101,14 +101,18 @@ Deno.test("handover: any set of broken links moves a leader at most once, to a r
     const cluster = new TestController({ brokers });
     for (const size of brokers) cluster.createTopic(`t${size}`, [brokers.slice(0, size)]);
     reportLinks(cluster, unreachable, 25);
+    const isFirstAtFault = unreachable[1].length === 2 && !unreachable[2].includes(3) &&
+      !unreachable[3].includes(2);
     for (
       const { leader, leaderEpoch, isr, replicas } of brokers.map((size) =>
         cluster.partition(`t${size}`)
       )
     ) {
-      assertEquals([isr, leaderEpoch], [replicas, leader === 1 ? 0 : 1], `mask ${mask}`);
-      const failures = (to: number) => isr.filter((id) => unreachable[id].includes(to)).length;
-      const wouldHelp = failures(1) === isr.length - 1 && isr.some((id) => failures(id) === 0);
+      const next = isFirstAtFault ? replicas.slice(1) : replicas;
+      assertEquals([isr, leaderEpoch], leader === 1 ? [replicas, 0] : [next, 1], `mask ${mask}`);
+      const failures = (to: number) => next.filter((id) => unreachable[id].includes(to)).length;
+      const wouldHelp = failures(1) === replicas.length - 1 &&
+        next.some((id) => failures(id) === 0);
       if (leader !== 1) assert(wouldHelp && failures(leader) === 0, `mask ${mask}`);
       else if (isr.length === 3) assert(!wouldHelp, `mask ${mask}`);
     }

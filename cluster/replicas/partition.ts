@@ -388,8 +388,11 @@ export class Partition extends Watchable {
     return this.leadership?.followersCaughtUpTo(offset) ?? [];
   }
 
-  /** Removes a dead follower from the ISR without waiting for `replica.lag.time.max.ms`. */
+  /** Removes a dead follower from an ISR above its minimum, without waiting for `replica.lag.time.max.ms`. */
   followerLost(replica: number): void {
+    // The fault may be this leader's, which then needs a successor. The controller fences a dead follower.
+    const live = this.state?.isr.filter((id) => !this.follower(id)?.isDead) ?? [];
+    if (live.includes(replica) && live.length <= this.minIsr) return;
     this.follower(replica)?.markDead();
     this.maybeShrinkIsr();
     this.followersChanged();

@@ -140,6 +140,11 @@ export class Follower {
     this.previousFetchMs = -Infinity;
   }
 
+  /** For an ISR member, whether it was marked as dead and has not fetched since. */
+  get isDead(): boolean {
+    return this.lastFetchMs === -Infinity;
+  }
+
   isCaughtUp(leaderEndOffset: number, nowMs: number, lagMsMax: number): boolean {
     this.catchUpWithSession();
     return this.endOffset === leaderEndOffset || nowMs - this.lastCaughtUpMs <= lagMsMax;

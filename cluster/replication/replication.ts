@@ -203,12 +203,7 @@ export class Replication implements PartitionHost {
 
   private onFollowerUnresponsive(brokerId: number): boolean {
     this.options.logger.info("follower is unresponsive", { broker: brokerId });
-    this.scans.run(`follower ${brokerId} unresponsive`, (partition) => {
-      // The follower may return soon, so keep it if removing it would take the ISR below the
-      // minimum.
-      const isNeeded = partition.isrSize <= partition.minIsr;
-      if (!isNeeded || !partition.image?.isr.includes(brokerId)) partition.followerLost(brokerId);
-    });
+    this.scans.run(`follower ${brokerId} lost`, (partition) => partition.followerLost(brokerId));
     return true;
   }
 

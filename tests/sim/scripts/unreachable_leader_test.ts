@@ -29,6 +29,17 @@ for (const action of FIREWALL_ACTIONS) {
       }));
   }
 
+  Deno.test(`handover: a leader that is blocked in both directions also leaves the ISR (${action})`, () =>
+    runWithLoad(async (cluster, load) => {
+      for (const [from, to] of LINKS.filter((link) => link.includes(2))) {
+        cluster.network.closePort(from, to, CLIENT_PORT, action);
+      }
+      await load.writesSucceed();
+      await cluster.inSync("t2", [1, 3]);
+      await cluster.sim.sleep(4_000);
+      assertEquals(load.leaderEpochs, [0, 1, 0]);
+    }));
+
   Deno.test(`handover: no leader changes if every link is bad (${action})`, () =>
     runWithLoad(async ({ network, sim }, load) => {
       for (const [from, to] of LINKS) network.closePort(from, to, CLIENT_PORT, action);
