@@ -93,7 +93,7 @@ async function followLeader(options: Startup): Promise<void> {
     const quorum = await retryTimeouts(
       options,
       () => controller.request(DescribeQuorum, { topics }, timeoutMs),
-      // A damaged log may need an offline recovery, which the error explains.
+      // A corrupt log may need an offline recovery, which the error explains.
       () => !isBroker(config) && timeoutMs > 0 && raft.integrity.recoverCommand === null,
     );
     await raft.waitForOffset(quorum.topics[0].partitions[0].highWatermark);

@@ -1,7 +1,7 @@
 /**
  * An IPv4 network of hosts, each in its own namespace, with faults between them. It needs Linux,
  * root, iproute2 and nftables. The bridge and all faults are in a further namespace, so networks can
- * run concurrently, and a sender cannot tell that its packet was dropped.
+ * run concurrently, and a sender cannot detect that its packet was dropped.
  */
 import { mustRun } from "../processes/run.ts";
 import { RunningProgram } from "../processes/running_program.ts";
