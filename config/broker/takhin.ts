@@ -56,6 +56,7 @@ export const TAKHIN_CONFIGS = {
     doc: "How long a stopping broker redirects clients if it has coordinated a transactional " +
       "offset commit in the last minute, in milliseconds. With --nodes, the default is 0.",
     min: 0,
+    internal: true,
   }),
   "takhin.identity.file": string("", {
     doc: "File on the system disk in which the node records the ID of its data directory. While " +
