@@ -8,6 +8,7 @@ import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { AddPartitionsToTxn } from "../protocol/messages/24_add_partitions_to_txn.ts";
 import { WriteTxnMarkers } from "../protocol/messages/27_write_txn_markers.ts";
+import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import { Envelope } from "../protocol/messages/58_envelope.ts";
 import { BrokerHeartbeat } from "../protocol/messages/63_broker_heartbeat.ts";
@@ -34,8 +35,8 @@ const API_VERSIONS_VERSION = 4;
 const SOFTWARE = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
 
 /**
- * A node handles the requests of a connection one at a time. APIs that can block, on a long poll or
- * on lagging replicas, get a dedicated connection to avoid head-of-line blocking.
+ * A node handles the requests of a connection one at a time. APIs that can block, on a long poll, a disk
+ * or lagging replicas, get a dedicated connection to avoid head-of-line blocking.
  */
 const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
   [
@@ -44,6 +45,7 @@ const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
     WriteTxnMarkers,
     ListTransactions,
     DescribeTransactions,
+    DescribeConfigs,
     Envelope,
     BrokerHeartbeat,
     InitializeShareGroupState,

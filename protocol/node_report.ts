@@ -3,6 +3,9 @@ export function reportKey(kind: string): string {
   return `takhin.report.${kind}`;
 }
 
+/** The hidden topic config key of `next_record.ts`. */
+export const NEXT_RECORD_KEY = "takhin.report.next.record";
+
 /** A lasting fault between the reporting node and another. Either of them, or the network, may be the cause. */
 export interface PeerProblem {
   readonly peer: number;

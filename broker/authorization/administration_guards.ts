@@ -20,7 +20,7 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Api, Fields } from "../../protocol/schema/schema.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { requestedReport } from "../configs/node_reports.ts";
+import { isNextRecordQuery, requestedReport } from "../configs/node_reports.ts";
 import { reportedGroup } from "../share/leader/in_flight_report.ts";
 import type { Access } from "./access.ts";
 import { DEAD_LETTER_KEYS } from "./dead_letter_changes.ts";
@@ -218,7 +218,11 @@ const describeConfigs = guard(DescribeConfigs, function* (request, access) {
     request.resources,
     "DESCRIBE_CONFIGS",
     access,
-    (resource) => isMirrorStateQuery(resource, access),
+    (resource) =>
+      isMirrorStateQuery(resource, access) ||
+      // ListOffsets also reveals timestamps with this permission.
+      (isNextRecordQuery(resource) &&
+        access.permitsQuietly("DESCRIBE", "TOPIC", resource.resourceName)),
   );
   return { request: { ...request, resources: allowed }, complete: withDenied("results", failed) };
 });

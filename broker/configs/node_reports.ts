@@ -7,7 +7,7 @@ import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
-import { reportKey } from "../../protocol/node_report.ts";
+import { NEXT_RECORD_KEY, reportKey } from "../../protocol/node_report.ts";
 
 const REPORT_KINDS = [
   "clients",
@@ -38,6 +38,14 @@ export function requestedReport({ resources }: DescribeConfigsRequest): ReportKi
   if (resources.length !== 1 || resources[0].resourceType !== ConfigResourceType.BROKER) return;
   const keys = resources[0].configurationKeys;
   return keys?.length === 1 ? REPORT_KINDS.find((kind) => reportKey(kind) === keys[0]) : undefined;
+}
+
+/** Whether a resource has only positions as its further keys, so that it can reveal no config. */
+export function isNextRecordQuery(
+  { resourceType, configurationKeys: keys }: DescribeConfigsRequest["resources"][number],
+): boolean {
+  return resourceType === ConfigResourceType.TOPIC && keys?.[0] === NEXT_RECORD_KEY &&
+    keys.length > 1 && keys.every((key, i) => i === 0 || key.includes(":"));
 }
 
 /** Encodes a report as ASCII-only JSON, which can be split at any position. A null report has no entries. */

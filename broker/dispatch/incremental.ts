@@ -39,7 +39,7 @@ export function inSharedSteps<R>(
 export type WaitingSteps<R> = Generator<void | Promise<void>, R, void>;
 
 /** Like `inSteps`, for steps that may wait. */
-export function inWaitingSteps<R>(context: RequestContext, steps: WaitingSteps<R>): R | Promise<R> {
+export function inWaitingSteps<R>(context: StepContext, steps: WaitingSteps<R>): R | Promise<R> {
   const first = inSteps(context, untilWait(steps));
   return first instanceof Promise || !first.done ? resume(context, steps, first) : first.value;
 }
@@ -55,7 +55,7 @@ function* untilWait<R>(steps: WaitingSteps<R>): Steps<Progress<R>> {
 }
 
 async function resume<R>(
-  context: RequestContext,
+  context: StepContext,
   steps: WaitingSteps<R>,
   first: Progress<R> | Promise<Progress<R>>,
 ): Promise<R> {

@@ -7,7 +7,8 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 
 const CONSUMER_REPLICA_ID = -1;
-const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
+const READ_COMMITTED = 1;
+const TIMESTAMPS = { latest: -1, stable: -1, earliest: -2 } as const;
 
 /** Leaders that do not respond within this time are omitted, because a client is waiting. */
 const RESPONSE_MS_MAX = 1_000;
@@ -43,6 +44,7 @@ export async function fetchRemoteOffsets(
   const listOffsets = async (leader: number, led: ReadonlyMap<string, readonly number[]>) => {
     const { topics } = await brokers.request(leader, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
+      isolationLevel: position === "stable" ? READ_COMMITTED : 0,
       topics: Array.from(led, ([name, partitions]) => ({
         name,
         partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp })),

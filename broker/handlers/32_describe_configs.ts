@@ -4,6 +4,7 @@ import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema
 import { MIRROR_OWNERSHIP, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeConfigs,
@@ -16,9 +17,16 @@ import { type DescribeOptions, describeResource, SharedEntries } from "../config
 import { inSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
-import { type ReportKind, reportResponse, requestedReport } from "../configs/node_reports.ts";
+import {
+  isNextRecordQuery,
+  type ReportKind,
+  reportResponse,
+  requestedReport,
+} from "../configs/node_reports.ts";
 import { inFlightReport, reportedGroup } from "../share/leader/in_flight_report.ts";
 import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
+
+const nextRecordsModule = new LazyModule(() => import("../fetch/next_records.ts"));
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);
@@ -132,6 +140,11 @@ export const describeConfigs = apiHandler({
     if (groupId !== undefined) {
       return shareLeaderModule.load().then(() =>
         inSteps(context, inFlightReport(context.services.shareLeader, groupId))
+      );
+    }
+    if (request.resources.length > 0 && request.resources.every(isNextRecordQuery)) {
+      return nextRecordsModule.load().then((module) =>
+        module.nextRecordsResponse(request, context)
       );
     }
     return inSteps(context, describeAll(request, context));

@@ -42,6 +42,7 @@ import { printError, printLine } from "../format/output.ts";
 import { printJson, printResult, UNKNOWN } from "../format/result.ts";
 import { type Cell, table } from "../format/table.ts";
 import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
+import { type TimeLag, timeLagCell, withTimeLags } from "./time_lag.ts";
 import { DRY_RUN_OPTION, NOTHING_CHANGED } from "../dry_run.ts";
 import { requireGroupDeletable } from "../../client/admin/data_loss/permissions.ts";
 import { nullOn } from "../../client/admin/requests.ts";
@@ -145,7 +146,7 @@ export const groupList: Command = {
 };
 
 /** A group's assignment, committed offset and lag for one partition. */
-interface PartitionRow {
+interface PartitionRow extends TimeLag {
   readonly topic: string;
   readonly partition: number;
   readonly committedOffset: number | null;
@@ -198,7 +199,7 @@ async function partitionRows(
     }),
   );
   unavailablePartitions.sort((a, b) => a.topic < b.topic ? -1 : 1);
-  const partitions = entries
+  const rows = entries
     .sort(comparePartitions)
     .map(({ topic, partition, member }) => {
       const name = partitionName(topic, partition);
@@ -217,6 +218,7 @@ async function partitionRows(
         clientId: member?.clientId ?? null,
       };
     });
+  const partitions = await withTimeLags(monitored, rows, (row) => row.committedOffset);
   return { partitions, unavailablePartitions };
 }
 
@@ -263,6 +265,7 @@ function printPartitions(partitions: readonly PartitionRow[]): void {
       "CONSUMER-ID",
       "HOST",
       "CLIENT-ID",
+      "TIME-LAG",
     ],
     partitions.map((row) => [
       row.topic,
@@ -273,6 +276,7 @@ function printPartitions(partitions: readonly PartitionRow[]): void {
       row.memberId,
       row.clientHost,
       row.clientId,
+      timeLagCell(row),
     ]),
   );
 }
@@ -285,6 +289,7 @@ export const groupDescribe: Command = {
   notes: [
     "For a share group, also shows the dead-letter topic and the in-flight records. For a streams",
     "group, also shows the topology.",
+    'TIME-LAG is the age of the oldest unread data record, or "-" if it is unknown.',
     'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
   ].join("\n"),
   run(args) {

@@ -14,13 +14,14 @@ import { LATEST } from "../../client/consumer/reader.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
+import { type TimeLag, timeLagCell, withTimeLags } from "./time_lag.ts";
 
 interface TopicPartitions {
   readonly topic: string;
   readonly partitions: readonly number[];
 }
 
-interface SharePartitionRow {
+interface SharePartitionRow extends TimeLag {
   readonly topic: string;
   readonly partition: number;
   readonly startOffset: number | null;
@@ -63,10 +64,18 @@ export async function shareStatus(
       return { rows, unavailable: { topic, partitions } };
     }),
   );
-  const { ranges, unknown } = await inFlightRecords(monitored, groupId, offsets);
+  const { ranges, startOffsets, unknown } = await inFlightRecords(monitored, groupId, offsets);
+  // The stored start offset is the first unfinished one only if no later record has finished.
+  const partitions = await withTimeLags(
+    monitored,
+    topics.flatMap(({ rows }) => rows),
+    (row) =>
+      startOffsets.get(partitionName(row.topic, row.partition)) ??
+        (row.startOffset! + row.lag! === row.logEndOffset ? row.startOffset : null),
+  );
   return {
     ...await visibleDeadLetterTopic(cluster, groupId),
-    partitions: topics.flatMap(({ rows }) => rows),
+    partitions,
     unavailablePartitions: topics.map(({ unavailable }) => unavailable)
       .filter(({ partitions }) => partitions.length > 0),
     inFlight: ranges,
@@ -114,14 +123,15 @@ export function printShareStatus(status: ShareStatus): void {
   printLine(`Dead-letter topic: ${deadLetterTopic ?? absent}`);
   if (partitions.length > 0) {
     table(
-      ["TOPIC", "PARTITION", "START-OFFSET", "LOG-END-OFFSET", "LAG", "#MEMBERS"],
-      partitions.map(({ topic, partition, startOffset, logEndOffset, lag, memberIds }) => [
+      ["TOPIC", "PARTITION", "START-OFFSET", "LOG-END-OFFSET", "LAG", "#MEMBERS", "TIME-LAG"],
+      partitions.map(({ topic, partition, startOffset, logEndOffset, lag, memberIds, ...row }) => [
         topic,
         partition,
         startOffset,
         logEndOffset,
         lag,
         memberIds.length,
+        timeLagCell(row),
       ]),
     ).forEach(printLine);
   }

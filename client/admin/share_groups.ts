@@ -7,6 +7,7 @@ import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_s
 import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_group_offsets.ts";
 import { DeleteShareGroupOffsets } from "../../protocol/messages/92_delete_share_group_offsets.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
+import type { StoredShareState } from "../../protocol/share_records/stored_state.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import {
   comparePartitions,
@@ -189,15 +190,6 @@ export async function shareGroupTopics(client: ClusterClient, groupId: string): 
   requireNoError(stored.errorCode, stored.errorMessage);
   const subscribed = group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames);
   return [...new Set([...subscribed, ...stored.offsets.map(({ topic }) => topic)])];
-}
-
-export interface StoredShareState {
-  readonly startOffset: number;
-  readonly stateBatches: readonly {
-    readonly firstOffset: number;
-    readonly lastOffset: number;
-    readonly deliveryState: number;
-  }[];
 }
 
 export interface SharePartition {

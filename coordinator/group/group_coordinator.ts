@@ -247,6 +247,11 @@ export class GroupCoordinator {
     }
   }
 
+  /** See `CoordinatorRuntime.loadedShards`. */
+  get loadedShards(): { shards: GroupShard[]; isComplete: boolean } {
+    return this.runtime.loadedShards;
+  }
+
   /** Like `readInSteps`, but queries every shard on this broker. */
   async readAll<R>(query: (shard: GroupShard) => Steps<R>): Promise<R[]> {
     try {

@@ -210,6 +210,12 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     return results;
   }
 
+  /** For monitoring, which must not wait for replication. The state of the shards may be uncommitted. */
+  get loadedShards(): { shards: S[]; isComplete: boolean } {
+    const shards = [...this.runtimes.values()].flatMap((runtime) => runtime.activeShard ?? []);
+    return { shards, isComplete: this.creating === null && shards.length === this.runtimes.size };
+  }
+
   /** Waits for the loads in progress, and returns the shards that can append. Their state may be uncommitted. */
   async writableShards(): Promise<S[]> {
     await this.loading;

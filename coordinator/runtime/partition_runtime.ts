@@ -142,6 +142,10 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     return this.isActive && this.log.isWritable ? this.shard : null;
   }
 
+  get activeShard(): S | null {
+    return this.isActive ? this.shard : null;
+  }
+
   get isActive(): boolean {
     return this.state === "active";
   }

@@ -31,6 +31,7 @@ import { shareLeaderFamilies, sharePartitionFamilies } from "./families/share_pa
 import { telemetryFamilies } from "./families/telemetry.ts";
 import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
+import { TimeLags } from "./lag/time_lags.ts";
 import type { NodeView } from "./node_view.ts";
 import { SELECT_ALL, type Selection } from "./selection.ts";
 import { transactionFamilies } from "./families/transactions.ts";
@@ -57,11 +58,13 @@ const isDetail = ({ topic, group, names }: Selection): boolean =>
 
 export class Scrapes {
   private readonly limiter: SeriesLimiter;
+  private readonly timeLags: TimeLags;
   private readonly queue = new SerialQueue();
   private readonly cache = new Map<string, Promise<Chunks>>();
 
   constructor(private readonly view: NodeView) {
-    const { config, logger } = view.services;
+    const { config, logger, clock } = view.services;
+    this.timeLags = new TimeLags(clock);
     this.limiter = new SeriesLimiter(
       () => config.number("takhin.metrics.series.max"),
       (families) => {
@@ -142,7 +145,7 @@ export class Scrapes {
       if (showsNames) families.push(...await scheduler.run(topicFamilies(view, selection)));
     }
     families.push(...shareLeaderFamilies(view, selection));
-    const groups = await groupFamilies(view, selection);
+    const groups = await groupFamilies(view, selection, this.timeLags);
     families.push(...groups.sums);
     if (showsNames && isSelected(topic, group)) {
       families.push(...await scheduler.run(partitionFamilies(view, selection)));

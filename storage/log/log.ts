@@ -407,6 +407,11 @@ export class PartitionLog {
     );
   }
 
+  /** Runs a query that only reads, and handles its disk errors like those of any read. */
+  inspect<T>(query: (parts: OpenLogState) => T): T {
+    return this.health.guard(() => query(this.parts));
+  }
+
   /** Returns the first record with the largest timestamp, or null if there is none. */
   findMaxTimestamp(search?: BatchSearch): TimestampedOffset | null {
     return this.health.guard(() => this.parts.segments.findMaxTimestamp(search));

@@ -16,7 +16,7 @@ import type { Services } from "../../dispatch/services.ts";
 import { errorFields } from "./share_group_errors.ts";
 
 /** A read with this leader epoch fences no leader. */
-const NO_LEADER_EPOCH = -1;
+export const NO_LEADER_EPOCH = -1;
 
 /** The start offset and the lag are -1 if they are unknown. */
 export interface PartitionOffsets {
@@ -85,7 +85,10 @@ function requireCoordinator({ shareCoordinator, image }: Services, key: SharePar
   );
 }
 
-async function reportingErrors({ result }: OffsetLookup, read: () => Promise<void>): Promise<void> {
+export async function reportingErrors(
+  { result }: OffsetLookup,
+  read: () => Promise<void>,
+): Promise<void> {
   try {
     await read();
   } catch (error) {

@@ -15,7 +15,14 @@ export interface OffsetEntry {
   readonly offset: CommittedOffset;
 }
 
-export type VisitOffset = (topic: string, partition: number, offset: number) => void;
+/** `changedMs` is the time of the first commit of this offset, which consumers may repeat. */
+export type VisitOffset = (
+  topic: string,
+  partition: number,
+  offset: number,
+  commitMs: number,
+  changedMs: number,
+) => void;
 
 const CAPACITY_MIN = 16;
 
@@ -27,7 +34,8 @@ const OFFSET = 0;
 const COMMIT_TIME = 1;
 const EXPIRE_TIME = 2;
 const RECORD_OFFSET = 3;
-const NUMBERS = 4;
+const CHANGE_TIME = 4;
+const NUMBERS = 5;
 
 /**
  * The columns of a row in `integers`. A group's rows form a circular linked list in insertion
@@ -93,11 +101,13 @@ export class OffsetTable {
     const topicId = this.topicIds.numberOf(offset.topicId);
     this.topicIds.retain(topicId);
     let row = this.index.find(groupNumber, topicNumber, partition);
+    const isChanged = row === NO_ROW || this.numbers[row * NUMBERS + OFFSET] !== offset.offset;
     if (row === NO_ROW) row = this.add(groupNumber, topicNumber, partition);
     else this.topicIds.release(this.integers[row * INTEGERS + TOPIC_ID]);
     const number = row * NUMBERS;
     this.numbers[number + OFFSET] = offset.offset;
     this.numbers[number + COMMIT_TIME] = offset.commitTimeMs;
+    if (isChanged) this.numbers[number + CHANGE_TIME] = offset.commitTimeMs;
     this.numbers[number + EXPIRE_TIME] = offset.expireTimeMs;
     this.numbers[number + RECORD_OFFSET] = offset.recordOffset;
     const integer = row * INTEGERS;
@@ -196,7 +206,14 @@ export class OffsetTable {
     let row = first;
     do {
       const topic = this.topics.nameOf(this.index.topicOf(row));
-      visit(topic, this.index.partitionOf(row), this.numbers[row * NUMBERS + OFFSET]);
+      const at = row * NUMBERS;
+      visit(
+        topic,
+        this.index.partitionOf(row),
+        this.numbers[at + OFFSET],
+        this.numbers[at + COMMIT_TIME],
+        this.numbers[at + CHANGE_TIME],
+      );
       row = this.integers[row * INTEGERS + NEXT];
     } while (row !== first);
   }

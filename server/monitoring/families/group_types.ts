@@ -4,7 +4,6 @@ import { SHARE_GROUP_STATES } from "../../../coordinator/group/share/share_group
 import { STREAMS_GROUP_STATES } from "../../../coordinator/group/streams/streams_group.ts";
 import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
-import { KafkaError } from "../../../protocol/errors.ts";
 import type { NodeView } from "../node_view.ts";
 
 const PREFIX = "kafka_server_group_coordinator_metrics";
@@ -30,7 +29,9 @@ const TYPES = [groupType("share", SHARE_GROUP_STATES), groupType("streams", STRE
 export const GROUP_TYPE_METRICS = TYPES.flatMap(({ count, rebalances }) => [count, rebalances]);
 
 /** Omits the group counts while a coordinator is loading, because they would be too low. */
-export async function groupTypeFamilies({ services: { groups } }: NodeView): Promise<Family[]> {
+export async function groupTypeFamilies(
+  { services: { groups, scheduler } }: NodeView,
+): Promise<Family[]> {
   const totals = TYPES.map(({ kind, rebalances }) =>
     single(rebalances, groups[`${kind}Rebalances`])
   );
@@ -41,12 +42,9 @@ export async function groupTypeFamilies({ services: { groups } }: NodeView): Pro
       const key = `${group.kind} ${group.stateName}`;
       counts.set(key, (counts.get(key) ?? 0) + 1);
     });
-  try {
-    await groups.readAll(countStates);
-  } catch (error) {
-    if (error instanceof KafkaError) return totals;
-    throw error;
-  }
+  const { shards, isComplete } = groups.loadedShards;
+  if (!isComplete) return totals;
+  for (const shard of shards) await scheduler.run(countStates(shard));
   const byState = TYPES.map(({ kind, states, count }) =>
     rows(
       count,

@@ -1,15 +1,26 @@
 /** The counts and lag of groups of all types, with the metric names of kafka_exporter. */
-import { isReadOnlyCluster } from "../../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
-import type { Steps } from "../../../lib/async/steps.ts";
-import { type Family, gauge, indexed, labels, rows, single } from "../../../metrics/family.ts";
-import { KafkaError } from "../../../protocol/errors.ts";
-import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../consumer_lag.ts";
+import { forEachInSteps, type Steps } from "../../../lib/async/steps.ts";
+import {
+  type Descriptor,
+  type Family,
+  gauge,
+  indexed,
+  labels,
+  rows,
+  single,
+} from "../../../metrics/family.ts";
+import { findTopics, GroupLags, readEnds, readLags, UNKNOWN_LAG } from "../lag/consumer_lag.ts";
+import { lookUpRecords } from "../lag/record_lookups.ts";
+import {
+  addShareLags,
+  findSharePartitions,
+  readShareLags,
+  type ShareLookup,
+} from "../lag/share_lag.ts";
+import type { TimeLags, TopicTimeLag } from "../lag/time_lags.ts";
 import type { NodeView } from "../node_view.ts";
-import { fetchRemoteOffsets } from "../../../broker/fetch/remote_offsets.ts";
 import type { Selection } from "../selection.ts";
-import { addShareLags, findSharePartitions, readShareLags } from "../share_lag.ts";
-import type { OffsetLookup } from "../../../broker/handlers/shared/share_group_offsets.ts";
 
 /**
  * The classic group states that Kafka has metrics for. Other states count only toward the total.
@@ -37,6 +48,26 @@ export const GROUP_METRICS = {
     "Partitions of a topic for which a group's lag is unknown; omitted if there are none.",
     ["consumergroup", "topic"],
   ),
+  age: gauge(
+    "takhin_consumergroup_lag_seconds",
+    "Age of the group's oldest unread data record, by its timestamp; omitted if unknown.",
+    ["consumergroup", "topic"],
+  ),
+  wait: gauge(
+    "takhin_consumergroup_wait_seconds",
+    "Longest time for which an unread data record has been readable, by the broker's clock.",
+    ["consumergroup", "topic"],
+  ),
+  stalled: gauge(
+    "takhin_consumergroup_stalled_seconds",
+    "Longest time for which a partition has had an unread data record and an unchanged offset.",
+    ["consumergroup", "topic"],
+  ),
+  idle: gauge(
+    "takhin_consumergroup_idle_seconds",
+    "Time since the group last committed an offset on the topic or had a subscribed member.",
+    ["consumergroup", "topic"],
+  ),
   lag: gauge("kafka_consumergroup_lag", "Consumer lag of the group on the partition, in records.", [
     "consumergroup",
     "topic",
@@ -50,59 +81,75 @@ export const GROUP_METRICS = {
   count: gauge(GROUP_COUNT, "Number of groups that this node coordinates."),
 };
 
-function* countOffsets({ offsets }: GroupShard): Steps<number> {
-  yield;
-  return offsets.size;
-}
-
 interface GroupSnapshot {
   readonly lags: GroupLags;
+  readonly timeLags: readonly TopicTimeLag[];
   /** The number of partitions with committed offsets, including those that were not read. */
   readonly partitionCount: number;
 }
 
-/** Returns null while a coordinator is loading, because partial results would be misleading. */
 async function readGroups(
-  { services, brokers }: NodeView,
+  view: NodeView,
+  shards: readonly GroupShard[],
   selection: Selection,
-): Promise<GroupSnapshot | null> {
-  const { group, topic, showsNames } = selection;
-  const { groups, scheduler, config, image } = services;
-  try {
-    const counts = await groups.readAll(countOffsets);
-    const shared: OffsetLookup[] = [];
-    if (showsNames) {
-      await groups.readAll((shard) => findSharePartitions(shard, image, selection, shared));
-      await readShareLags(shared, services);
-    }
-    const partitionCount = counts.reduce((sum, count) => sum + count, shared.length);
-    const isDetail = group !== null || topic !== null;
-    // With more partitions, the per-partition families would exceed the series limit anyway.
-    const withPartitions = showsNames &&
-      (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
-    const logs = await scheduler.run(logsByTopic(services));
-    const remote = new Map<string, Set<number>>();
-    if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
-      await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
-    }
-    const ends = await fetchRemoteOffsets(remote, "latest", services, brokers);
-    const options = { logs, remoteEnds: ends, group, topic, withPartitions };
-    const lags = new GroupLags();
-    await groups.readAll((shard) => readLags(shard, options, lags));
-    await scheduler.run(addShareLags(shared, withPartitions, lags));
-    return { lags, partitionCount: isDetail ? lags.partitions.lags.length : partitionCount };
-  } catch (error) {
-    if (error instanceof KafkaError) return null;
-    throw error;
+  times: TimeLags,
+): Promise<GroupSnapshot> {
+  const { services, services: { scheduler, config, image } } = view;
+  const { group, topic } = selection;
+  const shared: ShareLookup[] = [];
+  const topics = new Set<string>();
+  for (const shard of shards) {
+    await scheduler.run(findSharePartitions(shard, image, selection, shared));
+    await scheduler.run(findTopics(shard, selection, topics));
   }
+  for (const { topicName } of shared) topics.add(topicName);
+  const [endsOf] = await Promise.all([readEnds(services, topics), readShareLags(shared, services)]);
+  const partitionCount = shards.reduce((sum, { offsets }) => sum + offsets.size, shared.length);
+  // With more partitions, the per-partition families would exceed the series limit anyway.
+  const withPartitions = group !== null || topic !== null ||
+    partitionCount <= config.number("takhin.metrics.series.max");
+  const options = { image, endsOf, times, group, topic, withPartitions };
+  const lags = new GroupLags();
+  times.start();
+  for (const shard of shards) await scheduler.run(readLags(shard, options, lags));
+  await scheduler.run(addShareLags(shared, options, lags));
+  await lookUpRecords(view, times.lookups.flat());
+  const timeLags = await scheduler.run(times.finish());
+  return {
+    lags,
+    timeLags,
+    partitionCount: withPartitions ? lags.partitions.lags.length : partitionCount,
+  };
 }
 
-function stateFamilies(states: readonly string[]): Family[] {
-  const counts = new Map(STATES.map((state) => [state, 0]));
-  for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
+function* stateFamilies(shards: readonly GroupShard[]): Steps<Family[]> {
+  const counts = new Map<string, number>();
+  for (const { groups } of shards) {
+    yield* forEachInSteps(
+      groups.all,
+      ({ stateName }) => counts.set(stateName, (counts.get(stateName) ?? 0) + 1),
+    );
+  }
   return [
-    single(GROUP_METRICS.count, states.length),
-    ...STATES.map((state, i) => single(GROUP_STATE_METRICS[i], counts.get(state)!)),
+    single(GROUP_METRICS.count, counts.values().reduce((sum, count) => sum + count, 0)),
+    ...STATES.map((state, i) => single(GROUP_STATE_METRICS[i], counts.get(state) ?? 0)),
+  ];
+}
+
+/** The families that alerts need come first, because the series limit omits the last ones. */
+function timeFamilies(lags: readonly TopicTimeLag[], nowMs: number): Family[] {
+  const family = (descriptor: Descriptor, secondsOf: (lag: TopicTimeLag) => number) =>
+    rows(
+      descriptor,
+      lags,
+      ({ group, topic }) => labels({ consumergroup: group, topic }),
+      (lag) => Number.isFinite(secondsOf(lag)) ? secondsOf(lag) : null,
+    );
+  return [
+    family(GROUP_METRICS.idle, ({ activeMs }) => Math.max(0, Math.round(nowMs - activeMs) / 1000)),
+    family(GROUP_METRICS.stalled, ({ stalled }) => stalled),
+    family(GROUP_METRICS.wait, ({ wait }) => wait),
+    family(GROUP_METRICS.age, ({ age }) => age),
   ];
 }
 
@@ -110,12 +157,15 @@ function stateFamilies(states: readonly string[]): Family[] {
 export async function groupFamilies(
   view: NodeView,
   selection: Selection,
+  times: TimeLags,
 ): Promise<{ sums: Family[]; partitions: Family[] }> {
-  const read = await readGroups(view, selection);
-  if (read === null) return { sums: [], partitions: [] };
+  const { shards, isComplete } = view.services.groups.loadedShards;
+  // While a coordinator is loading, the counts would be too low.
+  const hasCounts = isComplete && selection.group === null && selection.topic === null;
+  const counts = hasCounts ? await view.services.scheduler.run(stateFamilies(shards)) : [];
+  if (!selection.showsNames) return { sums: counts, partitions: [] };
+  const read = await readGroups(view, shards, selection, times);
   const { lags: { groups, sums, partitions }, partitionCount } = read;
-  if (!selection.showsNames) return { sums: stateFamilies(groups.states), partitions: [] };
-  const isAll = selection.group === null && selection.topic === null;
   const partitionLabels = (i: number) =>
     labels({
       consumergroup: partitions.groups[i],
@@ -124,7 +174,7 @@ export async function groupFamilies(
     });
   return {
     sums: [
-      ...isAll ? stateFamilies(groups.states) : [],
+      ...counts,
       indexed(
         GROUP_METRICS.members,
         selection.topic === null ? groups.ids.length : 0,
@@ -144,6 +194,7 @@ export async function groupFamilies(
         (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
         (i) => sums.unknown[i],
       ),
+      ...timeFamilies(read.timeLags, times.nowMs),
     ],
     partitions: [
       indexed(

@@ -12,6 +12,7 @@ import "../../../protocol/group_records/20_streams_group_target_assignment_metad
 import "../../../protocol/group_records/21_streams_group_target_assignment_member.ts";
 import "../../../protocol/group_records/22_streams_group_current_member_assignment.ts";
 import "../../../protocol/group_records/23_streams_group_topology.ts";
+import "../../../protocol/next_record.ts";
 import "../families/batch_pool.ts";
 import "../families/budgets.ts";
 import "../families/connect.ts";
@@ -23,3 +24,4 @@ import "../families/partitions.ts";
 import "../families/security.ts";
 import "../families/service_process.ts";
 import "../families/telemetry.ts";
+import "../families/transactions.ts";

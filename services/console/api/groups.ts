@@ -76,7 +76,7 @@ export const Group = z.object({
   }),
   trend: Trend.nullable(),
   isStalled: z.boolean().nullable().meta({
-    description: "Whether the group has members, but a committed offset has not advanced for " +
+    description: "Whether the group has consumers, but a committed offset has not advanced for " +
       `${STALLED_SECONDS} seconds while records were waiting. A share group is stalled if it ` +
       "has finished no record in that time. Null if unknown",
   }),

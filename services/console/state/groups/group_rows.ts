@@ -66,8 +66,9 @@ export async function buildGroupRows(
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
   await state.times.load(lags.flatMap(({ unconsumed }) => unconsumed));
   const consuming = groups.filter(({ groupId, type }) => type !== "Share" && members.has(groupId))
-    .map(({ groupId }) => ({
+    .map(({ groupId, protocolType }) => ({
       groupId,
+      protocolType,
       hasMembers: members.get(groupId)! > 0,
       committed: committed.get(groupId) ?? [],
     }));

@@ -41,16 +41,14 @@ export function secondsSince(
 ): number | null {
   // Consumers never receive a transaction marker, so many clients do not commit past the last one.
   const waiting = positions.filter((each) => times.skipGap(each) < (each.end ?? Infinity));
-  if (waiting.length === 0) return 0;
-  let oldest: number | null = null;
+  let oldest = now;
   for (const position of waiting) {
-    if (position.isInexact) return null;
-    const time = times.at(position);
-    // A remote record is probably the oldest one, so the other partitions would understate the lag.
-    if (time === null && times.isPending(position)) return null;
-    if (time !== null && (oldest === null || time < oldest)) oldest = time;
+    const time = position.isInexact ? null : times.at(position);
+    // That record may be the oldest one, so the other partitions could understate the lag.
+    if (time === null) return null;
+    oldest = Math.min(oldest, time);
   }
-  return oldest === null ? null : Math.max(0, Math.round(now - oldest) / 1000);
+  return Math.round(now - oldest) / 1000;
 }
 
 /**

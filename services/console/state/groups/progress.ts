@@ -30,14 +30,16 @@ const CAUGHT_UP_SECONDS = 60;
 export const LOOKUPS_MAX = 8;
 export const LOOKUP_WAIT_MS = 1_000;
 
-/** The maximum number of consecutive transaction markers that are skipped. */
-const MARKERS_MAX = 8;
+/** How often the commits of a group with manual assignment are read, because only they show that it is active. */
+const RECHECK_MS = 60_000;
 
 /** A partition in which a record is waiting for the group. */
 export interface Progress {
   /** The first unconsumed record. Consumers never receive markers, so it is not one of those. */
   readonly next: Position;
-  /** Whether the group has members, but has left this record unconsumed for too long. Null if unknown. */
+  /** The size of its batch, or null if that is unknown. */
+  readonly batchBytes: number | null;
+  /** Whether the group has consumers, but has left this record unconsumed for too long. Null if unknown. */
   readonly isStalled: boolean | null;
   /** Whether no consumer is advancing, with or without members. */
   readonly isIdle: boolean;
@@ -49,6 +51,7 @@ export type GroupProgress = ReadonlyMap<string, Progress>;
 export interface ConsumingGroup {
   readonly groupId: string;
   readonly hasMembers: boolean;
+  readonly protocolType: string;
   readonly committed: readonly CommittedTopic[];
 }
 
@@ -56,7 +59,7 @@ interface Waiting {
   readonly name: string;
   readonly end: number;
   readonly watched: WatchedOffset;
-  next: Position;
+  readonly first: Position;
 }
 
 function waitingIn(
@@ -76,23 +79,9 @@ function waitingIn(
       const key = `${topic.id}/${partition}/${groupId}`;
       const watched = offsetWatch.observe(groupId, key, each.offsets[i], now);
       const name = partitionName(topic.name, partition);
-      return [{ name, end: logs.ends[partition]!, watched, next }];
+      return [{ name, end: logs.ends[partition]!, watched, first: next }];
     });
   });
-}
-
-/** Moves each `next` past markers and compacted batches, which may take it to the end offset. */
-async function skipToRecords({ times }: ClusterState, all: readonly Waiting[]): Promise<void> {
-  let moved = all;
-  for (let round = 0; round <= MARKERS_MAX && moved.length > 0; round++) {
-    await times.load(moved.map(({ next }) => next));
-    moved = moved.filter((waiting) => {
-      const offset = times.skipGap(waiting.next);
-      if (offset === waiting.next.offset) return false;
-      waiting.next = { ...waiting.next, offset };
-      return offset < waiting.end;
-    });
-  }
 }
 
 /** Returns the time from which the history shows no other offset, or null if it lacks this commit. */
@@ -116,7 +105,12 @@ function dateOffsets(
   if (lookups.has(groupId) || lookups.size >= LOOKUPS_MAX) return lookups.get(groupId) ?? null;
   const lookup = commitsSince(serviceHost, groupId, Math.round(now) - HISTORY_MS).then(
     (commits) => {
+      const commitMs = commits.byPartition.values().reduce(
+        (max, all) => Math.max(max, all.at(-1)!.time),
+        -Infinity,
+      );
       for (const { name, watched } of waiting) {
+        watched.activity = { commitMs, checkedMs: now };
         const sinceMs = unchangedSince(commits, name, watched.offset) ?? now;
         watched.sinceMs = Math.min(watched.sinceMs, sinceMs);
         watched.isDated = true;
@@ -129,20 +123,36 @@ function dateOffsets(
   return lookup;
 }
 
-function progressIn(
+function stallOf(
   { times, now }: ClusterState,
-  { next, watched }: Waiting,
+  { first, watched }: Waiting,
   hasMembers: boolean,
-): Progress {
-  const time = times.at(next);
+): Pick<Progress, "isStalled" | "isIdle"> {
+  const time = times.at(first);
   const unchangedMs = now - watched.sinceMs;
+  const isRecent = time !== null && now - time < STALLED_MS;
   if (!hasMembers) {
-    return { next, isStalled: false, isIdle: unchangedMs >= IDLE_WITHOUT_MEMBERS_MS };
+    const commitMs = watched.activity?.commitMs ?? -Infinity;
+    const isStalled = !isRecent && commitMs - watched.sinceMs >= STALLED_MS &&
+      now - commitMs < HISTORY_MS;
+    return { isStalled, isIdle: unchangedMs >= IDLE_WITHOUT_MEMBERS_MS };
   }
-  if (time !== null && now - time < STALLED_MS) return { next, isStalled: false, isIdle: false };
+  if (isRecent) return { isStalled: false, isIdle: false };
   // An offset is watched only while it lags, so a record without a timestamp is at least that old.
-  if (unchangedMs >= STALLED_MS) return { next, isStalled: true, isIdle: true };
-  return { next, isStalled: watched.isDated ? false : null, isIdle: false };
+  if (unchangedMs >= STALLED_MS) return { isStalled: true, isIdle: true };
+  return { isStalled: watched.isDated ? false : null, isIdle: false };
+}
+
+/** A group that has never had a protocol is used only by consumers that assign their own partitions. */
+export const isManual = (group: { protocolType: string }): boolean => group.protocolType === "";
+
+function needsHistory(state: ClusterState, waiting: Waiting, group: ConsumingGroup): boolean {
+  const { times, now } = state;
+  if (now - (times.at(waiting.first) ?? now) < STALLED_MS) return false;
+  if (group.hasMembers) return stallOf(state, waiting, true).isStalled === null;
+  const { activity, isDated, sinceMs } = waiting.watched;
+  if (!isManual(group) || (isDated && now - sinceMs < STALLED_MS)) return false;
+  return now - (activity?.checkedMs ?? -Infinity) >= RECHECK_MS;
 }
 
 /** Returns the progress of each group, by group ID. */
@@ -153,18 +163,23 @@ export async function progressOf(
 ): Promise<Map<string, GroupProgress>> {
   const state = getClusterState(serviceHost);
   const all = groups.map((group) => waitingIn(serviceHost, group, offsets));
-  await skipToRecords(state, all.flat());
-  const waiting = all.map((ofGroup) => ofGroup.filter(({ next, end }) => next.offset < end));
-  const lookups = groups.flatMap(({ groupId, hasMembers }, i) => {
-    const undated = waiting[i].filter((each) =>
-      state.times.at(each.next) !== null && progressIn(state, each, hasMembers).isStalled === null
-    );
-    return undated.length === 0 ? [] : dateOffsets(serviceHost, groupId, undated) ?? [];
+  const { times } = state;
+  await times.load(all.flat().map(({ first }) => first));
+  const waiting = all.map((ofGroup) =>
+    ofGroup.filter(({ first, end }) => times.skipGap(first) < end)
+  );
+  const lookups = groups.flatMap((group, i) => {
+    const undated = waiting[i].filter((each) => needsHistory(state, each, group));
+    return undated.length === 0 ? [] : dateOffsets(serviceHost, group.groupId, undated) ?? [];
   });
   await awaitWithTimeout(serviceHost.clock, LOOKUP_WAIT_MS, Promise.all(lookups));
   return new Map(groups.map(({ groupId, hasMembers }, i) => [
     groupId,
-    new Map(waiting[i].map((each) => [each.name, progressIn(state, each, hasMembers)])),
+    new Map(waiting[i].map((each) => [each.name, {
+      next: { ...each.first, offset: times.skipGap(each.first) },
+      batchBytes: times.bytesAt(each.first),
+      ...stallOf(state, each, hasMembers),
+    }])),
   ]));
 }
 

@@ -1,23 +1,26 @@
 /**
- * Looks up the timestamps of unconsumed records in their batch headers, so that time lag can be
- * computed without monitoring groups continuously.
+ * Looks up the timestamps of unconsumed records, so that time lag can be computed without monitoring
+ * groups continuously. The leaders report them as they do for the metrics (ADR 72). A record is fetched
+ * only if the object store alone has it, or if its leader is too old for that report.
  */
 import type { TopicImage } from "../../../host.ts";
 import { sendFetch } from "../../../../client/consumer/fetch.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
+import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
+import { POSITIONS_MAX, requestNextRecords } from "../../../../protocol/next_record.ts";
 import { batchesOf } from "../../../../protocol/records/read.ts";
 import type { Nodes } from "../nodes.ts";
 
-/**
- * The maximum number of cached positions. Entries never go stale, because the record at an offset
- * does not change.
- */
+/** The maximum number of cached positions. */
 const CACHED_MAX = 50_000;
 
 /**
  * The maximum number of lookups per call. No timestamp is reported for positions beyond this limit.
  */
 const LOOKUPS_MAX = 20_000;
+
+/** The maximum number of consecutive transaction markers that are skipped by fetching. */
+const MARKERS_MAX = 8;
 
 const POSITIONS_PER_REQUEST = 50;
 
@@ -47,17 +50,19 @@ function keyOf({ topic, partition, offset }: Position): string {
 interface CachedBatch {
   /** Unix time in milliseconds, or null if the producer set no timestamp. */
   readonly time: number | null;
-  /** The size of the batch. */
-  readonly bytes: number;
+  /** The size of the batch, or null if no data record was found. */
+  readonly bytes: number | null;
   /** The lowest offset at which a consumer can receive a record of this batch or a later one. */
   readonly recordsFrom: number;
+  /** False if the record may still be aborted, or if a later lookup may find one. */
+  readonly isFinal: boolean;
 }
+
+const leaderOf = ({ topic, partition }: Position): number =>
+  topic.partitions[partition]?.leader ?? -1;
 
 export class RecordTimes {
   private readonly cache = new Map<string, CachedBatch>();
-
-  /** The records that exist, but that the latest lookup could not get. */
-  private readonly pending = new Set<string>();
 
   constructor(private readonly nodes: Nodes) {}
 
@@ -66,7 +71,8 @@ export class RecordTimes {
     const missing = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);
-      if (this.cache.has(key) || missing.has(key)) continue;
+      const isKnown = this.cache.get(key)?.isFinal || this.skipGap(position) === position.end;
+      if (isKnown || missing.has(key)) continue;
       if (missing.size === LOOKUPS_MAX) break;
       missing.set(key, position);
     }
@@ -75,10 +81,39 @@ export class RecordTimes {
       if (this.cache.size + missing.size <= CACHED_MAX) break;
       this.cache.delete(key);
     }
-    if (this.pending.size > CACHED_MAX) this.pending.clear();
+    let unresolved = await this.query([...missing.values()]);
+    for (let i = 0; i <= MARKERS_MAX && unresolved.length > 0; i++) {
+      const before = unresolved.map((each) => this.skipGap(each));
+      await this.fetchAll(unresolved);
+      unresolved = unresolved.filter((each, at) =>
+        this.bytesAt(each) === null && this.skipGap(each) > before[at] &&
+        this.skipGap(each) !== each.end
+      );
+    }
+  }
+
+  /** Returns the positions that must be fetched. */
+  private query(positions: readonly Position[]): Promise<Position[]> {
+    const { nodes } = this;
+    return nodes.query(Map.groupBy(positions, leaderOf), POSITIONS_MAX, async (node, chunk) => {
+      const found = await requestNextRecords(
+        chunk.map((each) => ({ ...each, topic: each.topic.name, offset: this.skipGap(each) })),
+        (body) => nodes.client.sendToNode(node, DescribeConfigs, body),
+      );
+      return chunk.filter((position, i) => {
+        if (found[i] === null) return true;
+        const { state, offset: recordsFrom, timestamp: time = null, batchBytes: bytes = null } =
+          found[i];
+        this.cache.set(keyOf(position), { time, bytes, recordsFrom, isFinal: state === "stable" });
+        return state === "remote";
+      });
+    });
+  }
+
+  private async fetchAll(positions: readonly Position[]): Promise<void> {
     // A Fetch request can contain each partition only once.
     const rounds: Map<string, Position>[] = [];
-    for (const position of missing.values()) {
+    for (const position of positions) {
       const partitionKey = `${position.topic.id}/${position.partition}`;
       const round = rounds.find((each) => !each.has(partitionKey)) ??
         rounds[rounds.push(new Map()) - 1];
@@ -88,11 +123,6 @@ export class RecordTimes {
       const large = await this.fetch([...round.values()], POSITIONS_PER_REQUEST, BATCH_BYTES);
       await this.fetch(large, 1, 1);
     }
-  }
-
-  /** Whether the record exists but was not loaded, for example because only the object store has it. */
-  isPending(position: Position): boolean {
-    return this.pending.has(keyOf(position));
   }
 
   /**
@@ -108,7 +138,7 @@ export class RecordTimes {
     return this.cache.get(keyOf(position))?.bytes ?? null;
   }
 
-  /** Returns the offset after the marker or compacted batches at `position`, or else its own offset. */
+  /** Returns the offset after the markers, aborted records and gaps at `position`, or else its own offset. */
   skipGap(position: Position): number {
     return Math.max(position.offset, this.cache.get(keyOf(position))?.recordsFrom ?? 0);
   }
@@ -119,16 +149,13 @@ export class RecordTimes {
     size: number,
     bytesMax: number,
   ): Promise<Position[]> {
-    const byNode = Map.groupBy(
-      positions,
-      ({ topic, partition }) => topic.partitions[partition]?.leader ?? -1,
-    );
+    const byNode = Map.groupBy(positions, leaderOf);
     let pendingLookups = 0;
     return await this.nodes.query(byNode, size, async (node, chunk) => {
       if (pendingLookups >= PENDING_LOOKUPS_MAX) return chunk;
       const responses = await sendFetch(
         this.nodes.client,
-        chunk.map((each) => ({ ...each, topic: each.topic.name })),
+        chunk.map((each) => ({ ...each, topic: each.topic.name, offset: this.skipGap(each) })),
         new Map(chunk.map(({ topic }) => [topic.name, { topicId: topic.id }])),
         { leader: node, maxWaitMs: 0, bytesMax: size * bytesMax, partitionBytesMax: bytesMax },
       );
@@ -144,16 +171,19 @@ export class RecordTimes {
         const found = records.get(`${topic.id}/${partition}`) ??
           records.get(`${topic.name}/${partition}`);
         const [batch] = batchesOf(found?.bytes ?? new Uint8Array(0));
-        if (batch === undefined && position.offset < (found?.highWatermark ?? -1)) {
-          this.pending.add(keyOf(position));
-          if (size === 1) pendingLookups++;
-        } else this.pending.delete(keyOf(position));
-        if (batch === undefined) return true;
-        const time = batch.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp;
+        if (batch === undefined) {
+          if (size === 1 && this.skipGap(position) < (found?.highWatermark ?? -1)) pendingLookups++;
+          return true;
+        }
+        const isData = !batch.isControl && batch.recordCount > 0;
+        const time = batch.isLogAppendTime || batch.hasDeleteHorizon
+          ? batch.maxTimestamp
+          : batch.baseTimestamp;
         this.cache.set(keyOf(position), {
-          time: time < 0 ? null : time,
-          bytes: batch.size,
-          recordsFrom: batch.baseOffset + (batch.isControl ? 1 : 0),
+          time: isData && time >= 0 ? time : null,
+          bytes: isData ? batch.size : null,
+          recordsFrom: isData ? batch.baseOffset : batch.nextOffset,
+          isFinal: isData,
         });
         return false;
       });

@@ -9,10 +9,10 @@ import {
   shareOffsetsOn,
   type SharePartition,
   sharePartitionKey,
-  type StoredShareState,
 } from "../../../../client/admin/share_groups.ts";
 import { ifAvailable } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
+import { firstUnfinished } from "../../../../protocol/share_records/stored_state.ts";
 import type { Nodes } from "../nodes.ts";
 
 /** The coordinator queries other brokers for each partition, so requests are kept small. */
@@ -23,9 +23,6 @@ const RESPONSE_MS_MAX = 4_000;
 
 /** The maximum number of states read per call. Time lag is unknown for the other partitions. */
 const STATE_READS_MAX = 2_000;
-
-/** The stored states Acknowledged and Archived. */
-export const FINISHED_STATES: readonly number[] = [2, 4];
 
 export interface ShareProgress {
   /** Null if the partition is unavailable, or if `isUnread`. */
@@ -43,17 +40,6 @@ export interface ShareTopic {
   /** 0 if the start offset is unknown. */
   readonly offsets: readonly number[];
   readonly share: readonly ShareProgress[];
-}
-
-/** Offsets between the batches have never been delivered. */
-export function firstUnfinished({ startOffset, stateBatches }: StoredShareState): number {
-  let offset = startOffset;
-  for (const batch of stateBatches.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
-    if (batch.lastOffset < offset) continue;
-    if (batch.firstOffset > offset || !FINISHED_STATES.includes(batch.deliveryState)) break;
-    offset = batch.lastOffset + 1;
-  }
-  return offset;
 }
 
 /** Returns the first unfinished offsets by `sharePartitionKey`, omitting those that cannot be read. */

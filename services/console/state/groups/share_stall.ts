@@ -10,13 +10,13 @@ import { SHARE_GROUP_STATE_TOPIC } from "../../../../config/internal_topics.ts";
 import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import { shareRecords } from "../../../../protocol/share_records/mod.ts";
+import { FINISHED_STATES } from "../../../../protocol/share_records/stored_state.ts";
 import { STALLED_SECONDS } from "../../api/groups.ts";
 import { getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import type { WatchedOffset } from "./offset_watch.ts";
 import { LOOKUP_WAIT_MS, LOOKUPS_MAX } from "./progress.ts";
 import { scanRecentRecords } from "./recent_records.ts";
-import { FINISHED_STATES } from "./share_offsets.ts";
 
 const STALLED_MS = STALLED_SECONDS * 1000;
 

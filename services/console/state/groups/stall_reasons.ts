@@ -41,7 +41,7 @@ export class StallReasons {
     if (this.isBlocked(partition)) problems.push(await this.openTransaction(partition));
     if (progress === undefined) return problems;
     if (progress.isStalled && problems.length === 0) problems.push(NO_PROGRESS);
-    const bytes = getClusterState(this.context.serviceHost).times.bytesAt(progress.next);
+    const bytes = progress.batchBytes;
     if (bytes !== null && bytes > PARTITION_FETCH_BYTES_DEFAULT) problems.push(largeBatch(bytes));
     return problems;
   }
@@ -117,7 +117,7 @@ export const NO_MEMBER: Notice = {
 
 const NO_PROGRESS: Notice = {
   code: "noProgress",
-  message: "The group has members and records are waiting, but the committed offset has not " +
+  message: "The group has consumers and records are waiting, but the committed offset has not " +
     `advanced for more than ${STALLED_SECONDS / 60} minutes.`,
   remedy: "Check the consumer's log. Restart the consumer if it hangs. If it keeps failing on a " +
     "record, skip that record.",

@@ -9,6 +9,7 @@ import { getClusterState } from "../cluster_state.ts";
 import type { GroupLags } from "../groups/group_lags.ts";
 import type { GroupListing, ListedGroup } from "../groups/group_offsets.ts";
 import { currentGroupRows } from "../groups/group_rows.ts";
+import { isManual } from "../groups/progress.ts";
 import { listTransactions } from "../transactions.ts";
 
 /** Only this many groups, those with the highest time lag, are inspected per request. */
@@ -37,10 +38,13 @@ function* suspectsOf(
     yield;
     const group = byId.get(groupId);
     if (!lag || (seconds !== null && seconds < STALLED_SECONDS) || group === undefined) continue;
-    if (!hasMembers(group) || !canDescribe(groupId)) continue;
+    if (!(hasMembers(group) || isManual(group)) || !canDescribe(groupId)) continue;
     suspects.push({ group, seconds: seconds ?? 0 });
   }
-  return suspects.sort((a, b) => b.seconds - a.seconds).map(({ group }) => group);
+  // Abandoned groups have the highest time lag, and must not displace those with members.
+  return suspects.sort((a, b) =>
+    +hasMembers(b.group) - +hasMembers(a.group) || b.seconds - a.seconds
+  ).map(({ group }) => group);
 }
 
 interface StalledGroup {
@@ -115,7 +119,7 @@ function groupIssue({ groupId, partitions }: StalledGroup): Issue {
     code: "groupStalled",
     severity: "warning",
     nodeIds: [],
-    message: `Consumer group "${groupId}" is stalled: it has members and records are waiting, ` +
+    message: `Consumer group "${groupId}" is stalled: it has consumers and records are waiting, ` +
       (partitions.length === 0
         ? "but it finishes none of them."
         : "but a committed offset does not advance."),

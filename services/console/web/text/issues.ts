@@ -138,7 +138,7 @@ export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
     remedy: idleRemedy(values),
   }),
   groupStalled: ({ groupId }) => ({
-    message: `消费组“${groupId}”已停滞：有活跃成员和待消费的消息，但已提交位移没有前进。`,
+    message: `消费组“${groupId}”已停滞：有活跃消费者和待消费的消息，但已提交位移没有前进。`,
     remedy: "消费组页面会显示停滞的分区和原因。",
   }),
   transactionBlocking: ({ transactionalId, seconds, topics }) => ({

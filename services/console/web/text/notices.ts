@@ -222,7 +222,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy: "请等待生产者结束事务或事务超时，也可以中止该事务。",
   }),
   noProgress: ({ seconds }) => ({
-    message: `消费组有成员，也有待消费的消息，但已提交位移超过 ${
+    message: `消费组有消费者，也有待消费的消息，但已提交位移超过 ${
       Number(seconds) / 60
     } 分钟没有前进。`,
     remedy: "请查看消费者日志。如果消费者卡住，请重启；如果总在某条消息上失败，可以跳过该消息。",

@@ -1657,7 +1657,7 @@ export type Group = Message<"takhin.console.v1.Group"> & {
   unavailablePartitions: TopicPartitions[];
 
   /**
-   * Whether the group has members, but has stopped advancing in a partition. Unset if unknown.
+   * Whether the group has consumers, but has stopped advancing in a partition. Unset if unknown.
    *
    * @generated from field: optional bool is_stalled = 12;
    */

@@ -1,5 +1,5 @@
-import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { firstUnfinished } from "./share_offsets.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { firstUnfinished } from "./stored_state.ts";
 
 Deno.test("firstUnfinished() stops at a gap, or at a record that is not acknowledged or archived", () => {
   const from5 = (...batches: [number, number, number][]) =>

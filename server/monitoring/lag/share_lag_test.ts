@@ -1,14 +1,14 @@
-import { alterShareOffsets } from "../../client/admin/share_groups.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
-import { waitFor } from "../../lib/testing/wait.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
-import { job, QUICK_GROUPS } from "../../tests/support/group_fixtures.ts";
-import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
-import { TestBroker } from "../../tests/support/test_broker.ts";
-import { TestCluster } from "../../tests/support/test_cluster.ts";
-import { addTopic, produceRecords } from "../../tests/support/topics.ts";
+import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { job, QUICK_GROUPS } from "../../../tests/support/group_fixtures.ts";
+import { ScrapedMetrics } from "../../../tests/support/scraped_metrics.ts";
+import { TestBroker } from "../../../tests/support/test_broker.ts";
+import { TestCluster } from "../../../tests/support/test_cluster.ts";
+import { addTopic, produceRecords } from "../../../tests/support/topics.ts";
 
 const CONFIGS = { ...QUICK_GROUPS, "takhin.http.address": "127.0.0.1:0" };
 const LAG_SUM = "kafka_consumergroup_lag_sum";

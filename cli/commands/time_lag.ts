@@ -1,0 +1,57 @@
+/** The TIME-LAG column of `group describe`. */
+import { ifAvailable, type MonitoredCluster } from "../../client/availability.ts";
+import { partitionName } from "../../client/admin/group_offsets.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { chunks } from "../../lib/collections/chunks.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { ageSeconds, POSITIONS_MAX, requestNextRecords } from "../../protocol/next_record.ts";
+
+export interface TimeLag {
+  /** The age of the oldest unread data record: 0 if there is none, and null if it is unknown. */
+  readonly lagSeconds: number | null;
+}
+
+interface LagRow {
+  readonly topic: string;
+  readonly partition: number;
+  readonly lag: number | null;
+}
+
+/** `offsetOf` returns a row's first unread offset, or null if that is unknown. */
+export async function withTimeLags<R extends LagRow>(
+  { cluster, monitor }: MonitoredCluster,
+  rows: readonly R[],
+  offsetOf: (row: R) => number | null,
+): Promise<(R & TimeLag)[]> {
+  const lagging = rows.filter((row) => (row.lag ?? 0) > 0 && offsetOf(row) !== null);
+  const { brokers, topics } = await cluster.metadata([...new Set(lagging.map((row) => row.topic))]);
+  const leaders = new Map(
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map((each) => [partitionName(name!, each.partitionIndex), each.leaderId])
+    ),
+  );
+  const byLeader = Map.groupBy(
+    lagging,
+    (row) => leaders.get(partitionName(row.topic, row.partition)),
+  );
+  const ages = new Map<R, number | null>();
+  await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
+    const node = { id, host, port };
+    for (const chunk of chunks(byLeader.get(id) ?? [], POSITIONS_MAX)) {
+      const found = await ifAvailable(requestNextRecords(
+        chunk.map((row) => ({ ...row, offset: offsetOf(row)! })),
+        (body) => monitor.read(node, () => cluster.sendToNode(node, DescribeConfigs, body)),
+      ));
+      found?.forEach((next, i) => ages.set(chunk[i], ageSeconds(next, systemClock.now())));
+    }
+  }));
+  return rows.map((row) => ({
+    ...row,
+    lagSeconds: row.lag !== null && row.lag <= 0 ? 0 : ages.get(row) ?? null,
+  }));
+}
+
+/** It has no spaces, so that scripts can split a row. */
+export function timeLagCell({ lagSeconds }: TimeLag): string | null {
+  return lagSeconds === null ? null : `${Math.round(lagSeconds)}s`;
+}

@@ -1,0 +1,53 @@
+/** Gets the next record of each lagging position from its partition's leader. */
+import { findNextRecords } from "../../../broker/fetch/next_records.ts";
+import { NO_LEADER, partitionOf } from "../../../cluster/image/metadata_image.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
+import { chunks } from "../../../lib/collections/chunks.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { POSITIONS_MAX, requestNextRecords } from "../../../protocol/next_record.ts";
+import type { NodeView } from "../node_view.ts";
+import type { Position } from "./time_lags.ts";
+
+/** Prometheus abandons a scrape after 10 seconds by default. A later scrape does the remaining lookups. */
+const LOOKUP_MS_MAX = 3_000;
+
+export async function lookUpRecords(
+  { services, brokers }: NodeView,
+  positions: readonly Position[],
+): Promise<void> {
+  const { image, nodeId, clock, scheduler, logger } = services;
+  const byLeader = new Map<number, Position[]>();
+  await scheduler.run(forEachInSteps(positions, (each) => {
+    const leader = partitionOf(image, each.topic, each.observed.partition)?.leader ?? NO_LEADER;
+    if (leader !== NO_LEADER) byLeader.getOrInsertComputed(leader, () => []).push(each);
+  }));
+  let isLate = false;
+  const query = async (leader: number, led: readonly Position[]) => {
+    for (const chunk of chunks(led, POSITIONS_MAX)) {
+      await scheduler.yield();
+      if (isLate) return;
+      const from = chunk.map(({ topic, observed, next }) => (
+        { topic, partition: observed.partition, offset: (next ?? observed).offset }
+      ));
+      const found = await (leader === nodeId
+        ? findNextRecords(from, { services, throttle: null })
+        : requestNextRecords(from, (body) =>
+          brokers.request(leader, DescribeConfigs, body, true)));
+      for (const [i, next] of found.entries()) {
+        const known = chunk[i].next;
+        // A record retains its timestamp when it moves to the object store.
+        const isSame = known?.state === "stable" && known.offset === next?.offset;
+        if (next !== null && (!isSame || next.state === "stable")) {
+          chunk[i].next = next;
+        }
+      }
+    }
+  };
+  const queries = Array.from(byLeader, ([leader, led]) =>
+    query(leader, led).catch((error) => {
+      logger.debug("failed to get record timestamps", { leader, error: String(error) });
+    }));
+  await awaitWithTimeout(clock, LOOKUP_MS_MAX, Promise.all(queries));
+  isLate = true;
+}
