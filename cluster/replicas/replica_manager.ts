@@ -390,6 +390,10 @@ export class ReplicaManager {
     return this.replication.isOutOfSession;
   }
 
+  maxFollowerLag(): Steps<number | null> {
+    return this.replication.fetchers.maxLag(this.openPartitions);
+  }
+
   /** The leader-side replication throttle. */
   get leaderThrottle(): ReplicationThrottle {
     return this.replication.leaderThrottle;

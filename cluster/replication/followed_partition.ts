@@ -19,6 +19,8 @@ export class FollowedPartition {
   copiedGeneration: number | null = null;
   /** The log start offset to report. It acknowledges DeleteRecords, so it must be durable. */
   durableStartOffset = 0;
+  /** From the leader's last response. It is -1 before the first one, and after an error. */
+  leaderHighWatermark = -1;
   /** The sequence number of the last request that included this partition. */
   private lastRequest = 0;
 

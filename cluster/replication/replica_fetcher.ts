@@ -79,6 +79,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   private inFlight = 0;
   private isScheduled = false;
   private isStopped = false;
+  private isLeaderResponding = false;
   /** Partitions with appends that may not have reached their required durability. */
   private readonly unflushed = new Set<Partition>();
   /** Partitions that have left the session because their write is postponed. */
@@ -139,6 +140,17 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.leaderBackoff.stop();
     this.partitionBackoff.stop();
     for (const wait of this.paused.values()) wait.cancel();
+  }
+
+  /** Returns the offsets from the log end to the leader's high watermark, or null if unknown. */
+  lagOf(partition: Partition): number | null {
+    const followed = this.followed.get(partition);
+    if (followed === undefined || !this.isLeaderResponding) return null;
+    const lag = followed.leaderHighWatermark - partition.log.logEndOffset;
+    if (lag > 0) return lag;
+    // A follower that has stopped fetching also has everything that it knows of.
+    const isInIsr = partition.image!.isr.includes(this.options.nodeId);
+    return isInIsr && !this.delayed.has(followed) ? 0 : null;
   }
 
   private isFollowing(followed: FollowedPartition): boolean {
@@ -262,6 +274,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   private leaderFailed(error: unknown, request: number): void {
     if (!this.session.isCurrent(request)) return;
     this.session.restart();
+    this.isLeaderResponding = false;
     if (this.isStopped) return;
     this.leaderBackoff.fail();
     this.options.logger.debug("fetch request to the leader failed", {
@@ -274,6 +287,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     if (this.isStopped || !this.session.isCurrent(request)) return;
     if (response.errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(response.errorCode));
     this.leaderBackoff.succeed();
+    this.isLeaderResponding = true;
     this.session.onSessionId(response.sessionId);
     const outOfRange: FollowedPartition[] = [];
     const moved: FollowedPartition[] = [];
@@ -293,6 +307,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         if (this.isStopped) return;
         const followed = this.session.find(topicId, data.partitionIndex);
         if (followed?.isResponseCurrent(request) !== true) continue;
+        followed.leaderHighWatermark = data.highWatermark;
         if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(followed);
         else if (data.errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(followed);
         else this.processPartition(followed, data);

@@ -1,6 +1,7 @@
 /**
  * Manages one fetcher for each leader that this broker follows (`ReplicaFetcherManager` in Kafka).
  */
+import type { Steps } from "../../lib/async/steps.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
@@ -47,6 +48,21 @@ export class ReplicaFetchers {
   remove(partition: Partition): void {
     this.sources.get(partition)?.remove(partition);
     this.sources.delete(partition);
+  }
+
+  /** Returns the largest known lag (`MaxLag` in Kafka), or null instead of 0 if any is unknown. */
+  *maxLag(partitions: Iterable<Partition>): Steps<number | null> {
+    let max = 0;
+    let isComplete = true;
+    for (const partition of partitions) {
+      if (!partition.isLeader && partition.leaderId !== NO_LEADER) {
+        const lag = this.sources.get(partition)?.lagOf(partition) ?? null;
+        if (lag === null) isComplete = false;
+        else max = Math.max(max, lag);
+      }
+      yield;
+    }
+    return max > 0 || isComplete ? max : null;
   }
 
   private fetcherOf(leaderId: number): ReplicaFetcher {

@@ -54,7 +54,7 @@ export class Replication implements PartitionHost {
   readonly nodeId: number;
   private readonly proposals: IsrProposals;
   private readonly scans: PartitionScans;
-  private readonly fetchers: ReplicaFetchers;
+  readonly fetchers: ReplicaFetchers;
   private readonly leaders: UnreachableLeaders;
   readonly isrLog: IsrLog;
   readonly comparison: LogComparison;

@@ -84,6 +84,12 @@ export const REPLICA_METRICS = {
     `${REPLICA_MANAGER}isrexpands_total`,
     "ISR expansions of partitions that this broker leads.",
   ),
+  maxLag: gauge(
+    "kafka_server_replicafetchermanager_maxlag",
+    "Largest lag of a follower on this broker, in offsets below the leader's high watermark. " +
+      "Omitted instead of 0 if a follower cannot fetch.",
+    ["clientId"],
+  ),
 };
 
 /** Counts the partitions of the whole cluster in one pass. */
@@ -155,6 +161,7 @@ export function quorumFamilies({ services: { nodeId, raft }, metadata }: NodeVie
 /** The replicas that this node hosts or leads (`ReplicaManager` in Kafka). */
 export function* replicaFamilies({ services: { replicas }, metadata }: NodeView): Steps<Family[]> {
   const counts = yield* countLedPartitions(replicas);
+  const maxLag = yield* replicas.maxFollowerLag();
   const { all, offline } = replicas.countReplicas();
   return [
     single(REPLICA_METRICS.hosted, all),
@@ -165,5 +172,6 @@ export function* replicaFamilies({ services: { replicas }, metadata }: NodeView)
     single(REPLICA_METRICS.atMinIsr, counts.atMinIsr),
     single(REPLICA_METRICS.isrShrinks, metadata.shrinks),
     single(REPLICA_METRICS.isrExpands, metadata.expands),
+    rows(REPLICA_METRICS.maxLag, ["Replica"], (clientId) => labels({ clientId }), () => maxLag),
   ];
 }

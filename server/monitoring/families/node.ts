@@ -16,6 +16,7 @@ import {
 } from "../../../metrics/family.ts";
 import type { LogDirectory } from "../../../storage/manager/log_directory.ts";
 import type { NodeView } from "../node_view.ts";
+import { describePeerProblem } from "../peer_problems.ts";
 import { histogramFamily } from "./durations.ts";
 
 const IDLE_HELP = "Fraction of time that the event loop is idle, from 0 to 1.";
@@ -28,6 +29,13 @@ export const NODE_METRICS = {
   build: gauge("takhin_build_info", "Takhin version.", ["version"]),
   // A new label on takhin_build_info would change the series that existing queries match.
   commit: gauge("takhin_commit_info", "Git commit of the build, or `unknown`.", ["commit"]),
+  id: gauge("takhin_node_info", "ID of this node.", ["node_id"]),
+  peerProblem: gauge(
+    "takhin_peer_problem",
+    "1 while this node reports peerUnreachable, dnsFailing, followerSlow or cpuThrottled for the " +
+      "node whose ID is `peer`.",
+    ["code", "peer"],
+  ),
   handlerIdle: gauge(
     "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
     IDLE_HELP,
@@ -241,12 +249,21 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   ];
 }
 
+function peerProblemFamily({ services }: NodeView): Family {
+  const all = services.peerProblems()
+    .map((each) => labels({ code: describePeerProblem(each).code, peer: each.peer }));
+  // Both listeners of a node can have the same problem.
+  return rows(NODE_METRICS.peerProblem, [...new Set(all)], (each) => each, () => 1);
+}
+
 export function* nodeFamilies(view: NodeView): Steps<Family[]> {
   const directories = yield* directoryFamilies(view);
   return [
     single(NODE_METRICS.state, view.state.number),
     rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
     rows(NODE_METRICS.commit, [COMMIT ?? "unknown"], (commit) => labels({ commit }), () => 1),
+    rows(NODE_METRICS.id, [view.services.nodeId], (id) => labels({ node_id: id }), () => 1),
+    peerProblemFamily(view),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
     ...memoryFamilies(view),
