@@ -4,7 +4,6 @@ import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema
 import { MIRROR_OWNERSHIP, MIRROR_STATE } from "../../config/mirror/keys.ts";
 import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
-import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeConfigs,
@@ -15,6 +14,7 @@ import { mirrorStateEntries, ownershipEntries } from "../configs/mirror_configs.
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { type DescribeOptions, describeResource, SharedEntries } from "../configs/describe.ts";
 import { inSteps } from "../dispatch/incremental.ts";
+import { nextRecordsResponse } from "../fetch/next_records.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
 import {
@@ -25,8 +25,6 @@ import {
 } from "../configs/node_reports.ts";
 import { inFlightReport, reportedGroup } from "../share/leader/in_flight_report.ts";
 import { shareLeaderModule } from "../share/leader/lazy_share_leader.ts";
-
-const nextRecordsModule = new LazyModule(() => import("../fetch/next_records.ts"));
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);
@@ -143,9 +141,7 @@ export const describeConfigs = apiHandler({
       );
     }
     if (request.resources.length > 0 && request.resources.every(isNextRecordQuery)) {
-      return nextRecordsModule.load().then((module) =>
-        module.nextRecordsResponse(request, context)
-      );
+      return nextRecordsResponse(request, context);
     }
     return inSteps(context, describeAll(request, context));
   },

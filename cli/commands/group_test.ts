@@ -132,11 +132,11 @@ Deno.test("group describe: prints the lag and assigned members of a classic grou
   const coordinator = `coordinator 0 (${fixture.fake.address})`;
   assertEquals(lines(out), [
     `classic  type Classic  state Stable  protocol consumer (range)  ${coordinator}  members 2`,
-    "TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID  HOST       CLIENT-ID",
-    "audit           0               1               4    3  -            -          -",
-    "orders          0              10              10    0  c-1          /10.0.0.1  c",
-    "orders          1              12              20    8  c-2          /10.0.0.1  c",
-    "orders          2               -              30    -  c-1          /10.0.0.1  c",
+    "TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID  HOST       CLIENT-ID  TIME-LAG",
+    "audit           0               1               4    3  -            -          -          -",
+    "orders          0              10              10    0  c-1          /10.0.0.1  c          0s",
+    "orders          1              12              20    8  c-2          /10.0.0.1  c          -",
+    "orders          2               -              30    -  c-1          /10.0.0.1  c          -",
   ]);
 });
 
@@ -181,6 +181,7 @@ Deno.test("group describe --json: prints the group as one object", async () => {
     metadata: "",
     logEndOffset: 20,
     lag: 8,
+    lagSeconds: null,
     memberId: "c-2",
     clientHost: "/10.0.0.1",
     clientId: "c",

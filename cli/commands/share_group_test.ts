@@ -53,6 +53,8 @@ Deno.test("group describe: a share group shows its lag, in-flight records and de
 
   const described = await test.describe("workers");
   assertEquals([described.type, described.deadLetterTopic], ["Share", "dlq.jobs"]);
+  const [{ lagSeconds }] = described.partitions;
+  assertEquals(typeof lagSeconds, "number");
   assertEquals(described.partitions, [
     {
       topic: "jobs",
@@ -60,6 +62,7 @@ Deno.test("group describe: a share group shows its lag, in-flight records and de
       startOffset: 0,
       logEndOffset: 10,
       lag: 9,
+      lagSeconds,
       memberIds: [memberId],
     },
   ]);

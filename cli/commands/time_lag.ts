@@ -1,6 +1,7 @@
 /** The TIME-LAG column of `group describe`. */
 import { ifAvailable, type MonitoredCluster } from "../../client/availability.ts";
 import { partitionName } from "../../client/admin/group_offsets.ts";
+import { nullOn } from "../../client/admin/requests.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -41,7 +42,7 @@ export async function withTimeLags<R extends LagRow>(
       const found = await ifAvailable(requestNextRecords(
         chunk.map((row) => ({ ...row, offset: offsetOf(row)! })),
         (body) => monitor.read(node, () => cluster.sendToNode(node, DescribeConfigs, body)),
-      ));
+      )).catch(nullOn("UNSUPPORTED_VERSION"));
       found?.forEach((next, i) => ages.set(chunk[i], ageSeconds(next, systemClock.now())));
     }
   }));

@@ -6,8 +6,11 @@ import { firstBatchFrom } from "../segment/read_checks.ts";
 import { type BatchSearch, intactBatches } from "../segment/segment_scan.ts";
 import type { OpenLogState } from "./open_log_state.ts";
 
-/** A batch is decoded only if its header leaves the record's timestamp more uncertain than this. */
-const UNCERTAINTY_MS_MAX = 1_000;
+/** The first timestamp of a batch represents its records if no timestamp is this much later. */
+const SPREAD_MS_MAX = 1_000;
+
+/** The header does not reveal earlier timestamps. Up to this size, a partly consumed batch is decoded anyway. */
+const SMALL_BATCH_BYTES_MAX = 16 * 1024;
 
 const header = new Uint8Array(BATCH_HEADER_BYTES);
 
@@ -57,6 +60,6 @@ function fromHeader(
   // Compaction removes records, and stores the delete horizon in place of the base timestamp.
   if (batch.hasDeleteHorizon || batch.recordCount <= batch.lastOffsetDelta) return null;
   if (batch.isLogAppendTime) return { offset, timestamp: maxTimestamp };
-  const isAccurate = offset === baseOffset || maxTimestamp - baseTimestamp <= UNCERTAINTY_MS_MAX;
-  return isAccurate ? { offset, timestamp: baseTimestamp } : null;
+  if (offset > baseOffset && batch.size <= SMALL_BATCH_BYTES_MAX) return null;
+  return maxTimestamp - baseTimestamp > SPREAD_MS_MAX ? null : { offset, timestamp: baseTimestamp };
 }

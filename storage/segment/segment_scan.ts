@@ -253,7 +253,7 @@ export function* findRecord(batch: BatchView, test: RecordTest): Steps<Timestamp
   return null;
 }
 
-const searchInline: BatchSearch = (batch, test) =>
+export const searchInline: BatchSearch = (batch, test) =>
   runToCompletion(findRecord(decompressBatch(batch), test));
 
 /**

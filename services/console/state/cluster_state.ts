@@ -95,7 +95,7 @@ export class ClusterState {
       ({ byGroup }) => byGroup.size,
       ({ isComplete }) => isComplete,
     );
-    this.times = new RecordTimes(nodes);
+    this.times = new RecordTimes(nodes, clock);
     this.trends = new Trends(clock);
     this.rates = new Rates(clock);
     this.allRates = new TopicRates(

@@ -1,5 +1,8 @@
 /** Checks reads and timestamp lookups on a modeled log. */
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertAlmostEquals, assertEquals } from "../../../lib/testing/assert.ts";
+import type { NextRecord } from "../../../protocol/next_record.ts";
+import { seekRecord } from "../../log/next_record.ts";
+import { searchInline } from "../../segment/segment_scan.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkFindByTime } from "./log_checks.ts";
 import type { ModeledLog } from "./modeled_log.ts";
@@ -34,6 +37,19 @@ export function findByTime({ log, view }: ModeledLog, at: number, deltaMs: numbe
   const { records } = view;
   const record = records[Math.floor(at * (records.length - 1))];
   checkFindByTime(log, records, (record?.timestamp ?? 0) + deltaMs);
+  checkNextRecord({ log, view }, Math.round(at * log.logEndOffset));
+}
+
+/** A search by headers finds the first record that a consumer would receive, and its time within a second. */
+function checkNextRecord({ log, view }: Pick<ModeledLog, "log" | "view">, from: number): void {
+  let next: NextRecord = { state: "unfinished", offset: from };
+  while (next.state === "unfinished") {
+    next = log.inspect((parts) => seekRecord(parts, next.offset, searchInline));
+  }
+  const record = view.records.find(({ offset }) => offset >= from && offset < log.highWatermark);
+  if (record === undefined) return assertEquals(next.state, "none");
+  assertEquals([next.state, next.offset], ["stable", record.offset], `the record after ${from}`);
+  assertAlmostEquals(next.timestamp ?? -1, record.timestamp, 1_000);
 }
 
 /** The lookup returns the first record with the max timestamp, even below the log start offset. */

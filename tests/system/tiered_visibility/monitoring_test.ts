@@ -1,4 +1,5 @@
 /** Tiered storage in metrics, health checks and the console's API. */
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { readPartition } from "../../support/records.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
@@ -46,6 +47,24 @@ Deno.test("tiered topic: metrics and the console report sizes, lag and requests"
 
   await node.api.request("DELETE", `/topics/${TOPIC}`);
   assertEquals((await scrape(node)).family(`${PREFIX}remotefetchbytes_total`), { "": remoteBytes });
+});
+
+Deno.test("time lag: a scrape reports the wait for a remote record without reading it", async () => {
+  await using node = await TieredNode.start();
+  using client = node.api.client();
+  for (const [group, offset] of [["remote", 1], ["local", REMOTE_RECORDS]] as const) {
+    await commitOffsets(client, group, [{ topic: TOPIC, partition: 0, offset }]);
+  }
+  const metrics = await ScrapedMetrics.from(node.url);
+  const groups = (name: string) =>
+    Object.keys(metrics.family(`takhin_consumergroup_${name}_seconds`)).map((each) =>
+      each.split('"')[1]
+    ).sort();
+  assertEquals([groups("lag"), groups("wait")], [["local"], ["local", "remote"]]);
+  assertEquals(node.store.requests.filter(({ range }) => range), []);
+  await waitUntil(async () =>
+    (await node.api.request("GET", "/groups/remote")).body.lagSeconds > 0
+  );
 });
 
 Deno.test("store outage: /health has the cause, sizes are unknown, and probes pass", async () => {

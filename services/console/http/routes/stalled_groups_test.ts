@@ -76,6 +76,20 @@ Deno.test("groups: a group is stalled only if its members leave old records unco
   assertEquals((await details("abandoned")).trend, "growing");
 });
 
+Deno.test("groups: a consumer with manual assignment is stalled only while it commits", async () => {
+  await using node = await start();
+  const { client, time, details, commit } = node;
+  await addTopic(client, "orders", { partitions: 2 });
+  await produceRecords(client, "orders", [job(0), job(1)], 0);
+  await commit("flink", "orders", 1);
+  time.skewMs = 3 * MINUTE;
+  await commitOffsets(client, "flink", [{ topic: "orders", partition: 1, offset: 0 }]);
+  await waitUntil(async () => (await details("flink")).isStalled === true);
+  assertEquals((await node.stalls()).issues.map(({ values }) => values), [{ groupId: "flink" }]);
+  time.skewMs += 5 * MINUTE;
+  assertEquals((await details("flink")).isStalled, false);
+});
+
 Deno.test("groups: the group that holds a queue's delayed jobs is not stalled", async () => {
   await using node = await start();
   const name = "emails.takhin-delayed";

@@ -5,6 +5,7 @@
  */
 import type { TopicImage } from "../../../host.ts";
 import { sendFetch } from "../../../../client/consumer/fetch.ts";
+import type { Clock } from "../../../../lib/async/clock.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
 import { POSITIONS_MAX, requestNextRecords } from "../../../../protocol/next_record.ts";
@@ -13,6 +14,9 @@ import type { Nodes } from "../nodes.ts";
 
 /** The maximum number of cached positions. */
 const CACHED_MAX = 50_000;
+
+/** Compaction can remove a record, so its lookup is repeated after this time. */
+const CACHED_MS = 60_000;
 
 /**
  * The maximum number of lookups per call. No timestamp is reported for positions beyond this limit.
@@ -54,8 +58,8 @@ interface CachedBatch {
   readonly bytes: number | null;
   /** The lowest offset at which a consumer can receive a record of this batch or a later one. */
   readonly recordsFrom: number;
-  /** False if the record may still be aborted, or if a later lookup may find one. */
-  readonly isFinal: boolean;
+  /** The monotonic time until which the lookup is not repeated. */
+  readonly validUntilMs: number;
 }
 
 const leaderOf = ({ topic, partition }: Position): number =>
@@ -64,14 +68,16 @@ const leaderOf = ({ topic, partition }: Position): number =>
 export class RecordTimes {
   private readonly cache = new Map<string, CachedBatch>();
 
-  constructor(private readonly nodes: Nodes) {}
+  constructor(private readonly nodes: Nodes, private readonly clock: Clock) {}
 
   /** Loads the timestamps that are not cached yet, so that `at` can return them. */
   async load(positions: Iterable<Position>): Promise<void> {
+    const nowMs = this.clock.monotonic();
     const missing = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);
-      const isKnown = this.cache.get(key)?.isFinal || this.skipGap(position) === position.end;
+      const isKnown = nowMs < (this.cache.get(key)?.validUntilMs ?? 0) ||
+        this.skipGap(position) === position.end;
       if (isKnown || missing.has(key)) continue;
       if (missing.size === LOOKUPS_MAX) break;
       missing.set(key, position);
@@ -104,7 +110,11 @@ export class RecordTimes {
         if (found[i] === null) return true;
         const { state, offset: recordsFrom, timestamp: time = null, batchBytes: bytes = null } =
           found[i];
-        this.cache.set(keyOf(position), { time, bytes, recordsFrom, isFinal: state === "stable" });
+        // A record retains its timestamp when it moves to the object store.
+        const isKnown = this.bytesAt(position) !== null && this.skipGap(position) === recordsFrom;
+        if (isKnown && state === "remote") return false;
+        const validUntilMs = state === "stable" ? this.clock.monotonic() + CACHED_MS : 0;
+        this.cache.set(keyOf(position), { time, bytes, recordsFrom, validUntilMs });
         return state === "remote";
       });
     });
@@ -183,7 +193,7 @@ export class RecordTimes {
           time: isData && time >= 0 ? time : null,
           bytes: isData ? batch.size : null,
           recordsFrom: isData ? batch.baseOffset : batch.nextOffset,
-          isFinal: isData,
+          validUntilMs: isData ? this.clock.monotonic() + CACHED_MS : 0,
         });
         return false;
       });

@@ -1,0 +1,34 @@
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { EndHistory } from "./end_history.ts";
+
+const SCRAPE_SECONDS = 15;
+
+Deno.test("end history: a wait of up to two hours is never overstated, and understated by at most a third", () => {
+  for (const activity of [1, 0.5, 0.1]) {
+    const random = new SeededRandom(1);
+    const history = new EndHistory();
+    const arrivals: number[] = [];
+    for (let now = 0; now < 86_400; now += SCRAPE_SECONDS) {
+      if (random.fraction() < activity) arrivals.push(now);
+      history.add(arrivals.length, now * 1000);
+      const offset = arrivals.length - 1 - random.below(2 ** random.below(10));
+      if (offset < 0) continue;
+      const [found, actual] = [history.waitSeconds(offset, null), now - arrivals[offset]];
+      const least = Math.min(actual, 7200) * 2 / 3 - SCRAPE_SECONDS;
+      assert(least <= found && found <= actual, `${found} s instead of ${actual} s`);
+    }
+  }
+});
+
+Deno.test("end history: a timestamp counts only before the first sample, and a truncated offset arrives again", () => {
+  const history = new EndHistory();
+  for (const [i, end] of [10, 20, 30, 15, 25].entries()) history.add(end, i * 1000);
+  assertEquals([9, 10, 14, 15, 25].map((offset) => history.waitSeconds(offset, 99)), [
+    99,
+    3,
+    3,
+    0,
+    0,
+  ]);
+});

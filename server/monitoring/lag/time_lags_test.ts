@@ -1,0 +1,51 @@
+import { runToCompletion } from "../../../lib/async/steps.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import type { NextRecord } from "../../../protocol/next_record.ts";
+import { TimeLags } from "./time_lags.ts";
+
+const RECORD: NextRecord = { state: "stable", offset: 0, timestamp: 0, batchBytes: 1 };
+
+/** Returns a function that scrapes, a minute after the previous time, a group that stays at offset 0. */
+function scraper(partitions: number, end: number) {
+  let nowMs = 0;
+  const times = new TimeLags({ now: () => nowMs, monotonic: () => nowMs });
+  return (next: NextRecord | null) => {
+    nowMs += 60_000;
+    times.start();
+    const lag = times.topicOf("g", "t", "id");
+    for (let partition = 0; partition < partitions; partition++) {
+      times.observe(lag, { partition, offset: 0, changedMs: 0 }, {
+        highWatermark: end,
+        lastStableOffset: end,
+      });
+    }
+    const lookups = times.lookups.flat();
+    for (const position of lookups) position.next = next;
+    const [{ age, stalled }] = runToCompletion(times.finish());
+    return { age, stalled, partitions: lookups.map(({ observed }) => observed.partition) };
+  };
+}
+
+Deno.test("time lags: without a lookup, a stall is still found, unless the only offset may be a marker", () => {
+  for (const [end, stalled] of [[1, NaN], [2, 60]]) {
+    const scrape = scraper(1, end);
+    scrape(null);
+    assertEquals(scrape(null), { age: NaN, stalled, partitions: [0] });
+  }
+});
+
+Deno.test("time lags: scrapes take turns at repeating the lookups of unchanged offsets", () => {
+  const scrape = scraper(3_000, 1);
+  assertEquals(scrape(RECORD).partitions.length, 3_000);
+  const later = [1, 2, 3].map(() => scrape(RECORD));
+  assertEquals(later.map(({ age, partitions }) => [age, partitions.length]), [[120, 1_000], [
+    180,
+    1_000,
+  ], [240, 1_000]]);
+  assertEquals(new Set(later.flatMap(({ partitions }) => partitions)).size, 3_000);
+});
+
+Deno.test("time lags: beyond the limit of tracked positions, the age is unknown", () => {
+  const { age, stalled, partitions } = scraper(100_001, 2)(RECORD);
+  assertEquals([age, stalled, partitions.length], [NaN, 60, 100_000]);
+});
