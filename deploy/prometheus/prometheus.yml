@@ -6,6 +6,7 @@ rule_files:
   - takhin.rules.yml
 
 scrape_configs:
+  # The rules select this job name. List every node, including dedicated controllers.
   - job_name: takhin
     # With an authorizer, topic and consumer group metrics require an API key (docs/operate/monitoring.md#metrics).
     #authorization:
@@ -17,8 +18,9 @@ scrape_configs:
           "kafka-3.example.org:8080",
         ]
         labels:
-          # Grafana's and Strimzi's Kafka dashboards filter by these labels, and are empty without them.
+          # The rules and the dashboard distinguish clusters by this label, so give each its own value.
           kafka_cluster: main
+          # Strimzi's Kafka dashboards filter by these labels, and are empty without them.
           strimzi_io_cluster: main
           strimzi_io_name: main-kafka
           namespace: kafka
