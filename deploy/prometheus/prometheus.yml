@@ -1,6 +1,7 @@
 # Example scrape configuration. On each node, set `takhin.metrics.address` to an address that Prometheus can reach.
 global:
   scrape_interval: 15s
+  evaluation_interval: 15s
 
 rule_files:
   - takhin.rules.yml

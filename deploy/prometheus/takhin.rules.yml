@@ -1,4 +1,4 @@
-# Prometheus alerting rules. They need Prometheus 2.26 or later.
+# Prometheus alerting rules. They need Prometheus 2.26 or later, and a scrape at least once a minute.
 #
 # - They select the job "takhin". For another job, replace that quoted name throughout a copy of this file.
 # - If the job has several clusters, give each its own kafka_cluster label, as in prometheus.yml.
@@ -97,7 +97,7 @@ groups:
 
       - alert: TakhinBrokerFenced
         expr: |-
-          last_over_time(takhin:fenced_brokers{job="takhin"}[1m]) > 0
+          last_over_time(takhin:fenced_brokers{job="takhin"}[2m]) > 0
           unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname=~"Takhin(Down|NotServing)"}
         for: 15m
         labels: { severity: warning }
@@ -119,7 +119,7 @@ groups:
       # Reports about running nodes. instance is the reporter, and node_id its peer.
       - record: takhin:peer_problem
         expr: |-
-          label_replace(last_over_time(takhin_peer_problem{job="takhin"}[1m]), "node_id", "$1", "peer", "(.*)")
+          label_replace(last_over_time(takhin_peer_problem{job="takhin"}[2m]), "node_id", "$1", "peer", "(.*)")
           and on (job, kafka_cluster, node_id) (
             takhin_node_info{job="takhin"} and on (job, kafka_cluster, instance) kafka_server_kafkaserver_brokerstate{job="takhin"} == 3
           )
@@ -190,9 +190,9 @@ groups:
 
       - alert: TakhinPartitionsOffline
         expr: |-
-          last_over_time(takhin:offline_partitions{job="takhin"}[1m]) > 0
+          last_over_time(takhin:offline_partitions{job="takhin"}[2m]) > 0
           and takhin:cluster_serving{job="takhin"} == 1
-        for: 2m
+        for: 3m
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions are offline, and cannot be read or written."
@@ -201,7 +201,7 @@ groups:
 
       - alert: TakhinUnderMinIsr
         expr: |-
-          sum by (job, kafka_cluster) (last_over_time(kafka_server_replicamanager_underminisrpartitioncount{job="takhin"}[1m])) > 0
+          sum by (job, kafka_cluster) (kafka_server_replicamanager_underminisrpartitioncount{job="takhin"}) > 0
           unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname=~"Takhin(ClusterDown|NoController)"}
         for: 3m
         labels: { severity: critical }
@@ -212,7 +212,7 @@ groups:
 
       - alert: TakhinUnderReplicated
         expr: |-
-          sum by (job, kafka_cluster) (last_over_time(kafka_server_replicamanager_underreplicatedpartitions{job="takhin"}[1m])) > 0
+          sum by (job, kafka_cluster) (kafka_server_replicamanager_underreplicatedpartitions{job="takhin"}) > 0
           unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname=~"Takhin(Down|NotServing|BrokerFenced|UnderMinIsr)"}
         for: 15m
         labels: { severity: warning }
@@ -304,7 +304,7 @@ groups:
       # --- Corruption ---
 
       - alert: TakhinReplicaUnrepairable
-        expr: max by (job, kafka_cluster) (last_over_time(takhin_damaged_replicas{job="takhin",state="lost"}[1m])) > 0
+        expr: max by (job, kafka_cluster) (last_over_time(takhin_damaged_replicas{job="takhin",state="lost"}[2m])) > 0
         labels: { severity: critical }
         annotations:
           summary: "At least {{ $value }} damaged partitions have no intact replica."
@@ -312,7 +312,7 @@ groups:
           runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
 
       - alert: TakhinRecordsLost
-        expr: max by (job, kafka_cluster) (last_over_time(takhin_records_lost_partitions{job="takhin"}[1m])) > 0
+        expr: max by (job, kafka_cluster) (last_over_time(takhin_records_lost_partitions{job="takhin"}[2m])) > 0
         labels: { severity: critical }
         annotations:
           summary: "At least {{ $value }} partitions have lost their oldest segments on every replica."
@@ -459,7 +459,7 @@ groups:
       # --- Tiered storage ---
 
       - alert: TakhinLeaderAwaitsStore
-        expr: sum by (job, kafka_cluster) (last_over_time(takhin_remote_held_partitions{job="takhin"}[1m])) > 0
+        expr: sum by (job, kafka_cluster) (takhin_remote_held_partitions{job="takhin"}) > 0
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -493,7 +493,7 @@ groups:
       - alert: TakhinStorageErrors
         expr: |-
           sum by (job, kafka_cluster) (
-            rate(kafka_network_requestmetrics_errors_total{job="takhin",request=~"Produce|Fetch",error="KAFKA_STORAGE_ERROR"}[2m])
+            rate(kafka_network_requestmetrics_errors_total{job="takhin",request=~"Produce|Fetch",error="KAFKA_STORAGE_ERROR"}[3m])
           ) > 0
           unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname=~"Takhin(PartitionsOffline|DiskFull|DiskStalled|ReplicaUnrepairable|LeaderAwaitsStore)"}
         for: 10m
@@ -557,12 +557,17 @@ groups:
       - record: takhin:group_idle_seconds
         expr: min by (job, kafka_cluster, consumergroup, topic) (last_over_time(takhin_consumergroup_idle_seconds{job="takhin"}[2m]))
 
-      # A new coordinator counts the stall from 0, so the previous one's value applies until it reaches 300.
+      # A new coordinator counts the stall from 0, so the previous one's last value applies meanwhile.
+      # The second condition keeps the alert firing if the same coordinator restarts.
       - alert: TakhinGroupStands
         expr: |-
           takhin:group_wait_seconds{job="takhin"} > 300
           and takhin:group_idle_seconds{job="takhin"} < 600
-          and on (job, kafka_cluster, consumergroup, topic) max_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[7m]) > 300
+          and on (job, kafka_cluster, consumergroup, topic) (
+            last_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[8m]) > 300
+            or max_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[8m]) > 300
+            and on (job, kafka_cluster, consumergroup, topic) last_over_time(ALERTS{job="takhin",alertstate="firing",alertname="TakhinGroupStands"}[2m])
+          )
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -597,7 +602,7 @@ groups:
 
       - alert: TakhinGroupLagUnknown
         expr: |-
-          max by (job, kafka_cluster, consumergroup, topic) (last_over_time(takhin_consumergroup_lag_unknown_partitions{job="takhin"}[1m])) > 0
+          max by (job, kafka_cluster, consumergroup, topic) (last_over_time(takhin_consumergroup_lag_unknown_partitions{job="takhin"}[2m])) > 0
           unless takhin:group_idle_seconds{job="takhin"} >= 86400
           unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname=~"Takhin(NoController|PartitionsOffline)"}
         for: 10m
@@ -622,7 +627,7 @@ groups:
       - alert: TakhinConnectTaskFailed
         expr: |-
           group by (job, kafka_cluster, connector) (
-            last_over_time(takhin_connect_task_state{job="takhin",state="FAILED"}[1m])
+            takhin_connect_task_state{job="takhin",state="FAILED"}
             or on (job, kafka_cluster, instance) takhin_connect_tasks{job="takhin",state="FAILED"} > 0
           )
         for: 2m
@@ -633,7 +638,7 @@ groups:
           runbook_url: docs/operate/troubleshooting.md#a-connector-fails
 
       - alert: TakhinConnectTaskProblem
-        expr: max by (job, kafka_cluster, connector, task) (last_over_time(takhin_connect_task_problems{job="takhin"}[1m])) > 0
+        expr: max by (job, kafka_cluster, connector, task) (last_over_time(takhin_connect_task_problems{job="takhin"}[2m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -653,7 +658,7 @@ groups:
       # --- Mirroring ---
 
       - alert: TakhinMirrorSourceWritten
-        expr: max by (job, kafka_cluster) (max_over_time(takhin_mirror_problems{job="takhin",code="mirrorSourceWritten"}[1m])) > 0
+        expr: max by (job, kafka_cluster) (max_over_time(takhin_mirror_problems{job="takhin",code="mirrorSourceWritten"}[2m])) > 0
         labels: { severity: critical }
         annotations:
           summary: "The source has records written after the promotion of {{ $value }} topics."
@@ -671,7 +676,7 @@ groups:
       - alert: TakhinMirrorProblem
         expr: |-
           max by (job, kafka_cluster, code) (
-            max_over_time(takhin_mirror_problems{job="takhin",code!~"mirrorTopicFailed|mirrorSourceWritten"}[1m])
+            max_over_time(takhin_mirror_problems{job="takhin",code!~"mirrorTopicFailed|mirrorSourceWritten"}[2m])
           ) > 0
         for: 5m
         labels: { severity: warning }
