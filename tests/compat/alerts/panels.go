@@ -35,7 +35,7 @@ func withValues(query string) string {
 	})
 }
 
-// loadScrapes reads consecutive scrapes of a node and adds the target labels, as Prometheus does.
+// loadScrapes reads consecutive scrapes of a node and adds `up` and the target labels, as Prometheus does.
 func loadScrapes(target labels.Labels, paths []string) (memory, error) {
 	samples := map[string][]chunks.Sample{}
 	sets := map[string]labels.Labels{}
@@ -44,7 +44,7 @@ func loadScrapes(target labels.Labels, paths []string) (memory, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, line := range strings.Split(string(text), "\n") {
+		for _, line := range strings.Split("up 1\n"+string(text), "\n") {
 			end := strings.LastIndexByte(line, ' ')
 			if end < 0 || line[0] == '#' {
 				continue

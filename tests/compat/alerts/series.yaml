@@ -1,9 +1,6 @@
 # Test cases by alert. It must be firing in the last minute of `fires`, and must never fire on `silent`.
-# One value per minute: 0x5 is six zeros, 0+60x9 starts at 0 and adds 60 nine times, and _ is a failed scrape.
-TakhinDown:
-  fires: { 'up{job="takhin",instance="a"}': "1 0x3" }
-  silent: { 'up{job="takhin",instance="a"}': "1 0 0 1x5", 'up{job="other",instance="b"}': "0x9" }
-
+# One value per minute: 0x5 is six zeros, 0+60x9 starts at 0 and adds 60 nine times, and _ is a missing value.
+# The last value repeats. The job is takhin by default. Alerts that depend on each other are in incidents.yaml.
 TakhinNotServing:
   fires: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "2x11" }
   silent: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "1 2x8 3x20 6" }
@@ -17,16 +14,8 @@ TakhinCredentialReloadFailed:
   silent: { 'takhin_credential_reload_failures{instance="a"}': "0 1 1 0x9" }
 
 TakhinRestarts:
-  fires: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x3 400" }
-  silent: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x70 400" }
-
-TakhinPartitionsOffline:
-  fires:
-    'kafka_server_replicamanager_offlinereplicacount{instance="a"}': "0x4"
-    'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a"}': "0 0 1 1 1"
-  silent:
-    'kafka_server_replicamanager_offlinereplicacount{instance="a"}': "0 1 0x9"
-    'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a"}': "0x10"
+  fires: { 'process_start_time_seconds{instance="a"}': "100x3 200x3 300x3 400" }
+  silent: { 'process_start_time_seconds{instance="a"}': "100x3 200x3 300x70 400" }
 
 TakhinLogDirectoryOffline:
   fires: { 'kafka_log_logmanager_offlinelogdirectorycount{instance="a"}': "0 1" }
@@ -59,9 +48,9 @@ TakhinDiskFull:
 
 TakhinDiskStalled:
   fires:
-    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 40"
+    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 40x3"
   silent:
-    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 5 0x5"
+    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 5x5 40 40 0"
 
 TakhinReplicaUnrepairable:
   fires:
@@ -127,7 +116,7 @@ TakhinScrubOverdue:
 
 TakhinHeapAlmostFull:
   fires:
-    'takhin_heap_used_bytes{instance="a"}': "50 90x3"
+    'takhin_heap_used_bytes{instance="a"}': "50 90x5"
     'takhin_heap_limit_bytes{instance="a"}': "100x4"
   silent:
     'takhin_heap_used_bytes{instance="a"}': "50 90 50x2"
@@ -153,16 +142,8 @@ TakhinLogLinesDropped:
   silent:
     'takhin_log_lines_dropped_total{instance="a"}': "9x9"
 
-TakhinNoController:
-  fires:
-    'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="a"}': "1 0x3"
-    'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="b"}': "0x4"
-  silent:
-    'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="a"}': "1 0x9"
-    'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="b"}': "0 0 1x8"
-
 TakhinUnderMinIsr:
-  fires: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3x2" }
+  fires: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3x3" }
   silent: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3 0x9" }
 
 TakhinUnderReplicated:
@@ -221,36 +202,7 @@ TakhinGroupLagUnknown:
   fires:
     'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x20"
   silent:
-    'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x2"
-
-TakhinGroupBehind:
-  fires:
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "0+6000x40"
-    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
-    'kafka_server_brokertopicmetrics_messagesin_total{instance="a"}': "0+6000x40"
-  silent:
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="mirrored"}': "5x40"
-    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="mirrored"}': "0x40"
-    'takhin_mirror_topic_read_only{instance="a",topic="mirrored"}': "1x40"
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="q.takhin-delayed",topic="q.takhin-delayed"}': "5000x40"
-    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="q.takhin-delayed"}': "0+2x40"
-    # The lag is many records, but only five minutes of this busy topic.
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "30000x40"
-    'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
-
-TakhinGroupStands:
-  fires:
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "5x30"
-    'kafka_consumergroup_current_offset{instance="a",consumergroup="g",topic="t",partition="0"}': "100x30"
-    'kafka_consumergroup_members{instance="a",consumergroup="g"}': "1x30"
-  silent:
-    # One group is making progress, and the other has no members.
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "5x40"
-    'kafka_consumergroup_current_offset{instance="a",consumergroup="g",topic="t",partition="0"}': "100+1x40"
-    'kafka_consumergroup_members{instance="a",consumergroup="g"}': "1x40"
-    'kafka_consumergroup_lag_sum{instance="a",consumergroup="h",topic="t"}': "5x40"
-    'kafka_consumergroup_current_offset{instance="a",consumergroup="h",topic="t",partition="0"}': "100x40"
-    'kafka_consumergroup_members{instance="a",consumergroup="h"}': "0x40"
+    'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x2 _x20"
 
 TakhinDeadLettersBlocked:
   fires:
@@ -288,3 +240,15 @@ TakhinMirrorLagGrowing:
   fires: { 'takhin_mirror_lag_records{instance="a"}': "0+1000x50" }
   # The initial copy has a large lag that shrinks.
   silent: { 'takhin_mirror_lag_records{instance="a"}': "0 9000000-1000x50" }
+
+TakhinBudgetFull:
+  fires:
+    'takhin_budget_used{instance="a",budget="groups"}': "50 99x5"
+    'takhin_budget_limit{instance="a",budget="groups"}': "100"
+  silent:
+    'takhin_budget_used{instance="a",budget="producers"}': "100x9"
+    'takhin_budget_limit{instance="a",budget="producers"}': "100"
+
+TakhinMetricsOmitted:
+  fires: { 'takhin_metrics_series_left_out{family="takhin_consumergroup_wait_seconds"}': "9x10" }
+  silent: { 'takhin_metrics_series_left_out{family="kafka_consumergroup_lag"}': "9x20" }

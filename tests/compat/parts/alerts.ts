@@ -23,6 +23,7 @@ const DASHBOARD = joinPath(PROJECT, "deploy/grafana/takhin.json");
 const FILES = [
   joinPath(PROJECT, "deploy/prometheus/takhin.rules.yml"),
   joinPath(SOURCE_DIRECTORY, "series.yaml"),
+  joinPath(SOURCE_DIRECTORY, "incidents.yaml"),
   DASHBOARD,
 ];
 

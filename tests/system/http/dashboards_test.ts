@@ -9,6 +9,8 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { MIRROR_METRICS } from "../../../server/mirror/monitoring/metrics.ts";
+import { NODE_METRICS } from "../../../server/monitoring/families/node.ts";
+import { SCRAPE_METRICS } from "../../../server/monitoring/scrapes.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
@@ -46,7 +48,8 @@ kafka_topic_partitions process_open_fds
 
 /** Returns the metric names in a file of queries. */
 function metricsIn(text: string): string[] {
-  return [...new Set(text.match(/\b(?:kafka|takhin|process)_[a-z_]+\b/g))];
+  const names = new Set(text.match(/\b(?:kafka|takhin|process)_[a-z_]+[a-z]\b/g));
+  return [...names].filter((name) => name !== "kafka_cluster");
 }
 
 /** Starts a node, then produces, fetches and commits an offset. */
@@ -81,7 +84,9 @@ Deno.test("every metric that the dashboards and alerts query is exported", async
   names.add("takhin_certificate_remaining_seconds");
   // These have series only on a node with connectors; runtime_test.ts checks their names.
   names.add("takhin_connect_tasks").add("takhin_connect_task_restarts_total");
-  names.add("takhin_connect_task_problems");
+  names.add("takhin_connect_task_problems").add("takhin_connect_task_state");
+  // These have series only during a fault between nodes, and above the series limit.
+  names.add(NODE_METRICS.peerProblem.name).add(SCRAPE_METRICS.omitted.name);
   // This one has a series only after the first scrub; damage_reports_test.ts checks its name.
   names.add("takhin_last_scrub_timestamp_seconds");
   // These have series only in a cluster with a mirror; mirror/status_test.ts checks that.
