@@ -7,7 +7,7 @@ import type {
   AlterClientQuotasResponse,
 } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { ClientQuotaEntityType, clientQuotaKey } from "../image/access.ts";
+import { ClientQuotaEntityType, clientQuotaKey, sortedEntity } from "../image/access.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import {
   apiErrorOf,
@@ -61,9 +61,9 @@ export function* alterClientQuotas(
       // As in Kafka, the first entry for a duplicate entity is applied but reported as failed.
       if (results.has(key)) reject("Ignoring duplicate entity");
       records.push(...alterEntity(entity, ops, image));
-      results.set(key, { entity, ...NO_ERROR });
+      results.set(key, { entity: sortedEntity(entity), ...NO_ERROR });
     } catch (error) {
-      results.set(key, { entity, ...apiErrorOf(error) });
+      results.set(key, { entity: sortedEntity(entity), ...apiErrorOf(error) });
     }
   }
   checkRecordLimit(records);

@@ -63,7 +63,7 @@ Deno.test("client quotas: sets and removes values, and writes no record for a no
     null,
   ]);
   assertEquals(describe(cluster, []), [
-    "user=alice producer_byte_rate:1024 request_percentage:12.5",
+    "user=alice request_percentage:12.5 producer_byte_rate:1024",
   ]);
   assertEquals(cluster.records.length, before + 2);
   alter(cluster, ALICE, { producer_byte_rate: 1024, consumer_byte_rate: null });
@@ -145,7 +145,7 @@ Deno.test("client quotas: a duplicate entity is applied once but reported as fai
     entryOf(both.toReversed(), { producer_byte_rate: 6 }),
   ]);
   assertEquals(results.map(([error]) => error), ["INVALID_REQUEST"]);
-  assertEquals(describe(cluster, []), ["user=a,client-id=b producer_byte_rate:5"]);
+  assertEquals(describe(cluster, []), ["client-id=b,user=a producer_byte_rate:5"]);
 });
 
 Deno.test("client quotas: a duplicate key fails the entity", () => {
@@ -191,16 +191,16 @@ Deno.test("client quotas: a filter matches entities that have all of its compone
   assertEquals(names([], false).length, 7);
   assertEquals(names([], true), []);
   assertEquals(names([["user", EXACT, "a"]], false), [
+    "client-id=c,user=a",
+    "client-id=null,user=a",
     "user=a",
-    "user=a,client-id=c",
-    "user=a,client-id=null",
   ]);
   assertEquals(names([["user", EXACT, "a"]], true), ["user=a"]);
-  assertEquals(names([["user", DEFAULT, null]], false), ["user=null", "user=null,client-id=c"]);
+  assertEquals(names([["user", DEFAULT, null]], false), ["client-id=c,user=null", "user=null"]);
   assertEquals(names([["user", SPECIFIED, null]], true), ["user=a", "user=null"]);
   assertEquals(names([["client-id", EXACT, "c"], ["user", SPECIFIED, null]], true), [
-    "user=a,client-id=c",
-    "user=null,client-id=c",
+    "client-id=c,user=a",
+    "client-id=c,user=null",
   ]);
   assertEquals(names([["ip", SPECIFIED, null]], false), ["ip=10.0.0.1"]);
   assertEquals(names([["user", EXACT, "nobody"]], false), []);
@@ -221,5 +221,25 @@ Deno.test("client quotas: rejects an invalid filter", () => {
   for (const [filter, code] of cases) {
     const error = assertThrows(() => describe(cluster, filter), KafkaError);
     assertEquals(errorName(error.code), code, JSON.stringify(filter));
+  }
+});
+
+Deno.test("client quotas: responses list entity types and values in Kafka's order", () => {
+  const parts: Parts = [["client-id", "app"], ["user", "alice"]];
+  // Kafka 4.4 returned these orders for every order in the request.
+  const orders = [
+    ["consumer_byte_rate", "request_percentage", "producer_byte_rate"],
+    ["consumer_byte_rate", "controller_mutation_rate", "request_percentage"],
+  ];
+  for (const keys of orders) {
+    const cluster = new TestController();
+    const values = Object.fromEntries(keys.toReversed().map((key) => [key, 1]));
+    const entries = [entryOf(parts.toReversed(), values)];
+    const request = requestOf(AlterClientQuotasRequest, { entries });
+    const response = cluster.submit((context) => alterClientQuotas(request, context));
+    assertEquals(response.entries![0].entity, entityOf(parts));
+    assertEquals(describe(cluster, []), [
+      `client-id=app,user=alice ${keys.map((key) => `${key}:1`).join(" ")}`,
+    ]);
   }
 });

@@ -41,10 +41,15 @@ export const EMPTY_ACCESS_IMAGE: AccessImage = {
 /** Returns the map key for a mechanism code and username. */
 export const scramKey = (mechanism: number, name: string) => `${mechanism}/${name}`;
 
+/** Sorts by type, which puts `client-id` before `user`, as in Kafka's responses. */
+export function sortedEntity(entity: ClientQuotaEntity): ClientQuotaEntity {
+  return entity.toSorted((a, b) => a.entityType < b.entityType ? -1 : 1);
+}
+
 /** Returns the map key for an entity, independent of the order of its components. */
 export function clientQuotaKey(entity: ClientQuotaEntity): string {
-  const parts = entity.map(({ entityType, entityName }) => [entityType, entityName]);
-  return JSON.stringify(parts.sort(([a], [b]) => a! < b! ? -1 : 1));
+  const parts = sortedEntity(entity).map(({ entityType, entityName }) => [entityType, entityName]);
+  return JSON.stringify(parts);
 }
 
 /** A copy-on-write view of one map in an image. */

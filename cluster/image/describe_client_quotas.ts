@@ -4,13 +4,21 @@ import type {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
 } from "../../protocol/messages/48_describe_client_quotas.ts";
-import { type ClientQuotaEntity, ClientQuotaEntityType } from "./access.ts";
+import { type ClientQuotaEntity, ClientQuotaEntityType, sortedEntity } from "./access.ts";
 import type { MetadataImage } from "./metadata_image.ts";
 
 const { USER, CLIENT_ID, IP } = ClientQuotaEntityType;
 
 /** How a filter component matches an entity name. */
 const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
+
+/** The order of Kafka's hash map, if one request has set up to three values. */
+const KEY_ORDER = [
+  "consumer_byte_rate",
+  "controller_mutation_rate",
+  "request_percentage",
+  "producer_byte_rate",
+];
 
 type Component = DescribeClientQuotasRequest["components"][number];
 
@@ -46,8 +54,9 @@ export function describeClientQuotas(
       components.every((component) => matches(component, entity))
     )
     .map(({ entity, values }) => ({
-      entity,
-      values: Array.from(values, ([key, value]) => ({ key, value })),
+      entity: sortedEntity(entity),
+      values: Array.from(values, ([key, value]) => ({ key, value }))
+        .sort((a, b) => KEY_ORDER.indexOf(a.key) - KEY_ORDER.indexOf(b.key)),
     }));
   return { entries };
 }
