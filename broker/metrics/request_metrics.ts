@@ -1,7 +1,8 @@
 /** Request counts, errors and latencies (Kafka's `RequestMetrics`). */
+import { TRANSIENT_ERRORS } from "../../cluster/replication/replica_fetcher.ts";
 import { LatencyHistogram } from "../../metrics/durations.ts";
 import type { CounterStore } from "../../metrics/counter_store.ts";
-import { ERROR_CODE_MAX } from "../../protocol/errors.ts";
+import { ERROR_CODE_MAX, ErrorCode, errorName } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import type { Api, Decoded, Draft, Message, Struct } from "../../protocol/schema/schema.ts";
@@ -24,6 +25,11 @@ type CountCodes = (body: Draft<Message>, count: (code: number) => void) => void;
 const ERROR_CODE_MIN = -1;
 const CODES = ERROR_CODE_MAX - ERROR_CODE_MIN + 1;
 
+/** Followers get these errors in a healthy cluster, after a topic is created or a partition moves. */
+function isRoutineForFollowers(code: number): boolean {
+  return code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE || TRANSIENT_ERRORS.has(errorName(code));
+}
+
 /** The metrics of one API. */
 export class RequestCounts {
   readonly durations: LatencyHistogram;
@@ -31,7 +37,8 @@ export class RequestCounts {
   private readonly errors: number;
   private readonly codes: (CountCodes | undefined)[] = [];
   private readonly countError = (code: number, times = 1) => {
-    this.store.values[this.errors + code - ERROR_CODE_MIN] += times;
+    if (code !== ErrorCode.NONE && this.isIgnored?.(code)) return;
+    this.store.values[(this.parent ?? this).errors + code - ERROR_CODE_MIN] += times;
   };
 
   constructor(
@@ -40,6 +47,7 @@ export class RequestCounts {
     private readonly response: Message,
     /** The metrics that also include these requests: FetchConsumer is part of Fetch. */
     readonly parent: RequestCounts | null = null,
+    private readonly isIgnored?: (code: number) => boolean,
   ) {
     this.versions = store.allocate(parseVersions(response.versions).max + 1);
     this.errors = store.allocate(CODES);
@@ -51,9 +59,8 @@ export class RequestCounts {
     this.parent?.recordRequest(version);
   }
 
-  /** Counts every error code in a response. */
+  /** Counts the error codes in a response, only in the parent if there is one. */
   recordResponse(version: number, body: Draft<Message>): void {
-    if (this.parent !== null) return this.parent.recordResponse(version, body);
     if (body instanceof EncodedBody) return body.countErrorCodes(this.countError);
     const count = this.codes[version] ??= createErrorCodeVisitor(this.response, version);
     count(body, this.countError);
@@ -99,7 +106,13 @@ export class RequestMetrics {
     const response = Fetch.response as Message;
     const fetch = this.forApi(Fetch);
     this.fromConsumers = new RequestCounts(store, "FetchConsumer", response, fetch);
-    this.fromFollowers = new RequestCounts(store, "FetchFollower", response, fetch);
+    this.fromFollowers = new RequestCounts(
+      store,
+      "FetchFollower",
+      response,
+      fetch,
+      isRoutineForFollowers,
+    );
     this.produce = this.forApi(Produce);
   }
 

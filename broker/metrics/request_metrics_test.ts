@@ -75,6 +75,20 @@ Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch to
   assertEquals(byName.get("FetchFollower")!.durations.sumMs, 6);
 });
 
+Deno.test("RequestMetrics: outdated metadata is an error for a consumer, but not for a follower", () => {
+  const { UNKNOWN_TOPIC_ID, KAFKA_STORAGE_ERROR } = ErrorCode;
+  const partitions = [UNKNOWN_TOPIC_ID, KAFKA_STORAGE_ERROR].map((errorCode) => ({ errorCode }));
+  const countedFor = (replicaId: number) => {
+    const request = decodeBytes(Fetch.request, 12, encodeBytes(Fetch.request, 12, { replicaId }));
+    const counts = new RequestMetrics(new CounterStore())
+      .of(Fetch as unknown as Api, request as Decoded<Message>);
+    counts.recordResponse(12, { responses: [{ partitions }] } as Draft<Message>);
+    return counts.parent!.byError.map(({ code }) => code);
+  };
+  assertEquals(countedFor(-1), [NONE, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_ID]);
+  assertEquals(countedFor(2), [NONE, KAFKA_STORAGE_ERROR]);
+});
+
 Deno.test("RequestMetrics: counts requests by version and responses by error code", () => {
   const requests = new RequestMetrics(new CounterStore());
   const counts = requests.of(Heartbeat as unknown as Api);

@@ -39,7 +39,7 @@ const REQUESTS_MAX = 2;
 const PENDING_START_WAIT_MS_MAX = 50;
 
 /** Errors that are expected while the leader's and the follower's metadata differ. */
-const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
+export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_ID",
   "UNKNOWN_TOPIC_OR_PARTITION",
   "NOT_LEADER_OR_FOLLOWER",
