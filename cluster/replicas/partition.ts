@@ -140,6 +140,11 @@ export class Partition extends Watchable {
     return Math.min(this.log.config.minInsyncReplicas, this.replicaCount);
   }
 
+  /** As in Kafka, it excludes the replicas that a reassignment is adding. */
+  get replicationFactor(): number {
+    return this.replicaCount - (this.state?.addingReplicas.length ?? 0);
+  }
+
   get replicaCount(): number {
     return this.state?.replicas.length ?? 1;
   }

@@ -1,16 +1,19 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { scaled } from "../../lib/testing/runs.ts";
-import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { type FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { TEST_TOPIC_ID, TestLog } from "../../storage/testing/test_log.ts";
 import { TestManager } from "../../storage/testing/test_manager.ts";
 import { EMPTY_IMAGE, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import { Partition } from "../replicas/partition.ts";
+import { requestOf } from "../testing/test_controller.ts";
 import { TestHost } from "../testing/test_host.ts";
 import { ReplicaFetchers } from "./replica_fetchers.ts";
 import { ReplicationThrottle } from "./replication_throttle.ts";
@@ -38,6 +41,7 @@ function ledBy(leader: number, epoch: number): PartitionImage {
 interface PendingFetch {
   readonly leader: number;
   readonly request: FetchRequest;
+  readonly respond: (response: never) => void;
   readonly fail: (error: Error) => void;
 }
 
@@ -60,11 +64,27 @@ class TestFollower {
       throttle: new ReplicationThrottle("follower", options, () => EMPTY_IMAGE),
       brokers: {
         request: (leader, _api, body: unknown) =>
-          new Promise((_, fail) =>
-            this.pending.push({ leader, request: body as FetchRequest, fail })
+          new Promise((respond, fail) =>
+            this.pending.push({ leader, request: body as FetchRequest, respond, fail })
           ),
       },
     });
+  }
+
+  /** Responds without records, as a leader does that throttles its follower or is idle. */
+  async respond(errorCode: number, highWatermark: number): Promise<void> {
+    await this.fetchedPartitions();
+    for (const { request, respond } of this.pending.splice(0)) {
+      const responses = request.topics.map(({ topicId, partitions }) => ({
+        topicId,
+        partitions: partitions.map(({ partition }) => (
+          { partitionIndex: partition, errorCode, highWatermark, logStartOffset: 0 }
+        )),
+      }));
+      respond(requestOf(FetchResponse, { responses }) as never);
+    }
+    await settle();
+    this.logs.endIteration();
   }
 
   /** Fails the requests in flight, because each retry lists all partitions of its fetcher. */
@@ -111,4 +131,31 @@ Deno.test("ReplicaFetchers: a partition is fetched only from its current leader,
     }),
     { numRuns: scaled(50), seed: 1 },
   );
+});
+
+Deno.test("ReplicaFetchers: the maximum lag is 0 only if the follower is fetching and in the ISR", async () => {
+  const follower = new TestFollower();
+  const partition = new Partition("topic", TEST_TOPIC_ID, 0, new TestLog().log, new TestHost(NODE));
+  const apply = (image: PartitionImage) => {
+    partition.applyImage(image);
+    follower.fetchers.update(partition);
+  };
+  const steps: [string, () => unknown, number | null][] = [
+    ["no response yet", () => apply(ledBy(2, 0)), null],
+    ["idle", () => follower.respond(ErrorCode.NONE, 0), 0],
+    ["connection lost", () => follower.fetchedPartitions(), null],
+    ["reconnected", () => follower.respond(ErrorCode.NONE, 0), 0],
+    ["partition error", () => follower.respond(ErrorCode.KAFKA_STORAGE_ERROR, -1), null],
+    ["recovered", () => follower.respond(ErrorCode.NONE, 0), 0],
+    ["left the ISR", () => apply({ ...ledBy(2, 0), isr: [2, 3], partitionEpoch: 1 }), null],
+    ["throttled", () => follower.respond(ErrorCode.NONE, 70), 70],
+    ["new leader", () => apply(ledBy(3, 2)), null],
+    ["its log is shorter", () => follower.respond(ErrorCode.NONE, 50), 50],
+    ["suspended", () => follower.fetchers.remove(partition), null],
+    ["elected", () => apply(ledBy(NODE, 3)), 0],
+  ];
+  for (const [name, step, expected] of steps) {
+    await step();
+    assertEquals(runToCompletion(follower.fetchers.maxLag([partition])), expected, name);
+  }
 });

@@ -1,3 +1,7 @@
+import { alterReassignments } from "../../client/admin/reassignment/execute.ts";
+import { writeOperationConfigs } from "../../client/admin/reassignment/operation_configs.ts";
+import { deleteTopics } from "../../client/admin/topics.ts";
+import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
@@ -16,6 +20,7 @@ async function observedCluster() {
     "takhin.http.address": "127.0.0.1:0",
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
+    "replica.fetch.max.bytes": "1",
   }));
   const clients = cluster.nodes.map((node) => cluster.connect(node));
   const topic = (name: string, replicas: readonly number[][]) => ({
@@ -35,7 +40,8 @@ async function observedCluster() {
       const response = await produceBatch(clients[partition], name, batch, { partition });
       return response.errorCode === ErrorCode.NONE ? batch.length : null;
     });
-  const scrape = (id: number) => ScrapedMetrics.from(cluster.nodes[id - 1].broker!.httpUrl!);
+  const scrape = (id: number, query = "") =>
+    ScrapedMetrics.from(cluster.nodes[id - 1].broker!.httpUrl!, query);
   return { cluster, clients, produce, scrape };
 }
 
@@ -73,4 +79,34 @@ Deno.test("metrics: the follower counts replication bytes in", async () => {
   const name = "kafka_server_brokertopicmetrics_replicationbytesin_total";
   const received = await waitFor(async () => (await scrape(2)).values.get(name) || null);
   assertEquals(received, bytes);
+});
+
+Deno.test("metrics: a throttled reassignment has replication lag, but no under-replication or request errors", async () => {
+  const { cluster, produce, scrape } = await observedCluster();
+  await using _ = cluster;
+  using client = new ClusterClient(cluster.clientOptions);
+  // A scrape of one family is not cached.
+  const family = async (id: number, name: string) =>
+    (await scrape(id, `?name[]=${name}`)).family(name);
+  const waitForLag = (isExpected: (lag: number) => boolean) =>
+    waitFor(async () => {
+      const lags = await family(2, "kafka_server_replicafetchermanager_maxlag");
+      return isExpected(lags['{clientId="Replica"}']) || null;
+    });
+  for (let i = 0; i < 10; i++) await produce(0, "a", ["x".repeat(10_000)]);
+  await waitForLag((lag) => lag === 0);
+  await writeOperationConfigs(client, { throttleBytesPerSecond: 1024 });
+  const target = { topic: "a", partition: 0, replicas: [1, 2] };
+  assertEquals(await alterReassignments(client, [target]), []);
+  await waitForLag((lag) => lag > 0 && lag <= 10);
+  assertEquals(await family(1, "kafka_server_replicamanager_underreplicatedpartitions"), { "": 0 });
+  const underReplicated = await family(1, "kafka_cluster_partition_underreplicated");
+  assertEquals(underReplicated['{topic="a",partition="0"}'], 0);
+  await deleteTopics(client, ["a"]);
+  await waitForLag((lag) => lag === 0);
+  for (const { id } of cluster.nodes) {
+    assertEquals(await family(id, "takhin_node_info"), { [`{node_id="${id}"}`]: 1 });
+    const errors = Object.keys(await family(id, "kafka_network_requestmetrics_errors_total"));
+    assertEquals(errors.filter((each) => /"(Fetch|ApiVersions)",error="(?!NONE)/.test(each)), []);
+  }
 });

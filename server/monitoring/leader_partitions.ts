@@ -4,7 +4,7 @@ import type { Steps } from "../../lib/async/steps.ts";
 
 export interface LedPartitions {
   readonly led: number;
-  /** The number whose ISR is smaller than the replica set. */
+  /** The number whose ISR is smaller than the replication factor. */
   readonly underReplicated: number;
   /** The numbers whose ISR size is below, and equal to, `min.insync.replicas`. */
   readonly underMinIsr: number;
@@ -18,7 +18,7 @@ export function* countLedPartitions({ openPartitions }: ReplicaManager): Steps<L
     const { isLeader, image, log, isrSize, minIsr } = partition;
     if (!isLeader || image === null || log.isOffline) continue;
     counts.led++;
-    if (isrSize < image.replicas.length) counts.underReplicated++;
+    if (isrSize < partition.replicationFactor) counts.underReplicated++;
     if (isrSize < minIsr) counts.underMinIsr++;
     if (isrSize === minIsr) counts.atMinIsr++;
   }

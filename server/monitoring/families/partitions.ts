@@ -57,9 +57,13 @@ const METRICS: readonly PartitionMetric[] = [
   [
     "kafka_cluster_partition_underreplicated",
     "1 if the partition is under-replicated.",
-    (partition) => Number(partition.isrSize < replicaCount(partition)),
+    ({ isrSize, replicationFactor }) => Number(isrSize < replicationFactor),
   ],
-  ["kafka_cluster_partition_replicascount", "Number of replicas.", replicaCount],
+  [
+    "kafka_cluster_partition_replicascount",
+    "Number of replicas.",
+    ({ replicationFactor }) => replicationFactor,
+  ],
   [
     "kafka_cluster_partition_laststableoffsetlag",
     "Offsets between the last stable offset and the high watermark.",
