@@ -39,6 +39,7 @@ import { unbatched } from "./parts/unbatched.ts";
 import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
+import { scrape } from "./scrape/scrape.ts";
 import { delayedJobResults } from "./share/delayed_jobs.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
@@ -137,6 +138,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   ),
   schemas: part("the schema registry and the REST proxy", schemas),
   console: part("metrics and pages with 5,000 topics", consolePart, "extra"),
+  scrape: part("scrapes with 10,000 partitions and 1,000 lagging groups", scrape, "extra"),
   soak: part("memory growth and latency drift at half load", soak, "extra"),
   scrub: part("produce throughput and latency with and without scrubbing", scrub, "extra"),
   micro: standalone("microbenchmarks", microResults, "extra"),

@@ -23,7 +23,7 @@ export interface PlannedNode {
 export async function planNodes(
   kind: BrokerKind,
   directory: string,
-  overrides: Configs = {},
+  overridesOf: (id: number) => Configs = () => ({}),
 ): Promise<{ readonly nodes: readonly PlannedNode[]; readonly reserved: Disposable }> {
   const common = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": directory };
   const planned = planCluster(common, NODES, { files: systemFiles, random: systemRandom });
@@ -32,8 +32,8 @@ export async function planNodes(
     // Older checkouts reject this key.
     const { "takhin.shutdown.redirect.ms": _, ...portable } = otherConfigs;
     const [clients, controllers] = listeners.split(",");
-    const settings = { ...portable, ...overrides, "listeners": controllers };
     const id = Number(configs["node.id"]);
+    const settings = { ...portable, ...overridesOf(id), "listeners": controllers };
     const node = {
       id,
       kind: kind.with(() => settings),

@@ -37,7 +37,7 @@ export class Nodes implements AsyncDisposable {
 
   /** Plans a new cluster in an empty directory. No node runs yet. */
   static async plan(kind: BrokerKind, directory: string): Promise<Nodes> {
-    const { nodes, reserved } = await planNodes(kind, directory, CONFIGS);
+    const { nodes, reserved } = await planNodes(kind, directory, () => CONFIGS);
     return new Nodes(nodes, reserved);
   }
 

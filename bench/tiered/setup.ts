@@ -65,14 +65,17 @@ export class Setup implements AsyncDisposable {
 
   /** Starts the broker with tiered storage. After a restart, it has the same data. */
   startTiered(endpoint = this.server.endpoint, configs: Configs = {}): Promise<Broker> {
-    return this.start(TAKHIN, {
+    return this.start(TAKHIN, { ...this.tieredConfigs(endpoint), ...configs });
+  }
+
+  tieredConfigs(endpoint: string): Configs {
+    return {
       "remote.log.storage.system.enable": "true",
       "remote.log.manager.task.interval.ms": String(TASK_INTERVAL_MS),
       "takhin.remote.url": `s3://${this.server.bucket}`,
       "takhin.remote.endpoint": endpoint,
       "takhin.remote.new.topics": "true",
-      ...configs,
-    });
+    };
   }
 
   startBaseline(): Promise<Broker> {
