@@ -113,7 +113,7 @@ async function readGroups(
   times.start();
   for (const shard of shards) await scheduler.run(readLags(shard, options, lags));
   await scheduler.run(addShareLags(shared, options, lags));
-  await lookUpRecords(view, times.lookups.flat());
+  await lookUpRecords(view, await scheduler.run(times.lookups()));
   const timeLags = await scheduler.run(times.finish());
   return {
     lags,

@@ -27,6 +27,7 @@ export async function lookUpRecords(
     for (const chunk of chunks(led, POSITIONS_MAX)) {
       await scheduler.yield();
       if (isLate) return;
+      for (const position of chunk) position.isDeferred = false;
       const from = chunk.map(({ topic, observed, next }) => (
         { topic, partition: observed.partition, offset: (next ?? observed).offset }
       ));

@@ -3,7 +3,7 @@
  * A scrape calls `start`, then `observe` for every offset, resolves the `lookups`, and calls `finish`.
  */
 import type { Clock } from "../../../lib/async/clock.ts";
-import type { Steps } from "../../../lib/async/steps.ts";
+import { forEachInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { ageSeconds, type NextRecord } from "../../../protocol/next_record.ts";
 import { EndHistory } from "./end_history.ts";
 
@@ -12,6 +12,14 @@ const POSITIONS_TRACKED_MAX = 100_000;
 
 /** Retention and compaction can remove a record, so each scrape repeats about this many earlier lookups. */
 const REFRESHES_PER_SCRAPE = 1_000;
+
+/**
+ * Beyond this many lookups in a scrape, a group's age on a topic is measured only once per interval. Until its
+ * turn, the previous measurement is reported, unless it has expired.
+ */
+const LOOKUPS_PER_SCRAPE = 2_000;
+const MEASUREMENT_INTERVAL_MS = 60_000;
+const MEASUREMENT_EXPIRY_MS = 5 * 60_000;
 
 /** The state of a topic or partition is dropped if the scrapes of this long have not included it. */
 const RETAINED_MS = 10 * 60 * 1000;
@@ -41,6 +49,8 @@ export interface Position {
   history: EndHistory;
   /** The result of the latest successful lookup. */
   next: NextRecord | null;
+  /** True while the position needs a lookup that has not been started. */
+  isDeferred: boolean;
   scrape: number;
 }
 
@@ -49,6 +59,9 @@ export class TopicTimeLag {
   age = 0;
   wait = 0;
   stalled = 0;
+  /** The age in the latest scrape that deferred no lookup, and its monotonic time. */
+  measuredAge = NaN;
+  measuredMs = -Infinity;
   /** Whether a partition may have a longer wait. */
   isPartial = false;
   /** Unix time in milliseconds of the latest commit or subscribed member. */
@@ -75,8 +88,9 @@ export class TimeLags {
   private refreshPeriod = 1;
   /** The Unix time of this scrape in milliseconds. */
   nowMs = 0;
-  /** The positions whose `next` this scrape should look up: those that need it, and those that have one. */
-  lookups: [missing: Position[], refreshed: Position[]] = [[], []];
+  /** The positions that need a lookup in this scrape, and those whose lookup is repeated. */
+  private missing = new Map<TopicTimeLag, Position[]>();
+  private repeated: Position[] = [];
 
   constructor(private readonly clock: Pick<Clock, "now" | "monotonic">) {}
 
@@ -86,7 +100,8 @@ export class TimeLags {
     this.nowMs = this.clock.now();
     this.refreshPeriod = Math.max(1, Math.ceil(this.trackedCount / REFRESHES_PER_SCRAPE));
     this.trackedCount = 0;
-    this.lookups = [[], []];
+    this.missing = new Map();
+    this.repeated = [];
   }
 
   topicOf(group: string, topic: string, topicId: string): TopicTimeLag {
@@ -117,22 +132,51 @@ export class TimeLags {
     const before = lag.positions?.get(key);
     const isValid = before?.observed.offset === offset && (before.next?.offset ?? 0) <= end;
     const next = isValid ? before.next : null;
-    const position = { topic: lag.topic, observed, end, history, next, scrape: this.scrape };
+    const position = {
+      topic: lag.topic,
+      observed,
+      end,
+      history,
+      next,
+      isDeferred: false,
+      scrape: this.scrape,
+    };
     if (this.trackedCount === POSITIONS_TRACKED_MAX) return this.include(lag, position);
     (lag.positions ??= new Map()).set(key, position);
     const isDue = (this.trackedCount++ + this.scrape) % this.refreshPeriod === 0;
     if (next?.state === "stable" || next?.state === "remote") {
-      if (isDue) this.lookups[1].push(position);
-    } else if (next === null || next.offset < end) this.lookups[0].push(position);
+      if (isDue) this.repeated.push(position);
+    } else if (next === null || next.offset < end) {
+      position.isDeferred = true;
+      this.missing.getOrInsertComputed(lag, () => []).push(position);
+    }
   }
 
-  private include(lag: TopicTimeLag, { observed, end, history, next }: Position): void {
+  /** Returns the positions to look up, oldest measurement first. A topic's groups are adjacent, to reuse open files. */
+  *lookups(): Steps<Position[]> {
+    const turns = new Map<number, Map<string, Position[][]>>();
+    for (const [{ measuredMs, topic }, positions] of this.missing) {
+      yield;
+      turns.getOrInsertComputed(measuredMs, () => new Map()).getOrInsert(topic, []).push(positions);
+    }
+    const found: Position[] = [];
+    for (const [measuredMs, topics] of [...turns].sort(([a], [b]) => a - b)) {
+      const isDue = this.startMs - measuredMs >= MEASUREMENT_INTERVAL_MS;
+      for (const positions of topics.values().flatMap((groups) => groups)) {
+        if (!isDue && found.length >= LOOKUPS_PER_SCRAPE) break;
+        yield* forEachInSteps(positions, (each) => found.push(each));
+      }
+    }
+    return found.concat(this.repeated);
+  }
+
+  private include(lag: TopicTimeLag, { observed, end, history, next, isDeferred }: Position): void {
     const { offset } = next ?? observed;
     if (offset >= end) return;
     // A search that ended before `end` says nothing about the records after it.
     const age = next?.state === "none" ? null : ageSeconds(next, this.nowMs);
     if (observed.role === "uncommitted") lag.age = NaN;
-    else if (observed.role !== "wait") lag.age = Math.max(lag.age, age ?? NaN);
+    else if (observed.role !== "wait" && !isDeferred) lag.age = Math.max(lag.age, age ?? NaN);
     if (observed.role === "age") return;
     // A single offset that could not be read may be a transaction marker.
     if (next?.batchBytes === undefined && end - offset === 1) return void (lag.isPartial = true);
@@ -155,6 +199,11 @@ export class TimeLags {
         if (position.scrape === this.scrape) this.include(lag, position);
         else lag.positions!.delete(key);
       }
+      if (!this.missing.get(lag)?.some(({ isDeferred }) => isDeferred)) {
+        [lag.measuredAge, lag.measuredMs] = [lag.age, this.startMs];
+      }
+      const hasExpired = this.startMs - lag.measuredMs > MEASUREMENT_EXPIRY_MS;
+      lag.age = hasExpired ? NaN : Math.max(lag.age, lag.measuredAge);
       // One unavailable partition must neither hide a stall in another, nor look like no lag.
       if (lag.isPartial && lag.wait === 0) lag.wait = lag.stalled = NaN;
       found.push(lag);

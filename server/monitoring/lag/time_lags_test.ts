@@ -19,8 +19,8 @@ function scraper(partitions: number, end: number) {
         lastStableOffset: end,
       });
     }
-    const lookups = times.lookups.flat();
-    for (const position of lookups) position.next = next;
+    const lookups = runToCompletion(times.lookups());
+    for (const position of lookups) Object.assign(position, { next, isDeferred: false });
     const [{ age, stalled }] = runToCompletion(times.finish());
     return { age, stalled, partitions: lookups.map(({ observed }) => observed.partition) };
   };
@@ -48,4 +48,28 @@ Deno.test("time lags: scrapes take turns at repeating the lookups of unchanged o
 Deno.test("time lags: beyond the limit of tracked positions, the age is unknown", () => {
   const { age, stalled, partitions } = scraper(100_001, 2)(RECORD);
   assertEquals([age, stalled, partitions.length], [NaN, 60, 100_000]);
+});
+
+Deno.test("time lags: busy groups take turns, and a measurement that is not renewed expires", () => {
+  let nowMs = 0;
+  const times = new TimeLags({ now: () => nowMs, monotonic: () => nowMs });
+  const scrape = (lookupsMax: number) => {
+    nowMs += 15_000;
+    times.start();
+    for (let i = 0; i < 4_000; i++) {
+      const ends = { highWatermark: nowMs + 5, lastStableOffset: nowMs + 5 };
+      times.observe(times.topicOf(`g${i >> 3}`, "t", "id"), {
+        partition: i % 8,
+        offset: nowMs,
+        changedMs: nowMs,
+      }, ends);
+    }
+    const lookups = runToCompletion(times.lookups()).slice(0, lookupsMax);
+    for (const each of lookups) Object.assign(each, { next: RECORD, isDeferred: false });
+    return [lookups.length, runToCompletion(times.finish()).filter(({ age }) => age > 0).length];
+  };
+  assertEquals([1, 2, 3, 4, 5].map(() => scrape(1_000)[1]), [125, 250, 375, 500, 500]);
+  assertEquals(scrape(Infinity), [2_000, 500]);
+  nowMs += 5 * 60_000;
+  assertEquals(scrape(0), [0, 0]);
 });
