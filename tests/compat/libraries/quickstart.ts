@@ -9,6 +9,9 @@ import { requireTrue } from "../report.ts";
 
 const GUIDE = "docs/start/quickstart.md";
 
+/** The last column of `group describe` depends on the speed of the machine. */
+const TIME_LAG = / {2}\d+s$/m;
+
 /** `project` is the directory in which the package is installed. */
 export async function followQuickstart(project: string, home: string): Promise<void> {
   const [bootstrap, http] = [`${HOST}:${freePort()}`, `${HOST}:${freePort()}`];
@@ -36,7 +39,7 @@ export async function followQuickstart(project: string, home: string): Promise<v
     const options = { cwd: project, env: { ...env, TAKHIN_BOOTSTRAP_SERVERS: bootstrap } };
     const output = new TextDecoder().decode(
       await mustRun(["sh", "-ec", steps.join("\n")], options),
-    );
+    ).replace(TIME_LAG, "  0s");
     requireTrue(blocks("text").length > 0, `${GUIDE} shows no output`);
     for (const shown of blocks("text")) {
       requireTrue(output.includes(shown), `${GUIDE} shows:\n${shown}but the output is:\n${output}`);
