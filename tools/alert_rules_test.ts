@@ -93,7 +93,7 @@ Deno.test("alert rules: only an earlier, firing alert suppresses another, and no
       const names = /alertstate="firing",alertname=~?"Takhin\(?([\w|]+)/.exec(selector);
       assert(names !== null, selector);
       for (const cause of alertNames(names[1].replaceAll("|", " "))) {
-        assert(ALERTS.slice(0, i + 1).some((each) => each.alert === cause), `${alert}: ${cause}`);
+        assert(ALERTS.slice(0, i).some((each) => each.alert === cause), `${alert}: ${cause}`);
         assert(CRITICAL.includes(cause) || !CRITICAL.includes(alert!), `${alert}: ${cause}`);
       }
     }
@@ -109,6 +109,8 @@ Deno.test("alert rules: every alert has a next step, and links to a short sectio
   );
   for (const { alert, annotations: { summary, action, runbook_url: url } } of ALERTS) {
     assert(summary && action, alert);
+    // Clients choose the names in labels, so none may be part of a command that an operator pastes.
+    assert(!action.includes("{{"), alert);
     assert(words.has(url), `${alert} links to ${url}`);
     assert(words.get(url)! <= SECTION_WORDS_MAX, `${url} has ${words.get(url)} words`);
   }

@@ -557,22 +557,17 @@ groups:
       - record: takhin:group_idle_seconds
         expr: min by (job, kafka_cluster, consumergroup, topic) (last_over_time(takhin_consumergroup_idle_seconds{job="takhin"}[2m]))
 
-      # A new coordinator counts the stall from 0, so the previous one's last value applies meanwhile.
-      # The second condition keeps the alert firing if the same coordinator restarts.
       - alert: TakhinGroupStands
         expr: |-
           takhin:group_wait_seconds{job="takhin"} > 300
           and takhin:group_idle_seconds{job="takhin"} < 600
-          and on (job, kafka_cluster, consumergroup, topic) (
-            last_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[8m]) > 300
-            or max_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[8m]) > 300
-            and on (job, kafka_cluster, consumergroup, topic) last_over_time(ALERTS{job="takhin",alertstate="firing",alertname="TakhinGroupStands"}[2m])
-          )
+          and on (job, kafka_cluster, consumergroup, topic)
+          last_over_time(takhin_consumergroup_stalled_seconds{job="takhin"}[2m]) > 300
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} is stalled on topic {{ $labels.topic }}."
-          action: "Run takhin group describe {{ $labels.consumergroup }} to find the partition whose offset does not advance."
+          action: "Run takhin group describe for that group to find the partition whose offset does not advance."
           runbook_url: docs/operate/troubleshooting.md#consumer-lag-grows
 
       - alert: TakhinGroupBehind
@@ -585,7 +580,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value | humanizeDuration }} on topic {{ $labels.topic }}."
-          action: "Run takhin group describe {{ $labels.consumergroup }} to find the partitions that lag."
+          action: "Run takhin group describe for that group to find the partitions that lag."
           runbook_url: docs/operate/troubleshooting.md#consumer-lag-grows
 
       # After a day, a group counts as abandoned.
@@ -634,7 +629,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A task of {{ with $labels.connector }}connector {{ . }}{{ else }}a connector{{ end }} has failed and will not restart automatically."
-          action: "Run takhin connector describe {{ or $labels.connector `NAME` }} for the cause."
+          action: "Run takhin connector describe for that connector to find the cause."
           runbook_url: docs/operate/troubleshooting.md#a-connector-fails
 
       - alert: TakhinConnectTaskProblem
@@ -643,7 +638,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The data of connector {{ $labels.connector }} may be incomplete."
-          action: "Run takhin connector describe {{ or $labels.connector `NAME` }} for the cause."
+          action: "Run takhin connector describe for that connector to find the cause."
           runbook_url: docs/operate/troubleshooting.md#a-connector-fails
 
       - alert: TakhinConnectTaskRestarting
@@ -652,7 +647,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} keeps restarting."
-          action: "Run takhin connector describe {{ or $labels.connector `NAME` }} for the cause."
+          action: "Run takhin connector describe for that connector to find the cause."
           runbook_url: docs/operate/troubleshooting.md#a-connector-fails
 
       # --- Mirroring ---

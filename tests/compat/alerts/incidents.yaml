@@ -273,7 +273,7 @@ incidents:
       'takhin_consumergroup_stalled_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x17 _"
       'takhin_consumergroup_idle_seconds{instance="n1",consumergroup="g",topic="t"}': "0x17 _"
       'takhin_consumergroup_wait_seconds{instance="n2",consumergroup="g",topic="t"}': "_x19 1140+60x11"
-      'takhin_consumergroup_stalled_seconds{instance="n2",consumergroup="g",topic="t"}': "_x19 0+60x11"
+      'takhin_consumergroup_stalled_seconds{instance="n2",consumergroup="g",topic="t"}': "_x19 1140+60x11"
       'takhin_consumergroup_idle_seconds{instance="n2",consumergroup="g",topic="t"}': "_x19 0"
     firing: [TakhinGroupStands]
 
@@ -297,7 +297,7 @@ incidents:
   a stuck partition whose coordinator restarts:
     series:
       'takhin_consumergroup_wait_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x30"
-      'takhin_consumergroup_stalled_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x17 _ 0+60x11"
+      'takhin_consumergroup_stalled_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x17 _ 1140+60x11"
       'takhin_consumergroup_idle_seconds{instance="n1",consumergroup="g",topic="t"}': "0"
     firing: [TakhinGroupStands]
 
