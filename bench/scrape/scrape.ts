@@ -33,7 +33,8 @@ const CONFIGS = {
   // With the defaults, the setup would wait for minutes until the tiered records are evicted.
   "log.initial.task.delay.ms": "0",
   "log.retention.check.interval.ms": "20000",
-  "remote.log.manager.task.interval.ms": "5000",
+  // A leader scans the store for orphans after ten intervals, so a case must end before that.
+  "remote.log.manager.task.interval.ms": "30000",
 };
 
 /** One scrape of every node. */
@@ -163,7 +164,7 @@ function describe({ topics, tieredTopics, subscriptions, localGroups }: LaggingG
     `${TOPICS_PER_GROUP * PARTITIONS_PER_TOPIC} partitions every ${COMMIT_INTERVAL_MS / 1000} s, ` +
     "so every offset changes between scrapes. The records of " +
     `${tieredTopics.size * PARTITIONS_PER_TOPIC} partitions are only in MinIO, which leaves ` +
-    `${localGroups} groups whose time lag can be known. Their records are in the page cache. ` +
+    `${localGroups} groups whose time lag can be known. ` +
     `A round reports the worst of ${SCRAPES_PER_ROUND} scrapes of each node. The baseline is an ` +
     "equally long period after each scrape. Object store reads are all GET and LIST requests for " +
     `topics from the first scrape to the last. ${PROBE_NOTE}`;
