@@ -247,6 +247,22 @@ Deno.test("metrics: a scrape can select a topic, a group or a family", async () 
   assertEquals(warnings.length, 1);
 });
 
+Deno.test("metrics: many topics do not push consumer lag over the series limit", async () => {
+  await using observed = await observedNode();
+  const { client, scrape } = observed;
+  await createTopic(client, "a");
+  await commit(client, "g", [0]);
+  // The limiter admits the families in the order of the response.
+  const names = [...(await scrape()).values.keys()].map((series) => series.split("{")[0]);
+  const expected = [
+    `${TRAFFIC}bytesin_total`,
+    "takhin_consumergroup_stalled_seconds",
+    `${TRAFFIC}bytesrejected_total`,
+    "kafka_log_log_size",
+  ];
+  assertEquals([...new Set(names)].filter((name) => expected.includes(name)), expected);
+});
+
 Deno.test("metrics: the Accept header selects the OpenMetrics format", async () => {
   await using observed = await observedNode();
   const response = await fetch(`${observed.node.broker.httpUrl}/metrics`, {

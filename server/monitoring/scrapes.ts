@@ -51,6 +51,19 @@ export const SCRAPE_METRICS = {
 /** How long a full scrape is cached. */
 const CACHE_MS = 1_000;
 
+/** The alert rules and the dashboard use these. Other families by topic rank below consumer lag. */
+export const ESSENTIAL_TOPIC_FAMILIES: ReadonlySet<string> = new Set([
+  "kafka_server_brokertopicmetrics_messagesin_total",
+  "kafka_server_brokertopicmetrics_bytesin_total",
+  "kafka_server_brokertopicmetrics_bytesout_total",
+  "kafka_server_brokertopicmetrics_remotelogsizebytes",
+  "takhin_remote_stored_bytes",
+  "takhin_remote_upload_lag_seconds",
+]);
+
+const isEssential = ({ name, labelNames }: Family): boolean =>
+  !labelNames.includes("topic") || ESSENTIAL_TOPIC_FAMILIES.has(name);
+
 export type Chunks = readonly Uint8Array[];
 
 const isDetail = ({ topic, group, names }: Selection): boolean =>
@@ -113,7 +126,7 @@ export class Scrapes {
     if (!showsNames && (topic !== null || group !== null)) return [];
     const isSelected = (filter: string | null, other: string | null) =>
       filter !== null || other === null;
-    const families: Family[] = [];
+    let families: Family[] = [];
     if (topic === null && group === null) {
       families.push(
         ...await scheduler.run(nodeFamilies(view)),
@@ -146,7 +159,8 @@ export class Scrapes {
     }
     families.push(...shareLeaderFamilies(view, selection));
     const groups = await groupFamilies(view, selection, this.timeLags);
-    families.push(...groups.sums);
+    const optional = families.filter((family) => !isEssential(family));
+    families = [...families.filter(isEssential), ...groups.sums, ...optional];
     if (showsNames && isSelected(topic, group)) {
       families.push(...await scheduler.run(partitionFamilies(view, selection)));
     }
