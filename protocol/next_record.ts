@@ -4,14 +4,9 @@
  * and then a key `PARTITION:OFFSET` for each position. The response has a `NextRecord` as JSON under each
  * position that the broker could look up, so Apache Kafka and older nodes return nothing.
  */
-import type { DescribeConfigs } from "./messages/32_describe_configs.ts";
-import { NEXT_RECORD_KEY } from "./node_report.ts";
-import type { Decoded, Draft } from "./schema/schema.ts";
 
 /** The maximum number of positions in a request. */
 export const POSITIONS_MAX = 500;
-
-const TOPIC_RESOURCE = 2;
 
 export interface RecordPosition {
   readonly topic: string;
@@ -32,10 +27,6 @@ export interface NextRecord {
   readonly batchBytes?: number;
 }
 
-export type SendDescribeConfigs = (
-  request: Draft<typeof DescribeConfigs.request>,
-) => Promise<Decoded<typeof DescribeConfigs.response>>;
-
 export const positionKey = ({ partition, offset }: RecordPosition): string =>
   `${partition}:${offset}`;
 
@@ -43,25 +34,6 @@ export const positionKey = ({ partition, offset }: RecordPosition): string =>
 export function parsePosition(topic: string, key: string): RecordPosition | null {
   const match = /^(\d{1,9}):(\d{1,15})$/.exec(key);
   return match && { topic, partition: Number(match[1]), offset: Number(match[2]) };
-}
-
-/** Queries the leader of at most `POSITIONS_MAX` positions. Returns a result for each, or null if it is unknown. */
-export async function requestNextRecords(
-  positions: readonly RecordPosition[],
-  send: SendDescribeConfigs,
-): Promise<(NextRecord | null)[]> {
-  const { results } = await send({
-    resources: Array.from(Map.groupBy(positions, ({ topic }) => topic), ([topic, ofTopic]) => ({
-      resourceType: TOPIC_RESOURCE,
-      resourceName: topic,
-      configurationKeys: [NEXT_RECORD_KEY, ...new Set(ofTopic.map(positionKey))],
-    })),
-  });
-  const found = new Map<string, NextRecord>();
-  for (const { resourceName, configs } of results) {
-    for (const { name, value } of configs) found.set(`${resourceName} ${name}`, JSON.parse(value!));
-  }
-  return positions.map((each) => found.get(`${each.topic} ${positionKey(each)}`) ?? null);
 }
 
 /** Returns the record's age in seconds: 0 if there is no record, and null if it is unknown. */

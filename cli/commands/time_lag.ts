@@ -1,11 +1,11 @@
 /** The TIME-LAG column of `group describe`. */
 import { ifAvailable, type MonitoredCluster } from "../../client/availability.ts";
+import { requestNextRecords } from "../../client/next_records.ts";
 import { partitionName } from "../../client/admin/group_offsets.ts";
-import { nullOn } from "../../client/admin/requests.ts";
+import { nullOn, viaBroker } from "../../client/admin/requests.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
-import { ageSeconds, POSITIONS_MAX, requestNextRecords } from "../../protocol/next_record.ts";
+import { ageSeconds, POSITIONS_MAX } from "../../protocol/next_record.ts";
 
 export interface TimeLag {
   /** The age of the oldest unread data record: 0 if there is none, and null if it is unknown. */
@@ -39,10 +39,11 @@ export async function withTimeLags<R extends LagRow>(
   await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
     const node = { id, host, port };
     for (const chunk of chunks(byLeader.get(id) ?? [], POSITIONS_MAX)) {
-      const found = await ifAvailable(requestNextRecords(
-        chunk.map((row) => ({ ...row, offset: offsetOf(row)! })),
-        (body) => monitor.read(node, () => cluster.sendToNode(node, DescribeConfigs, body)),
-      )).catch(nullOn("UNSUPPORTED_VERSION"));
+      const positions = chunk.map((row) => ({ ...row, offset: offsetOf(row)! }));
+      const read = () => requestNextRecords(viaBroker(cluster, node), positions);
+      const found = await ifAvailable(monitor.read(node, read)).catch(
+        nullOn("UNSUPPORTED_VERSION"),
+      );
       found?.forEach((next, i) => ages.set(chunk[i], ageSeconds(next, systemClock.now())));
     }
   }));

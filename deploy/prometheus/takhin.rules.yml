@@ -114,6 +114,19 @@ groups:
           action: "Read the node's log from before its last start."
           runbook_url: docs/operate/troubleshooting.md#the-node-exits
 
+      # These are the lasting problems that have no alert of their own.
+      - alert: TakhinHealthProblem
+        expr: |-
+          takhin_health_problem{job="takhin",
+            code=~"clock(Skewed|Stepped)|keyMissing|opIdGuardMissing|remoteStore(Shared|Diverged)|connect(WalRetained|TaskUnassigned)|internalTopic(Unsafe|Incomplete|NotReplicated)"
+          }
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} reports {{ $labels.code }}."
+          action: "Follow the remedy in the node's /health."
+          runbook_url: docs/operate/troubleshooting.md#first-steps
+
       # --- Faults between nodes ---
 
       # Reports about running nodes. instance is the reporter, and node_id its peer.

@@ -19,5 +19,5 @@ import "../../../protocol/messages/41_describe_delegation_token.ts";
 import "../../../protocol/messages/43_elect_leaders.ts";
 import "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import "../../../protocol/messages/46_list_partition_reassignments.ts";
-import "../../../protocol/messages/48_describe_client_quotas.ts";
+import "../../../protocol/next_record.ts";
 import "../../../protocol/share_report.ts";

@@ -15,6 +15,8 @@ import {
   single,
 } from "../../../metrics/family.ts";
 import type { LogDirectory } from "../../../storage/manager/log_directory.ts";
+import { healthInput } from "../health_input.ts";
+import { findHealthProblems } from "../health_problems.ts";
 import type { NodeView } from "../node_view.ts";
 import { describePeerProblem } from "../peer_problems.ts";
 import { histogramFamily } from "./durations.ts";
@@ -30,6 +32,11 @@ export const NODE_METRICS = {
   // A new label on takhin_build_info would change the series that existing queries match.
   commit: gauge("takhin_commit_info", "Git commit of the build, or `unknown`.", ["commit"]),
   id: gauge("takhin_node_info", "ID of this node.", ["node_id"]),
+  problem: gauge(
+    "takhin_health_problem",
+    "1 while /health reports this code for the node itself. Mirroring has a separate gauge.",
+    ["code"],
+  ),
   peerProblem: gauge(
     "takhin_peer_problem",
     "1 while this node reports peerUnreachable, dnsFailing, followerSlow or cpuThrottled for the " +
@@ -249,11 +256,18 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   ];
 }
 
-function peerProblemFamily({ services }: NodeView): Family {
-  const all = services.peerProblems()
-    .map((each) => labels({ code: describePeerProblem(each).code, peer: each.peer }));
-  // Both listeners of a node can have the same problem.
-  return rows(NODE_METRICS.peerProblem, [...new Set(all)], (each) => each, () => 1);
+function* problemFamilies(view: NodeView): Steps<Family[]> {
+  const facts = yield* healthInput(view);
+  // Several disks, listeners or topics can have the same problem.
+  const family = (descriptor: Descriptor, all: string[]) =>
+    rows(descriptor, [...new Set(all)], (each) => each, () => 1);
+  return [
+    family(NODE_METRICS.problem, findHealthProblems(facts).map(({ code }) => labels({ code }))),
+    family(
+      NODE_METRICS.peerProblem,
+      facts.peers.map((each) => labels({ code: describePeerProblem(each).code, peer: each.peer })),
+    ),
+  ];
 }
 
 export function* nodeFamilies(view: NodeView): Steps<Family[]> {
@@ -263,7 +277,7 @@ export function* nodeFamilies(view: NodeView): Steps<Family[]> {
     rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
     rows(NODE_METRICS.commit, [COMMIT ?? "unknown"], (commit) => labels({ commit }), () => 1),
     rows(NODE_METRICS.id, [view.services.nodeId], (id) => labels({ node_id: id }), () => 1),
-    peerProblemFamily(view),
+    ...yield* problemFamilies(view),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
     ...memoryFamilies(view),

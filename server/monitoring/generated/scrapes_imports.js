@@ -23,5 +23,4 @@ import "../families/topics.ts";
 import "../lag/consumer_lag.ts";
 import "../lag/record_lookups.ts";
 import "../lag/share_lag.ts";
-import "../lag/time_lags.ts";
 import "../../../storage/log/next_record.ts";

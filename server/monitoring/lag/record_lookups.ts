@@ -1,11 +1,12 @@
 /** Gets the next record of each lagging position from its partition's leader. */
 import { findNextRecords } from "../../../broker/fetch/next_records.ts";
+import type { RequestSender } from "../../../client/admin/requests.ts";
+import { requestNextRecords } from "../../../client/next_records.ts";
 import { NO_LEADER, partitionOf } from "../../../cluster/image/metadata_image.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
-import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { POSITIONS_MAX, requestNextRecords } from "../../../protocol/next_record.ts";
+import { POSITIONS_MAX } from "../../../protocol/next_record.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Position } from "./time_lags.ts";
 
@@ -24,6 +25,9 @@ export async function lookUpRecords(
   }));
   let isLate = false;
   const query = async (leader: number, led: readonly Position[]) => {
+    const sender: RequestSender = {
+      request: (api, body) => brokers.request(leader, api, body, true),
+    };
     for (const chunk of chunks(led, POSITIONS_MAX)) {
       await scheduler.yield();
       if (isLate) return;
@@ -31,10 +35,9 @@ export async function lookUpRecords(
       const from = chunk.map(({ topic, observed, next }) => (
         { topic, partition: observed.partition, offset: (next ?? observed).offset }
       ));
-      const found = await (leader === nodeId
-        ? findNextRecords(from, { services, throttle: null })
-        : requestNextRecords(from, (body) =>
-          brokers.request(leader, DescribeConfigs, body, true)));
+      const found = leader === nodeId
+        ? await findNextRecords(from, { services, throttle: null })
+        : await requestNextRecords(sender, from);
       for (const [i, next] of found.entries()) {
         const known = chunk[i].next;
         // A record retains its timestamp when it moves to the object store.

@@ -136,6 +136,12 @@ TakhinProducersEvicted:
   silent:
     'takhin_producer_state_evictions_total{instance="a"}': "512x9"
 
+TakhinHealthProblem:
+  fires:
+    'takhin_health_problem{instance="a",code="keyMissing"}': "1x20"
+  silent:
+    'takhin_health_problem{instance="a",code="replicaCopying"}': "1x20"
+
 TakhinLogLinesDropped:
   fires:
     'takhin_log_lines_dropped_total{instance="a"}': "0 0 9"

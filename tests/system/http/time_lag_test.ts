@@ -1,6 +1,7 @@
 /** Time lag in the metrics, the console and the CLI. Timestamps are whole hours apart, so no result depends on speed. */
 import { run } from "../../../cli/testing/run.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { requestNextRecords } from "../../../client/next_records.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
@@ -8,7 +9,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
-import { POSITIONS_MAX, requestNextRecords } from "../../../protocol/next_record.ts";
+import { POSITIONS_MAX } from "../../../protocol/next_record.ts";
 import { NEXT_RECORD_KEY } from "../../../protocol/node_report.ts";
 import { ConsoleNode } from "../../../services/console/http/testing/console_node.ts";
 import { acquire, job, joinStreams, QUICK_GROUPS } from "../../support/group_fixtures.ts";
@@ -192,8 +193,8 @@ Deno.test("next record report: it needs Describe on the topic, reveals no config
   const alice = await node.as("alice");
   const positions = [["hidden", 0], ["open", 7], ["open", 0]] as const;
   const found = await requestNextRecords(
+    { request: (api, body) => alice.request(api, 4, body) },
     positions.map(([topic, partition]) => ({ topic, partition, offset: 0 })),
-    (body) => alice.request(DescribeConfigs, 4, body),
   );
   assertEquals(found.map((next) => next && next.timestamp), [null, null, RECORD_TIME_MS]);
   const errorWith = async (keys: string[]) => {

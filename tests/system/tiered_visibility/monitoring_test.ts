@@ -74,6 +74,8 @@ Deno.test("store outage: /health has the cause, sizes are unknown, and probes pa
   await node.api.node.restart();
   const { problem } = await node.waitForProblem("remoteStoreUnavailable");
   assertMatch(problem, /^The object store is unavailable\. Cause: .+ \(injected fault\)$/);
+  const gauge = 'takhin_health_problem{code="remoteStoreUnavailable"}';
+  assertEquals((await ScrapedMetrics.from(node.url)).value(gauge), 1);
   for (const probe of ["live", "ready"]) {
     const response = await fetch(`${node.url}/health/${probe}`);
     assertEquals(response.status, 200, await response.text());

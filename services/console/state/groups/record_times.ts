@@ -3,12 +3,13 @@
  * groups continuously. The leaders report them as they do for the metrics (ADR 72). A record is fetched
  * only if the object store alone has it, or if its leader is too old for that report.
  */
+import { viaBroker } from "../../../../client/admin/requests.ts";
 import type { TopicImage } from "../../../host.ts";
 import { sendFetch } from "../../../../client/consumer/fetch.ts";
+import { requestNextRecords } from "../../../../client/next_records.ts";
 import type { Clock } from "../../../../lib/async/clock.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
-import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
-import { POSITIONS_MAX, requestNextRecords } from "../../../../protocol/next_record.ts";
+import { POSITIONS_MAX } from "../../../../protocol/next_record.ts";
 import { batchesOf } from "../../../../protocol/records/read.ts";
 import type { Nodes } from "../nodes.ts";
 
@@ -103,8 +104,8 @@ export class RecordTimes {
     const { nodes } = this;
     return nodes.query(Map.groupBy(positions, leaderOf), POSITIONS_MAX, async (node, chunk) => {
       const found = await requestNextRecords(
+        viaBroker(nodes.client, node),
         chunk.map((each) => ({ ...each, topic: each.topic.name, offset: this.skipGap(each) })),
-        (body) => nodes.client.sendToNode(node, DescribeConfigs, body),
       );
       return chunk.filter((position, i) => {
         if (found[i] === null) return true;
