@@ -42,3 +42,11 @@ export function ageSeconds(next: NextRecord | null, nowMs: number): number | nul
   if (next?.timestamp === undefined) return null;
   return Math.max(0, Math.round(nowMs - next.timestamp) / 1000);
 }
+
+/** A time lag below this is explained by the commit interval. */
+export const CAUGHT_UP_SECONDS = 60;
+
+/** An age that omits a partition without a committed offset is a lower bound, which must not look caught up. */
+export function partialAge(seconds: number | null): number | null {
+  return seconds !== null && seconds >= CAUGHT_UP_SECONDS ? seconds : null;
+}

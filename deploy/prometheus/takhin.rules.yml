@@ -560,12 +560,13 @@ groups:
       # --- Consumer groups ---
 
       # The wait is measured by the broker's clock, so old timestamps do not raise it. Delayed jobs wait on
-      # purpose. last_over_time() bridges a move of the coordinator.
+      # purpose, and a mirror only copies its source's offsets. last_over_time() bridges a move of the coordinator.
       - record: takhin:group_wait_seconds
         expr: |-
           max by (job, kafka_cluster, consumergroup, topic) (
             last_over_time(takhin_consumergroup_wait_seconds{job="takhin",consumergroup!~".+[.]takhin-delayed"}[2m])
           )
+          unless on (job, kafka_cluster, topic) takhin_mirror_topic_read_only{job="takhin"} == 1
 
       - record: takhin:group_idle_seconds
         expr: min by (job, kafka_cluster, consumergroup, topic) (last_over_time(takhin_consumergroup_idle_seconds{job="takhin"}[2m]))

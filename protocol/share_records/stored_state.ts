@@ -12,17 +12,18 @@ export interface StoredShareState {
 /** The stored states Acknowledged and Archived. */
 export const FINISHED_STATES: readonly number[] = [2, 4];
 
-/** Returns the first offset without a stored state. No delivery of it has ended yet. */
+/** Records are delivered in order, so those before the last stored state are in flight or have been. */
 export function firstUnattempted({ startOffset, stateBatches }: StoredShareState): number {
-  let offset = startOffset;
-  for (const batch of stateBatches.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
-    if (batch.firstOffset > offset) break;
-    offset = Math.max(offset, batch.lastOffset + 1);
-  }
-  return offset;
+  return stateBatches.reduce((max, { lastOffset }) => Math.max(max, lastOffset + 1), startOffset);
 }
 
-export function firstUnfinished({ startOffset, stateBatches: all }: StoredShareState): number {
-  const stateBatches = all.filter(({ deliveryState }) => FINISHED_STATES.includes(deliveryState));
-  return firstUnattempted({ startOffset, stateBatches });
+/** Offsets between the batches are unfinished. */
+export function firstUnfinished({ startOffset, stateBatches }: StoredShareState): number {
+  let offset = startOffset;
+  for (const batch of stateBatches.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
+    if (batch.lastOffset < offset) continue;
+    if (batch.firstOffset > offset || !FINISHED_STATES.includes(batch.deliveryState)) break;
+    offset = batch.lastOffset + 1;
+  }
+  return offset;
 }

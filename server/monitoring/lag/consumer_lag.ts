@@ -19,6 +19,9 @@ import type { Observation, PartitionEnds, TimeLags, TopicTimeLag } from "./time_
 /** The lag of a partition whose end offset is unknown. */
 export const UNKNOWN_LAG = -1;
 
+/** A consumer that fails on a record may leave its group for this long before it retries. */
+const REJOIN_MS_MAX = 10 * 60 * 1000;
+
 export class GroupLags {
   readonly groups: { readonly ids: string[]; readonly members: number[] } = {
     ids: [],
@@ -182,9 +185,11 @@ function* readGroup(
     for (const each of committed) {
       yield;
       lag.activeMs = Math.max(lag.activeMs, each.commitMs);
+      lag.baselines?.delete(each.partition);
       times.observe(lag, each, endsOf(name, each.partition));
     }
-    if (isSubscribed && committed.length < topic.partitions.length) {
+    const isRejoining = lag.baselines !== null && times.nowMs - lag.activeMs < REJOIN_MS_MAX;
+    if ((isSubscribed || isRejoining) && committed.length < topic.partitions.length) {
       const known = new Set(committed.map(({ partition }) => partition));
       yield* observeUncommitted(lag, topic.partitions.keys().filter((i) => !known.has(i)), options);
     } else lag.baselines = null;
@@ -203,8 +208,9 @@ function observeUncommitted(
   const baselines = lag.baselines ??= new Map();
   return forEachInSteps(partitions, (partition) => {
     const ends = endsOf(lag.topic, partition);
+    lag.hasUncommitted ||= ends === undefined || ends.highWatermark > (ends.logStartOffset ?? 0);
     if (ends === undefined) return;
     const offset = baselines.getOrInsert(partition, ends.highWatermark);
-    times.observe(lag, { partition, offset, changedMs: -Infinity, role: "uncommitted" }, ends);
+    times.observe(lag, { partition, offset, changedMs: -Infinity, role: "wait" }, ends);
   });
 }

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../../lib/async/clock.ts";
 import { forEachInSteps, type Steps } from "../../../lib/async/steps.ts";
-import { ageSeconds, type NextRecord } from "../../../protocol/next_record.ts";
+import { ageSeconds, type NextRecord, partialAge } from "../../../protocol/next_record.ts";
 import { EndHistory } from "./end_history.ts";
 
 /** Further lagging partitions of a scrape have an unknown age, and are judged by their offsets alone. */
@@ -27,6 +27,8 @@ const RETAINED_MS = 10 * 60 * 1000;
 export interface PartitionEnds {
   readonly highWatermark: number;
   readonly lastStableOffset: number;
+  /** Known only for a local log. */
+  readonly logStartOffset?: number;
 }
 
 export interface Observation {
@@ -34,11 +36,8 @@ export interface Observation {
   readonly offset: number;
   /** Unix time in milliseconds since which the offset has not changed. */
   readonly changedMs: number;
-  /**
-   * What the offset counts for, if not for everything. A record in retry backoff has an `age`, and the first one
-   * that a share group has not attempted has a `wait`. With `uncommitted`, the group's offset may be lower.
-   */
-  readonly role?: "age" | "wait" | "uncommitted";
+  /** Set if the offset counts only for one of them. For example, a record in retry backoff has only an age. */
+  readonly role?: "age" | "wait";
 }
 
 /** A group's position in a partition in which it has lag. */
@@ -49,6 +48,8 @@ export interface Position {
   history: EndHistory;
   /** The result of the latest successful lookup. */
   next: NextRecord | null;
+  /** The monotonic time since which some record has been waiting. Retention or compaction may replace that record. */
+  waitingSinceMs: number;
   /** True while the position needs a lookup that has not been started. */
   isDeferred: boolean;
   scrape: number;
@@ -64,6 +65,8 @@ export class TopicTimeLag {
   measuredMs = -Infinity;
   /** Whether a partition may have a longer wait. */
   isPartial = false;
+  /** Whether a member reads a partition that has records, but no committed offset. */
+  hasUncommitted = false;
   /** Unix time in milliseconds of the latest commit or subscribed member. */
   activeMs = -Infinity;
   /** The sum of a share group's offsets, and the Unix time at which it was first seen. */
@@ -109,7 +112,7 @@ export class TimeLags {
     const lag = this.topics.getOrInsertComputed(topicId + group, create);
     if (lag.scrape === this.scrape) return lag;
     lag.age = lag.wait = lag.stalled = 0;
-    lag.isPartial = false;
+    lag.isPartial = lag.hasUncommitted = false;
     lag.scrape = this.scrape;
     lag.seenMs = this.startMs;
     return lag;
@@ -138,6 +141,7 @@ export class TimeLags {
       end,
       history,
       next,
+      waitingSinceMs: isValid ? before.waitingSinceMs : Infinity,
       isDeferred: false,
       scrape: this.scrape,
     };
@@ -170,17 +174,19 @@ export class TimeLags {
     return found.concat(this.repeated);
   }
 
-  private include(lag: TopicTimeLag, { observed, end, history, next, isDeferred }: Position): void {
+  private include(lag: TopicTimeLag, position: Position): void {
+    const { observed, end, history, next, isDeferred } = position;
     const { offset } = next ?? observed;
-    if (offset >= end) return;
+    if (offset >= end) return void (position.waitingSinceMs = Infinity);
     // A search that ended before `end` says nothing about the records after it.
     const age = next?.state === "none" ? null : ageSeconds(next, this.nowMs);
-    if (observed.role === "uncommitted") lag.age = NaN;
-    else if (observed.role !== "wait" && !isDeferred) lag.age = Math.max(lag.age, age ?? NaN);
+    if (observed.role !== "wait" && !isDeferred) lag.age = Math.max(lag.age, age ?? NaN);
     if (observed.role === "age") return;
     // A single offset that could not be read may be a transaction marker.
     if (next?.batchBytes === undefined && end - offset === 1) return void (lag.isPartial = true);
-    const wait = history.waitSeconds(offset, age);
+    const waitedMs = Math.round(this.startMs - position.waitingSinceMs);
+    const wait = Math.max(history.waitSeconds(offset, age), waitedMs / 1000);
+    if (next?.state === "stable") position.waitingSinceMs = this.startMs - wait * 1000;
     const unchanged = Math.round(this.nowMs - observed.changedMs) / 1000;
     lag.wait = Math.max(lag.wait, wait);
     lag.stalled = Math.max(lag.stalled, Math.min(wait, unchanged));
@@ -204,6 +210,7 @@ export class TimeLags {
       }
       const hasExpired = this.startMs - lag.measuredMs > MEASUREMENT_EXPIRY_MS;
       lag.age = hasExpired ? NaN : Math.max(lag.age, lag.measuredAge);
+      if (lag.hasUncommitted) lag.age = partialAge(lag.age) ?? NaN;
       // One unavailable partition must neither hide a stall in another, nor look like no lag.
       if (lag.isPartial && lag.wait === 0) lag.wait = lag.stalled = NaN;
       found.push(lag);

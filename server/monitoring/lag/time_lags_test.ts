@@ -73,3 +73,19 @@ Deno.test("time lags: busy groups take turns, and a measurement that is not rene
   nowMs += 5 * 60_000;
   assertEquals(scrape(0), [0, 0]);
 });
+
+Deno.test("time lags: a stall continues while retention replaces the oldest record", () => {
+  let nowMs = 0;
+  const times = new TimeLags({ now: () => nowMs, monotonic: () => nowMs });
+  const found = [0, 1, 2].map((offset) => {
+    nowMs = offset * 60_000;
+    times.start();
+    const ends = { highWatermark: offset + 1, lastStableOffset: offset + 1 };
+    times.observe(times.topicOf("g", "t", "id"), { partition: 0, offset: 0, changedMs: 0 }, ends);
+    const [position] = runToCompletion(times.lookups());
+    Object.assign(position, { next: { ...RECORD, offset, timestamp: nowMs }, isDeferred: false });
+    const [{ age, stalled }] = runToCompletion(times.finish());
+    return [age, stalled];
+  });
+  assertEquals(found, [[0, 0], [0, 60], [0, 120]]);
+});

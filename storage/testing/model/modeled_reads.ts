@@ -1,5 +1,5 @@
 /** Checks reads and timestamp lookups on a modeled log. */
-import { assert, assertAlmostEquals, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { NextRecord } from "../../../protocol/next_record.ts";
 import { seekRecord } from "../../log/next_record.ts";
 import { searchInline } from "../../segment/segment_scan.ts";
@@ -49,7 +49,8 @@ function checkNextRecord({ log, view }: Pick<ModeledLog, "log" | "view">, from: 
   const record = view.records.find(({ offset }) => offset >= from && offset < log.highWatermark);
   if (record === undefined) return assertEquals(next.state, "none");
   assertEquals([next.state, next.offset], ["stable", record.offset], `the record after ${from}`);
-  assertAlmostEquals(next.timestamp ?? -1, record.timestamp, 1_000);
+  const errorMs = Math.abs((next.timestamp ?? -1) - record.timestamp);
+  assert(errorMs <= 1_000, `the timestamp at ${record.offset} is off by ${errorMs} ms`);
 }
 
 /** The lookup returns the first record with the max timestamp, even below the log start offset. */

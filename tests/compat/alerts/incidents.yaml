@@ -360,6 +360,15 @@ incidents:
     firing: []
     tiles: { Stalled groups: 0 }
 
+  a mirrored group:
+    series:
+      'takhin_consumergroup_wait_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x30"
+      'takhin_consumergroup_stalled_seconds{instance="n1",consumergroup="g",topic="t"}': "0+60x30"
+      'takhin_consumergroup_idle_seconds{instance="n1",consumergroup="g",topic="t"}': "0"
+      'takhin_mirror_topic_read_only{instance="n2",topic="t"}': "1"
+    firing: []
+    tiles: { Stalled groups: 0 }
+
   a restricted scrape:
     series:
       'takhin_metrics_restricted{instance="n2"}': "1"

@@ -7,6 +7,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { errorName } from "../../../protocol/errors.ts";
+import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { POSITIONS_MAX } from "../../../protocol/next_record.ts";
@@ -144,19 +145,20 @@ Deno.test("time lag: without a committed offset, only records that arrive for a 
       .flatMap(([labels, seconds]) => seconds > 0 ? labels : []);
   };
   assertEquals([await stalled(), await stalled()], [[], []]);
+  assertEquals((await node.gauges("member")).lag, null);
+  assertEquals((await node.api.request("GET", "/groups/member")).body.lagSeconds, null);
   await produceRecords(client, "t", aged(0), 1);
   await waitUntil(async () => (await stalled()).length > 0);
   assertEquals(await stalled(), ['{consumergroup="member",topic="t"}']);
-  assertEquals((await node.gauges("member")).lag, null);
 });
 
-Deno.test("time lag: a share group's record that awaits a retry has an age, but no wait", async () => {
+Deno.test("time lag: a share group's retries and long jobs have an age, but no wait", async () => {
   await using node = await start();
   await addTopic(node.client, "jobs");
-  await produceRecords(node.client, "jobs", aged(9, 7, 5, 3), 0);
-  await using held = await acquire(() => node.api.client(), "workers", "jobs", 3);
-  for (const [i, type] of (["accept", "release", "accept"] as const).entries()) {
-    await held.consumer.acknowledge(held.records[i], type);
+  await produceRecords(node.client, "jobs", aged(9, 7, 6, 5, 3), 0);
+  await using held = await acquire(() => node.api.client(), "workers", "jobs", 4);
+  for (const [i, type] of (["accept", "release", null, "accept"] as const).entries()) {
+    if (type !== null) await held.consumer.acknowledge(held.records[i], type);
   }
   await node.assertLag("workers", 7);
   assertEquals(await node.gauges("workers"), { lag: 7, wait: 3, stalled: 0, idle: 0 });
@@ -181,6 +183,36 @@ Deno.test("time lag: other leaders report it, and it is unknown while one is dow
   second.broker = null;
   await waitUntil(async () => (await gauges()).wait === 4);
   assertEquals((await gauges()).lag, null);
+});
+
+Deno.test("metrics: groups are reported while an offset commit cannot replicate", async () => {
+  const configs = { ...QUICK_GROUPS, "takhin.http.address": "127.0.0.1:0" };
+  await using cluster = await TestCluster.start(3, () => configs);
+  const [first, ...others] = cluster.nodes;
+  using client = first.broker!.serviceHost.internalClient("test");
+  await addTopic(client, "__consumer_offsets", { replicas: [[1, 2]] });
+  await addTopic(client, "t", { replicas: [[1]] });
+  await produceRecords(client, "t", aged(8, 4), 0);
+  await commitOffsets(client, "g", [{ topic: "t", partition: 0, offset: 0 }]);
+  for (const node of others) {
+    node.broker!.abandon();
+    node.broker = null;
+  }
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
+  const commit = Promise.allSettled([
+    cluster.connect(first).request(OffsetCommit, 7, {
+      groupId: "g",
+      generationIdOrMemberEpoch: -1,
+      topics,
+    }),
+  ]);
+  await waitUntil(async () => {
+    const metrics = await ScrapedMetrics.from(first.broker!.httpUrl!, "?group=g");
+    return metrics.value('kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}') === 1;
+  });
+  first.broker!.abandon();
+  first.broker = null;
+  await commit;
 });
 
 Deno.test("next record report: it needs Describe on the topic, reveals no config, and is bounded", async () => {

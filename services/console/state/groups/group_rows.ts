@@ -4,6 +4,7 @@ import { memberCountsOn } from "../../../../client/admin/any_group.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Steps } from "../../../../lib/async/steps.ts";
+import { partialAge } from "../../../../protocol/next_record.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
@@ -78,7 +79,9 @@ export async function buildGroupRows(
     const { lag, unconsumed, unavailable } = lags[i];
     const ofGroup = committed.get(groupId);
     const isComplete = ofGroup !== undefined && lags[i].isComplete;
-    const lagSeconds = lowerBound(secondsSince(state, unconsumed), isComplete);
+    const uncommitted = uncommittedPartitions(ofGroup ?? [], topics, offsets);
+    const age = lowerBound(secondsSince(state, unconsumed), isComplete);
+    const lagSeconds = members.get(groupId) && uncommitted.length > 0 ? partialAge(age) : age;
     const partitions = progress.get(groupId);
     const isIdle = partitions?.values().some(({ isIdle }) => isIdle);
     return {
@@ -87,14 +90,14 @@ export async function buildGroupRows(
       topics: ofGroup?.length ?? null,
       lag: lowerBound(lag, isComplete),
       lagSeconds,
-      trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), lagSeconds, isIdle) : null,
+      trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), age, isIdle) : null,
       // Without a committed offset, the group's position depends on its `auto.offset.reset`.
       isStalled: partitions === undefined ? null : isAnyStalled(
         partitions,
         isComplete && ofGroup.some(({ commitCount }) => commitCount !== 0),
       ),
       unavailablePartitions: unavailable,
-      uncommittedPartitions: uncommittedPartitions(ofGroup ?? [], topics, offsets),
+      uncommittedPartitions: uncommitted,
     };
   });
   await Promise.all(

@@ -15,6 +15,8 @@ export interface WatchedOffset {
   /** False if the offset may be much older than `sinceMs`. */
   isDated: boolean;
   seenMs: number;
+  /** The time of the first record that was seen waiting. Retention or compaction may have removed it since. */
+  waitingSinceMs?: number;
   /** The time of the group's latest commit in any partition, and when that was read. */
   activity?: { readonly commitMs: number; readonly checkedMs: number };
 }

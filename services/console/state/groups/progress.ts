@@ -6,6 +6,7 @@ import type { ServiceHost } from "../../../host.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
 import { DELAYED_SUFFIX } from "../../../../protocol/derived_topic.ts";
+import { CAUGHT_UP_SECONDS } from "../../../../protocol/next_record.ts";
 import { STALLED_SECONDS, type Trend } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { TopicOffsets } from "../topics/topic_offsets.ts";
@@ -22,9 +23,6 @@ const HISTORY_MS = 2 * STALLED_MS;
 
 /** A group without members counts as idle sooner. It may still commit, with manual assignment. */
 const IDLE_WITHOUT_MEMBERS_MS = 10_000;
-
-/** A time lag below this is explained by the commit interval, so its changes are no trend. */
-const CAUGHT_UP_SECONDS = 60;
 
 /** The maximum number of concurrent history lookups, and how long a request waits for them. */
 export const LOOKUPS_MAX = 8;
@@ -129,8 +127,9 @@ function stallOf(
   hasMembers: boolean,
 ): Pick<Progress, "isStalled" | "isIdle"> {
   const time = times.at(first);
+  if (time !== null) watched.waitingSinceMs ??= Math.min(now, time);
   const unchangedMs = now - watched.sinceMs;
-  const isRecent = time !== null && now - time < STALLED_MS;
+  const isRecent = now - (watched.waitingSinceMs ?? -Infinity) < STALLED_MS;
   if (!hasMembers) {
     const commitMs = watched.activity?.commitMs ?? -Infinity;
     const isStalled = !isRecent && commitMs - watched.sinceMs >= STALLED_MS &&
@@ -166,7 +165,11 @@ export async function progressOf(
   const { times } = state;
   await times.load(all.flat().map(({ first }) => first));
   const waiting = all.map((ofGroup) =>
-    ofGroup.filter(({ first, end }) => times.skipGap(first) < end)
+    ofGroup.filter(({ first, end, watched }) => {
+      const isWaiting = times.skipGap(first) < end;
+      if (!isWaiting) watched.waitingSinceMs = undefined;
+      return isWaiting;
+    })
   );
   const lookups = groups.flatMap((group, i) => {
     const undated = waiting[i].filter((each) => needsHistory(state, each, group));
