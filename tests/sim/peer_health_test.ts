@@ -1,7 +1,10 @@
 /** Gray failures between nodes: writes continue, and `cluster status` names the cause from every node. */
 import { readStatus } from "../../cli/commands/cluster/status.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { MetricsText } from "../../metrics/metrics_text.ts";
+import { peerProblemFamily } from "../../server/monitoring/families/node.ts";
 import { CLIENT_ADDRESS, DEFAULT_TIMEOUTS, ScriptedCluster } from "./clusters/scripted_cluster.ts";
 import { internalsOf } from "./core/internals.ts";
 import { CLIENT_PORT, CONTROLLER_PORT, NODE_IDS } from "./core/machine.ts";
@@ -42,6 +45,25 @@ async function statusFrom(cluster: ScriptedCluster, id: number) {
   return (await readStatus({ cluster: client, monitor }, lookUp)).status;
 }
 
+const CODES: Readonly<Record<string, string>> = {
+  unreachable: "peerUnreachable",
+  dns: "dnsFailing",
+  slow: "followerSlow",
+};
+
+/** A node exports each of its problems once, and counts no probe as a failed request. */
+function assertMetrics(cluster: ScriptedCluster, id: number, links: string[]): void {
+  const { services } = internalsOf(cluster.node(id).broker!);
+  const text = new MetricsText("prometheus");
+  runToCompletion(peerProblemFamily({ services }).write(text));
+  const series = new TextDecoder().decode(text.finish()[0]).split("\n").slice(0, -1);
+  const expected = links.map((link) => link.split(" ")).filter(([node]) => node === `${id}`)
+    .map(([, kind, peer]) => `takhin_peer_problem{code="${CODES[kind]}",peer="${peer}"} 1`);
+  assertEquals(series.sort(), expected.sort());
+  const probes = services.counts.requests.all.find(({ name }) => name === "ApiVersions")!;
+  assertEquals(probes.totals.errors, 0);
+}
+
 /** Each link is given as `reporter kind peer`. */
 async function assertDiagnosis(cluster: ScriptedCluster, faulty: number[], links: string[]) {
   for (const id of NODE_IDS) {
@@ -49,6 +71,7 @@ async function assertDiagnosis(cluster: ScriptedCluster, faulty: number[], links
     const reported = peerProblems.map(({ node, kind, peer }) => `${node} ${kind} ${peer}`);
     assert(controller !== null);
     assertEquals([faultyNodes, new Set(reported), offline], [faulty, new Set(links), []]);
+    assertMetrics(cluster, id, links);
   }
 }
 

@@ -256,18 +256,19 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   ];
 }
 
+/** Several disks, listeners or topics can have the same problem. */
+const problemFamily = (descriptor: Descriptor, all: string[]): Family =>
+  rows(descriptor, [...new Set(all)], (each) => each, () => 1);
+
+export function peerProblemFamily({ services }: Pick<NodeView, "services">): Family {
+  const all = services.peerProblems()
+    .map((each) => labels({ code: describePeerProblem(each).code, peer: each.peer }));
+  return problemFamily(NODE_METRICS.peerProblem, all);
+}
+
 function* problemFamilies(view: NodeView): Steps<Family[]> {
-  const facts = yield* healthInput(view);
-  // Several disks, listeners or topics can have the same problem.
-  const family = (descriptor: Descriptor, all: string[]) =>
-    rows(descriptor, [...new Set(all)], (each) => each, () => 1);
-  return [
-    family(NODE_METRICS.problem, findHealthProblems(facts).map(({ code }) => labels({ code }))),
-    family(
-      NODE_METRICS.peerProblem,
-      facts.peers.map((each) => labels({ code: describePeerProblem(each).code, peer: each.peer })),
-    ),
-  ];
+  const all = findHealthProblems(yield* healthInput(view)).map(({ code }) => labels({ code }));
+  return [problemFamily(NODE_METRICS.problem, all), peerProblemFamily(view)];
 }
 
 export function* nodeFamilies(view: NodeView): Steps<Family[]> {
