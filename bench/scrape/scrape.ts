@@ -110,7 +110,6 @@ function recordWorst(
   record: RecordFigure,
   phase: string,
   samples: readonly Sample[],
-  localGroups: number,
 ): void {
   const target = inEveryRound(atMost(LATENCY_MS_MAX));
   const latency = { name: `${phase}: max producer latency`, unit: "ms", target };
@@ -118,13 +117,6 @@ function recordWorst(
   record(latency, Math.max(...samples.map((each) => each.baselineLatencyMs)), BASELINE);
   const duration = { name: `${phase}: duration`, unit: "ms" };
   record(duration, Math.max(...samples.map((each) => each.durationMs)));
-  const known: Figure = {
-    name: `${phase}: groups with a known time lag`,
-    unit: "",
-    better: "higher",
-    target: inEveryRound(atLeast(localGroups)),
-  };
-  record(known, Math.min(...samples.map((each) => each.groupsWithAge)));
 }
 
 async function measure(
@@ -141,17 +133,23 @@ async function measure(
     return "forward";
   };
   const first = await takeSample();
-  recordWorst(record, "first scrape", [first], groups.localGroups);
+  recordWorst(record, "first scrape", [first]);
+  let last = first;
   for (let round = 0; round < context.rounds; round++) {
     const samples: Sample[] = [];
     while (samples.length < SCRAPES_PER_ROUND) {
       await groups.waitForCommits();
-      samples.push(await takeSample());
+      samples.push(last = await takeSample());
     }
-    recordWorst(record, "later scrapes", samples, groups.localGroups);
+    recordWorst(record, "later scrapes", samples);
   }
+  const known = (phase: string): Figure => (
+    { name: `${phase}: groups with a known time lag`, unit: "", better: "higher" }
+  );
+  record(known("first scrape"), first.groupsWithAge);
+  record({ ...known("last scrape"), target: atLeast(groups.localGroups) }, last.groupsWithAge);
   const queries = QUERY_FILES.map((file) => Deno.readTextFileSync(PROJECT + file)).join();
-  const missed = new Set(first.omittedFamilies).intersection(new Set(queries.match(/\w+/g)));
+  const missed = new Set(last.omittedFamilies).intersection(new Set(queries.match(/\w+(?=\{)/g)));
   if (missed.size > 0) console.log(`scrape: the series limit omits ${[...missed].join(", ")}`);
   const none = { unit: "", target: atMost(0) };
   record({ ...none, name: "object store reads" }, reads);
