@@ -234,7 +234,7 @@ Deno.test("replication: deleting records completes once all replicas have delete
 for (const side of ["leader", "follower"]) {
   Deno.test(`replication: a throttled replica catches up no faster than the ${side} throttle allows`, async () => {
     const configs = {
-      [`${side}.replication.throttled.rate`]: "1000",
+      [`${side}.replication.throttled.rate`]: "500",
       "replica.fetch.max.bytes": "1000", // One batch per response.
     };
     const cluster = await new ThreeNodeCluster({ configs }).startAll();
@@ -254,7 +254,8 @@ for (const side of ["leader", "follower"]) {
       await cluster.run(5000, 100);
       seen.push(cluster.of(3).log.logEndOffset);
     }
-    assert(seen[0] > 0 && seen[0] < seen[1] && seen[1] < seen[2] && seen[2] < 30, String(seen));
+    // The rate allows 7 batches in 15 seconds, and each quota window can overshoot by one.
+    assert(seen[0] > 0 && seen[0] < seen[1] && seen[1] < seen[2] && seen[2] <= 9, String(seen));
     await cluster.run(60_000, 500);
     assertEquals([cluster.of(3).log.logEndOffset, cluster.partition.isr], [30, [1, 2, 3]]);
   });

@@ -38,6 +38,9 @@ const REQUESTS_MAX = 2;
 /** The leader delays a fetch at most this long if the next one may acknowledge DeleteRecords. */
 const PENDING_START_WAIT_MS_MAX = 50;
 
+/** How often a throttled partition checks whether the quota allows another fetch. */
+const THROTTLE_CHECK_MS = 250;
+
 /** Errors that are expected while the leader's and the follower's metadata differ. */
 export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_ID",
@@ -86,10 +89,10 @@ export class ReplicaFetcher implements PartitionWatcher {
   private readonly unwritten = new Set<FollowedPartition>();
   /** Delays the next request after a request fails. */
   private readonly leaderBackoff: Backoff;
-  /** Partitions that are backing off after an error or because they are throttled. */
+  /** Partitions that are backing off after an error. */
   private readonly delayed = new Set<FollowedPartition>();
   private readonly partitionBackoff: Backoff;
-  /** Partitions that wait because the disk of their log directory cannot keep up. */
+  /** Partitions that wait because they are throttled, or their disk cannot keep up. */
   private readonly paused = new Map<FollowedPartition, Timer>();
   /** Partitions that wait for the next request for the leader's log start offsets. */
   private readonly unverifiedStarts: FollowedPartition[] = [];
@@ -375,13 +378,27 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (log.logStartOffset !== followed.durableStartOffset) this.pendingStarts.add(followed);
       if (hasGrown) this.unflushed.add(partition);
       else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
-      const isInSync = log.logEndOffset >= data.highWatermark;
-      if (throttle.shouldThrottle(partition, nodeId, isInSync)) this.delay(followed);
+      if (this.isThrottled(followed)) this.pauseWhileThrottled(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);
       else this.session.put(followed);
     } catch (error) {
       this.fail(followed, error);
     }
+  }
+
+  private isThrottled({ partition, leaderHighWatermark }: FollowedPartition): boolean {
+    const isInSync = partition.log.logEndOffset >= leaderHighWatermark;
+    return this.options.throttle.shouldThrottle(partition, this.options.nodeId, isInSync);
+  }
+
+  private pauseWhileThrottled(followed: FollowedPartition): void {
+    this.session.remove(followed);
+    const wait = this.options.clock.schedule(THROTTLE_CHECK_MS, () => {
+      this.paused.delete(followed);
+      if (this.isThrottled(followed)) this.pauseWhileThrottled(followed);
+      else this.fetch(followed);
+    });
+    this.paused.set(followed, wait);
   }
 
   /** Offset commits and transaction state are small and never wait, as on the leader. */
