@@ -11,6 +11,7 @@ import { addTopics } from "../../tests/support/topics.ts";
 import { WAIT } from "../tiered/setup.ts";
 import { OFFSET } from "../tiered/topics.ts";
 
+export const TOPIC_PREFIX = "topic-";
 export const PARTITIONS_PER_TOPIC = 20;
 export const TOPICS_PER_GROUP = 2;
 const GROUPS_PER_TOPIC = 4;
@@ -46,7 +47,7 @@ export class LaggingGroups {
 
   constructor(groups: number) {
     const sets = Math.ceil(groups / GROUPS_PER_TOPIC);
-    this.topics = range(sets * TOPICS_PER_GROUP).map((i) => `topic-${i}`);
+    this.topics = range(sets * TOPICS_PER_GROUP).map((i) => TOPIC_PREFIX + i);
     const tiered = Math.ceil(sets * TIERED_FRACTION) * TOPICS_PER_GROUP;
     this.tieredTopics = new Set(this.topics.slice(0, tiered));
     const topicSets = [...chunks(this.topics, TOPICS_PER_GROUP)];

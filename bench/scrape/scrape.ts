@@ -19,6 +19,7 @@ import {
   COMMIT_INTERVAL_MS,
   LaggingGroups,
   PARTITIONS_PER_TOPIC,
+  TOPIC_PREFIX,
   TOPICS_PER_GROUP,
 } from "./lagging_groups.ts";
 
@@ -129,7 +130,8 @@ async function measure(
   let reads = 0;
   proxy.mode = (method, path) => {
     const isRead = method === "GET" || method === "LIST";
-    if (isRead && decodeURIComponent(path).includes(TOPICS_PREFIX)) reads++;
+    // The uploads of `__consumer_offsets` make such requests too, with or without scrapes.
+    if (isRead && decodeURIComponent(path).includes(TOPICS_PREFIX + TOPIC_PREFIX)) reads++;
     return "forward";
   };
   const first = await takeSample();
@@ -165,7 +167,7 @@ function describe({ topics, tieredTopics, subscriptions, localGroups }: LaggingG
     `${localGroups} groups whose time lag can be known. ` +
     `A round reports the worst of ${SCRAPES_PER_ROUND} scrapes of each node. The baseline is an ` +
     "equally long period after each scrape. Object store reads are all GET and LIST requests for " +
-    `topics from the first scrape to the last. ${PROBE_NOTE}`;
+    `their topics from the first scrape to the last. ${PROBE_NOTE}`;
 }
 
 export const scrape: Part = async (context) => {
