@@ -59,6 +59,7 @@ export const ESSENTIAL_TOPIC_FAMILIES: ReadonlySet<string> = new Set([
   "kafka_server_brokertopicmetrics_remotelogsizebytes",
   "takhin_remote_stored_bytes",
   "takhin_remote_upload_lag_seconds",
+  "takhin_mirror_topic_read_only",
 ]);
 
 const isEssential = ({ name, labelNames }: Family): boolean =>
