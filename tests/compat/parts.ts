@@ -2,6 +2,7 @@
 import { credentials } from "./credentials/drill.ts";
 import { disaster } from "./disaster/drill.ts";
 import { grayFailures } from "./gray_failures/mod.ts";
+import { incidents } from "./incidents/mod.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
 import { mirrorAccess } from "./mirror/access.ts";
@@ -514,6 +515,18 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "cli/commands/cluster/",
       "tests/compat/gray_failures/",
       "tests/support/network/",
+    ],
+  },
+  incidents: {
+    run: incidents,
+    lane: "exclusive",
+    rotates: true,
+    seconds: { small: 90, full: 270 },
+    protects: [
+      "deploy/prometheus/",
+      "deploy/grafana/",
+      "server/monitoring/",
+      "tests/compat/incidents/",
     ],
   },
   differential: {

@@ -9,6 +9,7 @@ import { NamespaceNetwork } from "../../support/network/namespace_network.ts";
 import { sleep } from "../../support/sleep.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
+import { selected } from "../selection.ts";
 import type { Cause } from "./diagnosis.ts";
 import { FAULTS } from "./faults.ts";
 import { longestGapMs, PARTITIONS, slowestWriteMs } from "./history.ts";
@@ -35,15 +36,6 @@ interface Trial {
 }
 
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
-
-/** Returns the choices that an environment variable lists, or undefined if it is not set. */
-function selected<T extends string>(variable: string, choices: readonly T[]): T[] | undefined {
-  return Deno.env.get(variable)?.split(",").map((name) => {
-    const choice = choices.find((each) => each.toLowerCase() === name.toLowerCase());
-    requireTrue(choice !== undefined, `${variable} has "${name}"; use ${choices.join(", ")}`);
-    return choice;
-  });
-}
 
 async function inject({ lab, load, fault }: Trial, repairs: AsyncDisposableStack): Promise<Cause> {
   const controller = await eventually("there is an active controller", async () => {
