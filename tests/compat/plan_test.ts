@@ -85,6 +85,7 @@ Deno.test("chooseRotating() stays within its budget, and chooses every part on s
 
 Deno.test("chooseRotating() starts with the parts that protect a changed file", () => {
   for (const commit of ["0", "7", "c"]) {
-    assertEquals(chooseRotating(ALL_PARTS, commit, ["deploy/prometheus/a.yml"])[0], "alerts");
+    const chosen = chooseRotating(ALL_PARTS, commit, ["deploy/prometheus/a.yml"]);
+    assertEquals(chosen.slice(0, 2).sort(), ["alerts", "incidents"]);
   }
 });
