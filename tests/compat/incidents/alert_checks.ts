@@ -33,7 +33,7 @@ function waitForAlerts(prometheus: Prometheus, what: string, isDone: (all: Alert
     if (isDone(alerts)) return alerts;
     observe(describe(alerts.map(({ labels, state }) => ({ ...labels, state }))));
     await sleep(POLL.intervalMs);
-  });
+  }, POLL.timeoutMs);
 }
 
 export async function waitUntilFiring(prometheus: Prometheus, expected: readonly Labels[]) {

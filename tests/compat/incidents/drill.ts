@@ -42,7 +42,7 @@ async function retry(what: string, check: () => Promise<void>): Promise<void> {
       observe(error.message);
       await sleep(POLL.intervalMs);
     }
-  });
+  }, POLL.timeoutMs);
 }
 
 export class Drill {
@@ -67,19 +67,24 @@ export class Drill {
     await this.report.check("every tile looks healthy at the start", () => this.waitUntilHealthy());
   }
 
-  async runStage(name: string, stage: Stage): Promise<void> {
+  /** Returns whether the cluster has recovered. */
+  async runStage(name: string, stage: Stage): Promise<boolean> {
     const { report, rig } = this;
     await using resources = new AsyncDisposableStack();
     await using repairs = new AsyncDisposableStack();
     const scenarios = await startScenarios(stage, { rig, repairs, resources });
     await Promise.all(scenarios.map((scenario) => this.observe(scenario)));
     await repairs.disposeAsync();
-    await report.check(`${name}: the alerts clear, and every tile looks healthy`, async () => {
-      await this.waitUntilHealthy();
-      const raised = scenarios.flatMap(({ raises = [] }) => raises);
-      await waitUntilClear(rig.prometheus, [{ severity: "critical" }, ...raised]);
-    });
+    const hasRecovered = await report.check(
+      `${name}: the alerts clear, and every tile looks healthy`,
+      async () => {
+        await this.waitUntilHealthy();
+        const raised = scenarios.flatMap(({ raises = [] }) => raises);
+        await waitUntilClear(rig.prometheus, [{ severity: "critical" }, ...raised]);
+      },
+    );
     await report.check(`${name}: no unexpected alert fired`, () => this.checkHistory(scenarios));
+    return hasRecovered;
   }
 
   private async observe({ name, raises = [], evidence, unhealthyTiles }: Started): Promise<void> {

@@ -31,7 +31,11 @@ export async function incidents(report: Report): Promise<void> {
   await using background = new AsyncDisposableStack();
   const drill = new Drill(report, rig, new DashboardChecks(rig.prometheus, dashboard));
   await drill.startBackground(BACKGROUND, background);
-  for (const name of stages) await drill.runStage(name, STAGES[name]);
+  let hasRecovered = true;
+  for (const name of stages) {
+    if (hasRecovered) hasRecovered = await drill.runStage(name, STAGES[name]);
+    else report.skip(name, "an earlier stage did not recover");
+  }
   if (report.isSmall) report.notRun("waiting for the abandoned group's alert to end");
   else {
     await report.check(

@@ -16,7 +16,8 @@ export const OTHER_JOB = { ...MAIN, "job": "kafka" };
 /** Label matchers for the three nodes. */
 export const IN_MAIN = 'job="takhin",kafka_cluster="main"';
 
-export const POLL = { intervalMs: 250 };
+/** The timeout is twice the longest wait for an alert. */
+export const POLL = { intervalMs: 250, timeoutMs: 90_000 };
 
 const NODE_COUNT = 3;
 
