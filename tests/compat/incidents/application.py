@@ -54,6 +54,8 @@ class Worker:
             "group.id": name,
             "auto.offset.reset": "earliest",
             "enable.auto.commit": False,
+            # After an expired session, the group would really stall until its old member expires too.
+            "session.timeout.ms": 300_000,
             "isolation.level": "read_committed",
         })
         self.unprocessed = [[] for _ in partitions]

@@ -1,6 +1,8 @@
 /** A librdkafka producer and consumer, with a topic and a group of the same name. */
+import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { deleteTopics } from "../../../client/admin/topics.ts";
 import { requireAll } from "../../../client/admin/requests.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
 import { addTopic } from "../../support/topics.ts";
 import { compatFile, PYTHON } from "../paths.ts";
@@ -55,6 +57,9 @@ export class Application implements AsyncDisposable {
     if (this.program.hasExited) throw this.program.error("exited");
     await this.program.kill();
     using client = clientOf(this.nodes);
-    requireAll(await deleteTopics(client, [this.program.name]));
+    const { name } = this.program;
+    requireAll(await deleteTopics(client, [name]));
+    // The coordinator deletes them in the background, and the next stage may kill it.
+    await until(async () => (await committedOffsets(client, name)).size === 0, "no offsets");
   }
 }
