@@ -48,7 +48,7 @@ UnderReplicated UploadsLate
 `);
 
 const CRITICAL = alertNames(`
-BudgetFull CertificateExpiresToday ClusterDown ConnectTaskFailed DiskFull DiskFullSoon DiskStalled
+BudgetFull CertificateExpiresToday ClusterDown ConnectTaskFailed CrashLoop DiskFull DiskFullSoon DiskStalled
 HeapAlmostFull LeaderAwaitsStore MirrorSourceWritten NoController NoTargets PartitionsOffline
 RecordsLost ReplicaUnrepairable StorageErrors TransactionHanging UnderMinIsr
 `);

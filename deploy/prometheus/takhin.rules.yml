@@ -40,11 +40,13 @@ groups:
           action: "Use the same job name in the scrape configuration and in the rules."
           runbook_url: docs/operate/troubleshooting.md#metrics-are-missing
 
+      # If the remaining nodes die too, this keeps firing until TakhinClusterDown does.
       - alert: TakhinNoController
         expr: |-
-          takhin:cluster_serving{job="takhin"} == 1
+          takhin:cluster_serving{job="takhin"}
           unless on (job, kafka_cluster) kafka_controller_kafkacontroller_activecontrollercount{job="takhin"} == 1
-        for: 2m
+          unless on (job, kafka_cluster) ALERTS{job="takhin",alertstate="firing",alertname="TakhinClusterDown"}
+        for: 150s
         labels: { severity: critical }
         annotations:
           summary: "The cluster has no active controller, so partitions cannot fail over."
@@ -222,6 +224,25 @@ groups:
           summary: "{{ $value }} partitions are below min.insync.replicas, so writes with acks=all are rejected."
           action: "Run takhin cluster status to find the brokers that are out of sync."
           runbook_url: docs/operate/troubleshooting.md#under-replicated-partitions
+
+      # 1 while a running cluster has no controller, or partitions that reject writes, and otherwise 0.
+      - record: takhin:clients_blocked
+        expr: |-
+          group by (job, kafka_cluster) (kafka_server_replicamanager_underminisrpartitioncount{job="takhin"} > 0)
+          or takhin:offline_partitions{job="takhin"} > bool 0
+          or takhin:cluster_serving{job="takhin"}
+
+      # The brief recoveries of a crashing node reset the alerts above.
+      - alert: TakhinCrashLoop
+        expr: |-
+          avg_over_time(takhin:clients_blocked{job="takhin"}[10m]) > 0.5
+          and changes(takhin:clients_blocked{job="takhin"}[10m]) > 4
+          and on (job, kafka_cluster) changes(process_start_time_seconds{job="takhin"}[15m]) > 2
+        labels: { severity: critical }
+        annotations:
+          summary: "A node keeps restarting, and clients are blocked {{ $value | humanizePercentage }} of the time."
+          action: "Read the log of the node that TakhinRestarts names, from before its last start."
+          runbook_url: docs/operate/troubleshooting.md#a-node-or-cluster-is-down
 
       - alert: TakhinUnderReplicated
         expr: |-

@@ -169,6 +169,8 @@ function* readGroup(
   const byTopic = new Map<string, (Observation & { commitMs: number })[]>();
   offsets.visitGroup(groupId, (topic, partition, offset, commitMs, changedMs) => {
     if ((options.topic ?? topic) !== topic) return;
+    // If the coordinator fails during a topic deletion, the offsets remain until they expire.
+    if (!partitionOf(image, topic, partition)) return;
     const end = endsOf(topic, partition)?.highWatermark;
     const lag = end === undefined ? UNKNOWN_LAG : Math.max(0, end - offset);
     found.addLag(groupId, topic, lag);

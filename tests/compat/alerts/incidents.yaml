@@ -62,6 +62,13 @@ incidents:
     nodes: { n1: "1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0" }
     firing: [TakhinClusterDown]
 
+  a crash loop of a node with the only replica:
+    nodes: { n1: "1", n2: "1", n3: "1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0" }
+    series:
+      'process_start_time_seconds{instance="n3"}': "0+1x30"
+      "kafka_controller_kafkacontroller_offlinepartitionscount": "0 4 4 0 4 4 0 4 4 0 4 4 0 4 4 0 4 4 0 4 4 0 4 4 0 4 4 0 4 4"
+    firing: [TakhinCrashLoop, TakhinRestarts n3]
+
   a single node in a long recovery:
     nodes: { n1: "1" }
     series:
@@ -82,6 +89,13 @@ incidents:
       "kafka_server_replicamanager_underreplicatedpartitions": "0 10"
     firing: [TakhinNoController, TakhinDown n2, TakhinDown n3]
     tiles: { Nodes down: 2, Offline partitions: No data, Under-min-ISR partitions: No data }
+
+  a lost quorum whose last node has just died:
+    nodes: { n1: "1x28 0", n2: "1 0", n3: "1 0" }
+    series:
+      "kafka_controller_kafkacontroller_activecontrollercount": "_"
+      'kafka_controller_kafkacontroller_activecontrollercount{instance="n1"}': "1 0"
+    firing: [TakhinNoController, TakhinDown n2, TakhinDown n3]
 
   a dead dedicated controller without a cluster label:
     labels: { job: takhin }
