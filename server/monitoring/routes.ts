@@ -25,6 +25,9 @@ export const scrapesModule = new LazyModule(() => import("./scrapes.ts"), [
   shareLeaderModule,
   new LazyModule(() => import("./generated/scrapes_1_imports.js")),
   new LazyModule(() => import("./generated/scrapes_2_imports.js")),
+  new LazyModule(() => import("./generated/scrapes_3_imports.js")),
+  new LazyModule(() => import("./generated/scrapes_4_imports.js")),
+  new LazyModule(() => import("./generated/scrapes_5_imports.js")),
 ]);
 
 /** Rejects every method except GET and HEAD. */

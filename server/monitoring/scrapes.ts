@@ -31,6 +31,7 @@ import { shareLeaderFamilies, sharePartitionFamilies } from "./families/share_pa
 import { telemetryFamilies } from "./families/telemetry.ts";
 import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
+import { healthInput } from "./health_input.ts";
 import { TimeLags } from "./lag/time_lags.ts";
 import type { NodeView } from "./node_view.ts";
 import { SELECT_ALL, type Selection } from "./selection.ts";
@@ -117,10 +118,11 @@ export class Scrapes {
     const { served, omitted } = isLimited ? this.limiter.select(all) : { served: all, omitted: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
-    await scheduler.run(writeAll(text, [...served, omittedFamily(omitted), ...status]));
+    await scheduler.runLater(writeAll(text, [...served, omittedFamily(omitted), ...status]));
     return text.finish();
   }
 
+  /** Every part starts in a later iteration, because their first steps together would delay clients. */
   private async families(selection: Selection, scheduler: Scheduler): Promise<Family[]> {
     const { view } = this;
     const { topic, group, names, showsNames } = selection;
@@ -129,9 +131,10 @@ export class Scrapes {
       filter !== null || other === null;
     let families: Family[] = [];
     if (topic === null && group === null) {
+      const facts = await scheduler.runLater(healthInput(view));
       families.push(
-        ...await scheduler.run(nodeFamilies(view)),
-        ...await scheduler.run(budgetFamilies(view)),
+        ...await scheduler.runLater(nodeFamilies(view, facts)),
+        ...budgetFamilies(view, facts.budgets),
         ...diskFamilies(view),
         ...repairFamilies(view),
         ...transactionFamilies(view),
@@ -143,30 +146,32 @@ export class Scrapes {
         ...securityFamilies(view),
         ...telemetryFamilies(view),
         ...shareStateFamilies(view),
-        ...await scheduler.run(controllerFamilies(view)),
+        ...await scheduler.runLater(controllerFamilies(view)),
         ...brokerFamilies(view),
         ...quorumFamilies(view),
-        ...await scheduler.run(replicaFamilies(view)),
-        ...await groupTypeFamilies(view),
+        ...await scheduler.runLater(replicaFamilies(view)),
+        ...await scheduler.runLater(groupTypeFamilies(view)),
         ...connectFamilies(view, selection),
       );
     }
     if (isSelected(topic, group)) {
-      families.push(...await scheduler.run(trafficFamilies(view, selection)));
-      families.push(...await scheduler.run(tieringFamilies(view, selection)));
+      families.push(...await scheduler.runLater(trafficFamilies(view, selection)));
+      families.push(...await scheduler.runLater(tieringFamilies(view, selection)));
       const mirror = view.mirror();
-      if (mirror !== null) families.push(...await scheduler.run(mirror.families(selection)));
-      if (showsNames) families.push(...await scheduler.run(topicFamilies(view, selection)));
+      if (mirror !== null) families.push(...await scheduler.runLater(mirror.families(selection)));
+      if (showsNames) families.push(...await scheduler.runLater(topicFamilies(view, selection)));
     }
     families.push(...shareLeaderFamilies(view, selection));
     const groups = await groupFamilies(view, selection, this.timeLags);
     const optional = families.filter((family) => !isEssential(family));
     families = [...families.filter(isEssential), ...groups.sums, ...optional];
     if (showsNames && isSelected(topic, group)) {
-      families.push(...await scheduler.run(partitionFamilies(view, selection)));
+      families.push(...await scheduler.runLater(partitionFamilies(view, selection)));
     }
     families.push(...groups.partitions);
-    if (showsNames) families.push(...await scheduler.run(sharePartitionFamilies(view, selection)));
+    if (showsNames) {
+      families.push(...await scheduler.runLater(sharePartitionFamilies(view, selection)));
+    }
     return names.length === 0 ? families : families.filter(({ name }) => names.includes(name));
   }
 }

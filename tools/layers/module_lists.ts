@@ -39,7 +39,7 @@ export const MODULE_LISTS: readonly ModuleList[] = [
     after: [...RUNNING, GROUP_SHARD, SHARE_LEADER],
     parts: 1,
   },
-  { entry: "server/monitoring/scrapes.ts", after: [...RUNNING, SHARE_LEADER], parts: 2 },
+  { entry: "server/monitoring/scrapes.ts", after: [...RUNNING, SHARE_LEADER], parts: 5 },
 ];
 
 const NOTICE =

@@ -1,5 +1,4 @@
 /** Metrics of the limits that state can grow into. */
-import type { Steps } from "../../../lib/async/steps.ts";
 import type { BudgetUsage } from "../../../lib/budget_usage.ts";
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
@@ -21,8 +20,7 @@ export const BUDGET_METRICS = {
   ),
 };
 
-export function* budgetFamilies(view: NodeView): Steps<Family[]> {
-  const budgets = yield* view.budgets.collect(view);
+export function budgetFamilies(view: NodeView, budgets: readonly BudgetUsage[]): Family[] {
   const labelsOf = ({ name }: BudgetUsage): string => labels({ budget: name });
   return [
     rows(BUDGET_METRICS.used, budgets, labelsOf, ({ used }) => used),

@@ -1,8 +1,7 @@
 /** Counts and rebalances of share and streams groups, named after Kafka's `group-coordinator-metrics`. */
-import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import { SHARE_GROUP_STATES } from "../../../coordinator/group/share/share_group.ts";
 import { STREAMS_GROUP_STATES } from "../../../coordinator/group/streams/streams_group.ts";
-import { forEachInSteps } from "../../../lib/async/steps.ts";
+import { forEachInSteps, type Steps } from "../../../lib/async/steps.ts";
 import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 
@@ -29,22 +28,20 @@ const TYPES = [groupType("share", SHARE_GROUP_STATES), groupType("streams", STRE
 export const GROUP_TYPE_METRICS = TYPES.flatMap(({ count, rebalances }) => [count, rebalances]);
 
 /** Omits the group counts while a coordinator is loading, because they would be too low. */
-export async function groupTypeFamilies(
-  { services: { groups, scheduler } }: NodeView,
-): Promise<Family[]> {
+export function* groupTypeFamilies({ services: { groups } }: NodeView): Steps<Family[]> {
   const totals = TYPES.map(({ kind, rebalances }) =>
     single(rebalances, groups[`${kind}Rebalances`])
   );
+  const { shards, isComplete } = groups.loadedShards;
+  if (!isComplete) return totals;
   const counts = new Map<string, number>();
-  const countStates = (shard: GroupShard) =>
-    forEachInSteps(shard.groups.all, (group) => {
+  for (const shard of shards) {
+    yield* forEachInSteps(shard.groups.all, (group) => {
       if (group.kind !== "share" && group.kind !== "streams") return;
       const key = `${group.kind} ${group.stateName}`;
       counts.set(key, (counts.get(key) ?? 0) + 1);
     });
-  const { shards, isComplete } = groups.loadedShards;
-  if (!isComplete) return totals;
-  for (const shard of shards) await scheduler.run(countStates(shard));
+  }
   const byState = TYPES.map(({ kind, states, count }) =>
     rows(
       count,

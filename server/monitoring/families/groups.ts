@@ -98,10 +98,12 @@ async function readGroups(
   const { group, topic } = selection;
   const shared: ShareLookup[] = [];
   const topics = new Set<string>();
-  for (const shard of shards) {
-    await scheduler.run(findSharePartitions(shard, image, selection, shared));
-    await scheduler.run(findTopics(shard, selection, topics));
-  }
+  await scheduler.runLater(function* () {
+    for (const shard of shards) {
+      yield* findSharePartitions(shard, image, selection, shared);
+      yield* findTopics(shard, selection, topics);
+    }
+  }());
   for (const { topicName } of shared) topics.add(topicName);
   const [endsOf] = await Promise.all([readEnds(services, topics), readShareLags(shared, services)]);
   const partitionCount = shards.reduce((sum, { offsets }) => sum + offsets.size, shared.length);
@@ -111,10 +113,13 @@ async function readGroups(
   const options = { image, endsOf, times, group, topic, withPartitions };
   const lags = new GroupLags();
   times.start();
-  for (const shard of shards) await scheduler.run(readLags(shard, options, lags));
-  await scheduler.run(addShareLags(shared, options, lags));
-  await lookUpRecords(view, await scheduler.run(times.lookups()));
-  const timeLags = await scheduler.run(times.finish());
+  const lookups = await scheduler.runLater(function* () {
+    for (const shard of shards) yield* readLags(shard, options, lags);
+    yield* addShareLags(shared, options, lags);
+    return yield* times.lookups();
+  }());
+  await lookUpRecords(view, lookups);
+  const timeLags = await scheduler.runLater(times.finish());
   return {
     lags,
     timeLags,
@@ -162,7 +167,7 @@ export async function groupFamilies(
   const { shards, isComplete } = view.services.groups.loadedShards;
   // While a coordinator is loading, the counts would be too low.
   const hasCounts = isComplete && selection.group === null && selection.topic === null;
-  const counts = hasCounts ? await view.services.scheduler.run(stateFamilies(shards)) : [];
+  const counts = hasCounts ? await view.services.scheduler.runLater(stateFamilies(shards)) : [];
   if (!selection.showsNames) return { sums: counts, partitions: [] };
   const read = await readGroups(view, shards, selection, times);
   const { lags: { groups, sums, partitions }, partitionCount } = read;

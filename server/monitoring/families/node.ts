@@ -15,7 +15,7 @@ import {
   single,
 } from "../../../metrics/family.ts";
 import type { LogDirectory } from "../../../storage/manager/log_directory.ts";
-import { healthInput } from "../health_input.ts";
+import type { NodeHealthInput } from "../health_input.ts";
 import { findHealthProblems } from "../health_problems.ts";
 import type { NodeView } from "../node_view.ts";
 import { describePeerProblem } from "../peer_problems.ts";
@@ -177,7 +177,7 @@ function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
   ];
 }
 
-function memoryFamilies({ memory: { facts } }: NodeView): Family[] {
+function memoryFamilies({ memory: facts }: NodeHealthInput): Family[] {
   return [
     single(NODE_METRICS.heapUsed, facts.heapUsedBytes),
     single(NODE_METRICS.heapLimit, facts.heapLimitBytes),
@@ -266,22 +266,21 @@ export function peerProblemFamily({ services }: Pick<NodeView, "services">): Fam
   return problemFamily(NODE_METRICS.peerProblem, all);
 }
 
-function* problemFamilies(view: NodeView): Steps<Family[]> {
-  const all = findHealthProblems(yield* healthInput(view)).map(({ code }) => labels({ code }));
-  return [problemFamily(NODE_METRICS.problem, all), peerProblemFamily(view)];
-}
-
-export function* nodeFamilies(view: NodeView): Steps<Family[]> {
+export function* nodeFamilies(view: NodeView, facts: NodeHealthInput): Steps<Family[]> {
   const directories = yield* directoryFamilies(view);
   return [
     single(NODE_METRICS.state, view.state.number),
     rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
     rows(NODE_METRICS.commit, [COMMIT ?? "unknown"], (commit) => labels({ commit }), () => 1),
     rows(NODE_METRICS.id, [view.services.nodeId], (id) => labels({ node_id: id }), () => 1),
-    ...yield* problemFamilies(view),
+    problemFamily(
+      NODE_METRICS.problem,
+      findHealthProblems(facts).map(({ code }) => labels({ code })),
+    ),
+    peerProblemFamily(view),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
-    ...memoryFamilies(view),
+    ...memoryFamilies(facts),
     single(NODE_METRICS.droppedLines, view.logging.droppedLines),
     ...directories,
     ...processFamilies(),

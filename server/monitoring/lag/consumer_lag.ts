@@ -99,10 +99,10 @@ export type EndsOf = (topic: string, partition: number) => PartitionEnds | undef
 /** Queries the leaders of those partitions of `topics` that have no current local log. */
 export async function readEnds(services: Services, topics: ReadonlySet<string>): Promise<EndsOf> {
   const { scheduler, image } = services;
-  const logs = await scheduler.run(logsByTopic(services));
+  const logs = await scheduler.runLater(logsByTopic(services));
   const remote = new Map<string, Set<number>>();
   const hasRemote = image.brokers.size > 1 || isReadOnlyCluster(image);
-  await scheduler.run(forEachInSteps(hasRemote ? topics : [], (topic) => {
+  await scheduler.runLater(forEachInSteps(hasRemote ? topics : [], (topic) => {
     const partitions = image.topicsByName.get(topic)?.partitions ?? [];
     remote.set(topic, new Set(partitions.keys().filter((each) => !logs.get(topic)?.[each])));
   }));

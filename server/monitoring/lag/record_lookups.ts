@@ -19,7 +19,7 @@ export async function lookUpRecords(
 ): Promise<void> {
   const { image, nodeId, clock, scheduler, logger } = services;
   const byLeader = new Map<number, Position[]>();
-  await scheduler.run(forEachInSteps(positions, (each) => {
+  await scheduler.runLater(forEachInSteps(positions, (each) => {
     const leader = partitionOf(image, each.topic, each.observed.partition)?.leader ?? NO_LEADER;
     if (leader !== NO_LEADER) byLeader.getOrInsertComputed(leader, () => []).push(each);
   }));
@@ -31,7 +31,6 @@ export async function lookUpRecords(
     for (const chunk of chunks(led, POSITIONS_MAX)) {
       await scheduler.yield();
       if (isLate) return;
-      for (const position of chunk) position.isDeferred = false;
       const from = chunk.map(({ topic, observed, next }) => (
         { topic, partition: observed.partition, offset: (next ?? observed).offset }
       ));
@@ -39,6 +38,7 @@ export async function lookUpRecords(
         ? await findNextRecords(from, { services, throttle: null })
         : await requestNextRecords(sender, from);
       for (const [i, next] of found.entries()) {
+        chunk[i].isDeferred &&= next?.state === "unfinished";
         const known = chunk[i].next;
         // A record retains its timestamp when it moves to the object store.
         const isSame = known?.state === "stable" && known.offset === next?.offset;

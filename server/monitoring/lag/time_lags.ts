@@ -50,7 +50,7 @@ export interface Position {
   next: NextRecord | null;
   /** The monotonic time since which some record has been waiting. Retention or compaction may replace that record. */
   waitingSinceMs: number;
-  /** True while the position needs a lookup that has not been started. */
+  /** True while the position needs a lookup that has not finished. */
   isDeferred: boolean;
   scrape: number;
 }
