@@ -168,6 +168,8 @@ export class Uploader {
   /** Repeated commits have no deadline. They are uploaded with the next change, or with their segment. */
   private async deferRepeatedCommits(): Promise<void> {
     const changes = this.offsetChanges ??= new OffsetChanges(this.context);
+    // All partitions of the topic become due together, and each may read megabytes.
+    await this.context.scheduler.yield("background");
     try {
       const bytes = await this.read((log) => changes.read(log, this.nextOffset));
       await this.context.scheduler.run(changes.scan(bytes), "background");
