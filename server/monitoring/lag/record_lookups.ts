@@ -37,6 +37,8 @@ export async function lookUpRecords(
       const found = leader === nodeId
         ? await findNextRecords(from, { services, throttle: null })
         : await requestNextRecords(sender, from);
+      // The next scrape may have moved the positions.
+      if (isLate) return;
       for (const [i, next] of found.entries()) {
         chunk[i].isDeferred &&= next?.state === "unfinished";
         const known = chunk[i].next;

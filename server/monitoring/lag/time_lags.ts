@@ -135,9 +135,9 @@ export class TimeLags {
     const before = lag.positions?.get(key);
     const isValid = before?.observed.offset === offset && (before.next?.offset ?? 0) <= end;
     const next = isValid ? before.next : null;
-    const position = {
+    const current = {
       topic: lag.topic,
-      observed,
+      observed: before ? Object.assign(before.observed, { role }, observed) : observed,
       end,
       history,
       next,
@@ -145,7 +145,9 @@ export class TimeLags {
       isDeferred: false,
       scrape: this.scrape,
     };
-    if (this.trackedCount === POSITIONS_TRACKED_MAX) return this.include(lag, position);
+    if (this.trackedCount === POSITIONS_TRACKED_MAX) return this.include(lag, current);
+    // Replacing the objects at each scrape would fill the old generation, whose collection pauses the node.
+    const position = before ? Object.assign(before, current) : current;
     (lag.positions ??= new Map()).set(key, position);
     const isDue = (this.trackedCount++ + this.scrape) % this.refreshPeriod === 0;
     if (next?.state === "stable" || next?.state === "remote") {
