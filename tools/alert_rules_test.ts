@@ -58,7 +58,7 @@ function unscoped(query: string, scope: string): string[] {
   return query
     .replace(new RegExp(`[\\w:]+\\{${RegExp.escape(scope)}[^}]*\\}`, "g"), "")
     .replace(/\{[^}]*\}|"[^"]*"|\[[^\]]*\]|(\w+ by|\bon|group_left) \([^)]*\)/g, " ")
-    .replace(/\w+\(|\b(and|or|unless|offset)\b/g, " ")
+    .replace(/\w+\(|\b(and|or|unless|offset|bool)\b/g, " ")
     .match(/\b[a-z][\w:]*/gi) ?? [];
 }
 
