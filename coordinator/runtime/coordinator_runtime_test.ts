@@ -4,7 +4,7 @@ import { Partition } from "../../cluster/replicas/partition.ts";
 import { TestHost } from "../../cluster/testing/test_host.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { hashOf } from "../../lib/crypto/java_hash.ts";
-import type { Steps } from "../../lib/async/steps.ts";
+import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TestLog } from "../../storage/testing/test_log.ts";
@@ -120,6 +120,21 @@ Deno.test("coordinator runtime: each partition that this broker leads has a sepa
   const all = node.runtime.readAll(names);
   await node.settle(); // Even the first step of each query is deferred.
   assertEquals(await all, [["c"], ["a"]]);
+});
+
+Deno.test("coordinator runtime: loadedShards waits neither for a commit nor for a load", async () => {
+  const node = new Node();
+  const loaded = () => {
+    const { shards, isComplete } = node.runtime.loadedShards;
+    return [shards.map((shard) => runToCompletion(names(shard))), isComplete];
+  };
+  node.setLeaders([NODE, NODE], 0);
+  assertEquals(loaded(), [[], false]);
+  await node.settle();
+  const written = node.runtime.write("a", set("a", 1));
+  assertEquals(loaded(), [[[], ["a"]], true]);
+  await node.settle();
+  await written;
 });
 
 Deno.test("coordinator runtime: a shard is unloaded on losing leadership and reloaded on regaining it", async () => {

@@ -7,7 +7,6 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { errorName } from "../../../protocol/errors.ts";
-import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { POSITIONS_MAX } from "../../../protocol/next_record.ts";
@@ -183,36 +182,6 @@ Deno.test("time lag: other leaders report it, and it is unknown while one is dow
   second.broker = null;
   await waitUntil(async () => (await gauges()).wait === 4);
   assertEquals((await gauges()).lag, null);
-});
-
-Deno.test("metrics: groups are reported while an offset commit cannot replicate", async () => {
-  const configs = { ...QUICK_GROUPS, "takhin.http.address": "127.0.0.1:0" };
-  await using cluster = await TestCluster.start(3, () => configs);
-  const [first, ...others] = cluster.nodes;
-  using client = first.broker!.serviceHost.internalClient("test");
-  await addTopic(client, "__consumer_offsets", { replicas: [[1, 2]] });
-  await addTopic(client, "t", { replicas: [[1]] });
-  await produceRecords(client, "t", aged(8, 4), 0);
-  await commitOffsets(client, "g", [{ topic: "t", partition: 0, offset: 0 }]);
-  for (const node of others) {
-    node.broker!.abandon();
-    node.broker = null;
-  }
-  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
-  const commit = Promise.allSettled([
-    cluster.connect(first).request(OffsetCommit, 7, {
-      groupId: "g",
-      generationIdOrMemberEpoch: -1,
-      topics,
-    }),
-  ]);
-  await waitUntil(async () => {
-    const metrics = await ScrapedMetrics.from(first.broker!.httpUrl!, "?group=g");
-    return metrics.value('kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}') === 1;
-  });
-  first.broker!.abandon();
-  first.broker = null;
-  await commit;
 });
 
 Deno.test("next record report: it needs Describe on the topic, reveals no config, and is bounded", async () => {
