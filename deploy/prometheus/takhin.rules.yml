@@ -343,7 +343,7 @@ groups:
         annotations:
           summary: "At least {{ $value }} damaged partitions have no intact replica."
           action: "Run takhin cluster status for the offsets, and for the command that accepts their loss."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinRecordsLost
         expr: max by (job, kafka_cluster) (last_over_time(takhin_records_lost_partitions{job="takhin"}[2m])) > 0
@@ -351,7 +351,7 @@ groups:
         annotations:
           summary: "At least {{ $value }} partitions have lost their oldest segments on every replica."
           action: "Run takhin cluster status for the partitions and offsets."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinReplicaDamaged
         expr: sum by (job, kafka_cluster, instance) (takhin_damaged_replicas{job="takhin",state!="lost"}) > 0
@@ -360,7 +360,7 @@ groups:
         annotations:
           summary: "{{ $value }} damaged replicas on {{ $labels.instance }} have not been repaired yet."
           action: "Run takhin cluster status to see what the repair is waiting for."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinReplicasOffline
         expr: |-
@@ -371,7 +371,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are offline."
           action: "Check the node's log for the file that it failed to open."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinMetadataDamaged
         expr: takhin_metadata_damaged{job="takhin"} == 1
@@ -380,7 +380,7 @@ groups:
         annotations:
           summary: "The metadata log on {{ $labels.instance }} is damaged."
           action: "Start all controllers, so that the node can repair it."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       # A repair at startup precedes the first scrape, so increase() alone would miss it.
       - alert: TakhinReplicaRepaired
@@ -391,7 +391,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has repaired a damaged replica within the last hour."
           action: "Check the kernel log for errors of the disk."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinMetadataRepaired
         expr: |-
@@ -401,7 +401,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has repaired a damaged metadata file within the last hour."
           action: "Check the kernel log for errors of the disk."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       - alert: TakhinScrubOverdue
         expr: |-
@@ -412,7 +412,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has not completed a scrub for 30 days."
           action: "Raise takhin.log.scrub.bytes.per.second."
-          runbook_url: docs/operate/troubleshooting.md#damaged-replicas-and-metadata
+          runbook_url: docs/operate/troubleshooting.md#corrupt-replicas-and-metadata
 
       # --- Memory and budgets ---
 
