@@ -68,6 +68,23 @@ export async function ifAvailable<T>(read: Promise<T>): Promise<T | null> {
   }
 }
 
+/** Returns the leader ID of each partition of the topics, by `partitionName`, and the live brokers among them. */
+export async function partitionLeaders(
+  cluster: ClusterClient,
+  names: readonly string[],
+): Promise<{ leaders: Map<string, number>; nodes: Node[] }> {
+  const { brokers, topics } = await cluster.metadata(names);
+  const leaders = new Map(
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map((each) => [partitionName(name!, each.partitionIndex), each.leaderId])
+    ),
+  );
+  const ids = new Set(leaders.values());
+  const nodes = brokers.filter(({ nodeId }) => ids.has(nodeId))
+    .map(({ nodeId: id, host, port }) => ({ id, host, port }));
+  return { leaders, nodes };
+}
+
 export interface AvailableOffsets {
   readonly offsets: ReadonlyMap<number, number>;
   readonly unavailable: readonly number[];

@@ -2,9 +2,8 @@
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { type NextRecord, positionKey, type RecordPosition } from "../protocol/next_record.ts";
 import { NEXT_RECORD_KEY } from "../protocol/node_report.ts";
+import { RESOURCE_TYPES } from "./admin/configs.ts";
 import type { RequestSender } from "./admin/requests.ts";
-
-const TOPIC_RESOURCE = 2;
 
 /** Queries the leader of at most `POSITIONS_MAX` positions. Returns a result for each, or null if it is unknown. */
 export async function requestNextRecords(
@@ -13,7 +12,7 @@ export async function requestNextRecords(
 ): Promise<(NextRecord | null)[]> {
   const { results } = await leader.request(DescribeConfigs, {
     resources: Array.from(Map.groupBy(positions, ({ topic }) => topic), ([topic, ofTopic]) => ({
-      resourceType: TOPIC_RESOURCE,
+      resourceType: RESOURCE_TYPES.topic,
       resourceName: topic,
       configurationKeys: [NEXT_RECORD_KEY, ...new Set(ofTopic.map(positionKey))],
     })),

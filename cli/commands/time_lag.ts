@@ -1,5 +1,5 @@
 /** The TIME-LAG column of `group describe`. */
-import { ifAvailable, type MonitoredCluster } from "../../client/availability.ts";
+import { ifAvailable, type MonitoredCluster, partitionLeaders } from "../../client/availability.ts";
 import { requestNextRecords } from "../../client/next_records.ts";
 import { partitionName } from "../../client/admin/group_offsets.ts";
 import { nullOn, viaBroker } from "../../client/admin/requests.ts";
@@ -25,20 +25,15 @@ export async function withTimeLags<R extends LagRow>(
   offsetOf: (row: R) => number | null,
 ): Promise<(R & TimeLag)[]> {
   const lagging = rows.filter((row) => (row.lag ?? 0) > 0 && offsetOf(row) !== null);
-  const { brokers, topics } = await cluster.metadata([...new Set(lagging.map((row) => row.topic))]);
-  const leaders = new Map(
-    topics.flatMap(({ name, partitions }) =>
-      partitions.map((each) => [partitionName(name!, each.partitionIndex), each.leaderId])
-    ),
-  );
+  const topics = [...new Set(lagging.map(({ topic }) => topic))];
+  const { leaders, nodes } = await partitionLeaders(cluster, topics);
   const byLeader = Map.groupBy(
     lagging,
     (row) => leaders.get(partitionName(row.topic, row.partition)),
   );
   const ages = new Map<R, number | null>();
-  await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
-    const node = { id, host, port };
-    for (const chunk of chunks(byLeader.get(id) ?? [], POSITIONS_MAX)) {
+  await Promise.all(nodes.map(async (node) => {
+    for (const chunk of chunks(byLeader.get(node.id) ?? [], POSITIONS_MAX)) {
       const positions = chunk.map((row) => ({ ...row, offset: offsetOf(row)! }));
       const read = () => requestNextRecords(viaBroker(cluster, node), positions);
       const found = await ifAvailable(monitor.read(node, read)).catch(

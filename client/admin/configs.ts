@@ -7,7 +7,13 @@ import { requireNoError } from "../cluster.ts";
 import { errorOf, type RequestSender, requireAll, type ResourceResult } from "./requests.ts";
 
 /** Kafka's `ConfigResource.Type`. */
-const RESOURCE_TYPES = { topic: 2, broker: 4, "broker-logger": 8, "client-metrics": 16, group: 32 };
+export const RESOURCE_TYPES = {
+  topic: 2,
+  broker: 4,
+  "broker-logger": 8,
+  "client-metrics": 16,
+  group: 32,
+};
 
 /** Indexed by Kafka's `ConfigSource`. `cluster` is a default for all brokers, and `static` a broker's file. */
 const SOURCES = [

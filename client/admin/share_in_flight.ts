@@ -5,7 +5,12 @@ import {
   SHARE_REPORT_KEY,
   type SharePartitionReport,
 } from "../../protocol/share_report.ts";
-import { ascending, ifAvailable, type MonitoredCluster } from "../availability.ts";
+import {
+  ascending,
+  ifAvailable,
+  type MonitoredCluster,
+  partitionLeaders,
+} from "../availability.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
 import { partitionName } from "./group_offsets.ts";
 import { groupResource, readConfigs } from "./configs.ts";
@@ -62,19 +67,11 @@ export async function inFlightRecords(
   if (names.length === 0) {
     return { ranges: [], startOffsets: new Map(), counts: new Map(), unknown: [] };
   }
-  const { brokers, topics } = await cluster.metadata(names);
-  const leaders = new Map(
-    topics.flatMap(({ name, partitions }) =>
-      partitions.map((each) => [partitionName(name!, each.partitionIndex), each.leaderId])
-    ),
-  );
-  const leaderIds = new Set(leaders.values());
+  const { leaders, nodes } = await partitionLeaders(cluster, names);
   const reports = new Map<number | undefined, BrokerReport | null>();
-  await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
-    if (!leaderIds.has(id)) return;
-    const node = { id, host, port };
+  await Promise.all(nodes.map(async (node) => {
     const read = monitor.read(node, () => requestReport(cluster, node, groupId));
-    reports.set(id, await ifAvailable(read));
+    reports.set(node.id, await ifAvailable(read));
   }));
   const ranges: InFlightRange[] = [];
   const startOffsets = new Map<string, number>();

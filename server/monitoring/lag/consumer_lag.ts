@@ -179,8 +179,7 @@ function* readGroup(
     byTopic.getOrInsertComputed(topic, () => []).push({ partition, offset, commitMs, changedMs });
   });
   for (const [name, committed] of byTopic) {
-    const topic = image.topicsByName.get(name);
-    if (topic === undefined) continue;
+    const topic = image.topicsByName.get(name)!;
     const lag = times.topicOf(groupId, name, topic.id);
     const isSubscribed = group.memberCount > 0 && group.isSubscribedTo(name);
     if (isSubscribed) lag.activeMs = times.nowMs;
