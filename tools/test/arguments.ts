@@ -5,6 +5,12 @@ const PRELOADS = ["test_timeout", "no_instance_role", "no_profiles", "no_child_c
 /** The same as a node's, so that the tests notice if the product needs more. */
 const PERMISSIONS = ["read", "write", "net", "env", "sys", "ffi", "run"];
 
+/** The options of every process that runs tests. */
+export const ISOLATION_ARGUMENTS: readonly string[] = [
+  ...PRELOADS.map((name) => `--preload=./tests/support/preload/${name}.ts`),
+  ...PERMISSIONS.map((name) => `--allow-${name}`),
+];
+
 /** The options of `deno test` whose value can be the next argument. */
 const OPTIONS_WITH_VALUE: ReadonlySet<string> = new Set([
   "--coverage-threshold",
@@ -31,8 +37,7 @@ export function denoTestArguments(args: readonly string[]): string[] {
     // Deno would search for it from the entry modules, which are outside the project.
     "--config=deno.json",
     ...args.some((arg) => /^--(no-)?check\b/.test(arg)) ? [] : ["--no-check"],
-    ...PRELOADS.map((name) => `--preload=./tests/support/preload/${name}.ts`),
-    ...PERMISSIONS.map((name) => `--allow-${name}`),
+    ...ISOLATION_ARGUMENTS,
     ...args,
   ];
 }

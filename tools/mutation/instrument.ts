@@ -1,0 +1,36 @@
+/** Compiles many mutants into one source text, each behind a switch (mutant schemata). */
+import type { Mutant } from "./mutants.ts";
+
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+function editsOf(id: number, { start, end, change }: Mutant): Edit[] {
+  const call = (name: string, ...args: unknown[]): Edit[] => [
+    { start, end: start, text: ` __switches.${name}(${[id, ...args]},` },
+    { start: end, end, text: ")" },
+  ];
+  if (change.kind === "extreme") return call("extreme");
+  if (change.kind !== "boundary") return call("constant", change.value);
+  const comma = { start: change.gap[0], end: change.gap[1], text: "," };
+  return [...call("boundary", JSON.stringify(change.operator)), comma];
+}
+
+/** `mutants` pairs IDs with mutants of this text, in the order of `findMutants`. */
+export function instrument(
+  text: string,
+  mutants: Iterable<readonly [id: number, mutant: Mutant]>,
+  switches: URL,
+): string {
+  const edits = [...mutants].flatMap(([id, mutant]) => editsOf(id, mutant))
+    .sort((a, b) => a.start - b.start || a.end - b.end);
+  let result = `import * as __switches from ${JSON.stringify(switches)};`;
+  let position = 0;
+  for (const edit of edits) {
+    result += text.slice(position, edit.start) + edit.text;
+    position = edit.end;
+  }
+  return result + text.slice(position);
+}

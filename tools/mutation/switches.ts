@@ -1,0 +1,57 @@
+/**
+ * Instrumented code calls these functions at each decision. A test *triggers* a mutant if the mutant
+ * would change the value of its expression. No other test can catch it.
+ */
+
+export const NO_MUTANT = -1;
+
+/** These variables reach the workers and processes that a test starts. */
+const ACTIVE_VARIABLE = "MUTANT";
+const TRIGGERED_VARIABLE = "MUTANTS_TRIGGERED";
+
+const inherited = (name: string) =>
+  Deno.permissions.querySync({ name: "env" }).state === "granted" ? Deno.env.get(name) : undefined;
+
+let active = Number(inherited(ACTIVE_VARIABLE) ?? NO_MUTANT);
+const reportPath = inherited(TRIGGERED_VARIABLE);
+let isTriggered: boolean[] = [];
+
+/** Activates a mutant. The result lists the mutants that were triggered since, using a scratch file. */
+export function activate(id: number, path: string): () => number[] {
+  active = id;
+  isTriggered = [];
+  Deno.writeTextFileSync(path, "");
+  Deno.env.set(ACTIVE_VARIABLE, String(id));
+  Deno.env.set(TRIGGERED_VARIABLE, path);
+  return () => {
+    const elsewhere = Deno.readTextFileSync(path).match(/\d+/g) ?? [];
+    return [...new Set([...Object.keys(isTriggered), ...elsewhere])].map(Number);
+  };
+}
+
+/** Returns whether the mutant applies. */
+function trigger(id: number): boolean {
+  if (active === NO_MUTANT && isTriggered[id] === undefined) {
+    isTriggered[id] = true;
+    if (reportPath !== undefined) Deno.writeTextFileSync(reportPath, `${id}\n`, { append: true });
+  }
+  return id === active;
+}
+
+/** The original expression is still evaluated, so its side effects remain. */
+export function constant(id: number, mutated: boolean, original: unknown): unknown {
+  return Boolean(original) !== mutated && trigger(id) ? mutated : original;
+}
+
+export function boundary(id: number, operator: string, left: number, right: number): boolean {
+  if (left <= right && left >= right) return (operator.length === 2) !== trigger(id);
+  return operator[0] === "<" ? left < right : left > right;
+}
+
+export function extreme(id: number, original: typeof Math.min): typeof Math.min {
+  const mutated = original === Math.min ? Math.max : Math.min;
+  return (...values) =>
+    original(...values) !== mutated(...values) && trigger(id)
+      ? mutated(...values)
+      : original(...values);
+}
