@@ -30,6 +30,7 @@ import { writeRecovery } from "./fence.ts";
 import type { Recovery } from "./partition/recovery.ts";
 import { RestoreError } from "./restore_error.ts";
 import type { PlannedTopic } from "./topic_plan.ts";
+import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 
 export interface RestoreLogsOptions extends StandaloneLogOptions {
   readonly cipher: BatchCipher;
@@ -110,6 +111,7 @@ export class LogsRestoration {
     const { leaderEpoch } = topic.partitions[partition.partition];
     const failures: unknown[] = [];
     const log = loadLog({ ...createStandaloneLogEnvironment(options, failures), cipher }, {
+      ...ONLY_REPLICA,
       partition,
       directory: joinPath(this.directory, name),
       topicId: topic.id,

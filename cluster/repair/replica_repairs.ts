@@ -70,10 +70,10 @@ function skipLostStart(partition: Partition): boolean {
   const remains = ({ integrity }: Segment) => !integrity.isLost || !integrity.isBlank;
   const { baseOffset } = segments.closed.find(remains) ?? segments.active;
   const isLogStart = baseOffset > logStartOffset && baseOffset <= log.highWatermark;
-  const { action } = decide("lost", { ...policyOf(log.config), isLogStart });
-  if (action !== "advanceStart" || !partition.isLeader || partition.truncation !== null) {
-    return false;
-  }
+  const isWholeLog = isLogStart && baseOffset === log.logEndOffset;
+  const facts = { ownsStart: partition.isLeader, isLogStart, isWholeLog };
+  const { action } = decide("lost", { ...policyOf(log.config), ...facts });
+  if (action !== "advanceStart" || partition.truncation !== null) return false;
   log.integrity!.onStartLost(logStartOffset);
   log.raiseLogStart(baseOffset);
   partition.notify();

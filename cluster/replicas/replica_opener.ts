@@ -117,7 +117,9 @@ export class ReplicaOpener {
     const { log } = partition;
     const markLost = (log: PartitionLog, endOffset: number) => {
       if (log.logEndOffset < endOffset) {
-        const evidence = { ...policyOf(log.config), isWholeLog: log.size === 0 };
+        const isWholeLog = log.size === 0;
+        const range = { isWholeLog, isLogStart: isWholeLog };
+        const evidence = { ...policyOf(log.config), ...range, ownsStart: true };
         const skips = decide("lost", evidence).action === "advanceStart";
         const firstLost = Math.max(startOffset, log.logEndOffset);
         if (skips) log.skipTo(endOffset);

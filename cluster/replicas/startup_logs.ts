@@ -8,7 +8,7 @@ import {
   partitionDirectoryPath,
 } from "../../storage/manager/partition_directories.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import type { LogToOpen } from "../../storage/manager/log_opener.ts";
+import type { LogToRecover } from "../../storage/manager/log_opener.ts";
 import type { RecoveryOutcome } from "../../storage/recovery/recover_logs.ts";
 import type { RecoveryResult } from "../../storage/recovery/recovery.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
@@ -38,7 +38,7 @@ export class StartupLogs {
   async recover(): Promise<void> {
     const { current, future, verified } = this.partitionDirs;
     const logs = [...current.values(), ...future.values()].map((partitionDir) => ({
-      ...this.toLogToOpen(partitionDir),
+      ...this.toLogToRecover(partitionDir),
       isTopicIdVerified: verified.has(partitionDir),
     }));
     this.outcomes = await this.options.logs.recover(logs);
@@ -50,14 +50,14 @@ export class StartupLogs {
     const partitionDir = this.partitionDirs.current.get(name)!;
     const { isOffline, path } = partitionDir.directory;
     if (isOffline || logs.io.disks?.at(path)?.space.isFull) return false;
-    logs.recoverNow(this.toLogToOpen(partitionDir, image));
+    logs.recoverNow(this.toLogToRecover(partitionDir, image));
     return true;
   }
 
-  private toLogToOpen(
+  private toLogToRecover(
     partitionDir: PartitionDirectory,
     image: MetadataImage = this.image,
-  ): LogToOpen {
+  ): LogToRecover {
     const partition = parsePartitionDirectoryName(partitionDir.partition)!;
     const { id: topicId, partitions } = image.topicsByName.get(partition.topic)!;
     const state = partitions[partition.partition];

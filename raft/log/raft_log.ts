@@ -35,6 +35,7 @@ import {
   snapshotPath,
 } from "./snapshot.ts";
 import { SnapshotWriter } from "./snapshot_writer.ts";
+import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 
 export { METADATA_TOPIC_ID };
 
@@ -113,6 +114,8 @@ export class RaftLog {
   private load(logStartOffset: number, highWatermark: number): PartitionLog {
     const { logEnvironment, directory, config, logger } = this.options;
     return loadLog(logEnvironment, {
+      // `openRaftLog` has already handled what other voters can restore (ADR 38).
+      ...ONLY_REPLICA,
       partition: { topic: CLUSTER_METADATA_TOPIC, partition: 0 },
       directory,
       topicId: METADATA_TOPIC_ID,

@@ -6,6 +6,7 @@ import { createStandaloneLogEnvironment } from "../log/standalone_log.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
 import { textBatch } from "../testing/batches.ts";
 import { TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 Deno.test("truncating a log does not modify a segment that a snapshot has hard-linked", async () => {
   const root = Deno.makeTempDirSync({ prefix: "takhin_" });
@@ -13,6 +14,7 @@ Deno.test("truncating a log does not modify a segment that a snapshot has hard-l
   const { clock, random } = new TestLog().environment;
   const failures: unknown[] = [];
   const log = loadLog(createStandaloneLogEnvironment({ files, clock, random }, failures), {
+    ...ONLY_REPLICA,
     partition: { topic: "topic", partition: 0 },
     directory: `${root}/topic-0`,
     topicId: TEST_TOPIC_ID,

@@ -31,6 +31,7 @@ import {
   type SnapshotPartition,
   type SnapshotTopic,
 } from "./manifest.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 /** Maximum number of open segment files. A log reads its segments sequentially. */
 const OPEN_FILES_MAX = 8;
@@ -199,6 +200,7 @@ class LogRestoration {
       onDirty() {},
       onFailure: (_, error) => failures.push(error),
     }, {
+      ...ONLY_REPLICA,
       partition: { topic: this.topic.name, partition },
       directory: this.directory,
       topicId: this.topic.id,

@@ -36,7 +36,7 @@ export interface CheckedDirectory {
   readonly clean: boolean;
   /** Whether the caller has just read the log's topic ID from `partition.metadata`. */
   readonly isTopicIdVerified?: boolean;
-  readonly isReplicated?: boolean;
+  readonly isReplicated: boolean;
   readonly report: (message: string) => void;
 }
 
@@ -123,7 +123,7 @@ export function restoreFiles(
   if (shortfalls.length === 0 && !restored.includes(true)) return inventory;
   const damaged = new Set<number>();
   const knownEnd = Math.max(inventory.fsyncedOffset, log.highWatermark);
-  const rest = log.isReplicated ? inventory : withoutLostStart(files, inventory, shortfalls, log);
+  const rest = withoutLostStart(files, inventory, shortfalls, log);
   for (const shortfall of shortfalls) {
     if (!rest.segments.some((each) => each.baseOffset === shortfall.baseOffset)) continue;
     const { baseOffset, path, size, expectedSize, isActive: isLogEnd } = shortfall;
@@ -141,12 +141,12 @@ export function restoreFiles(
   return { ...rest, segments };
 }
 
-/** Gives up the first segments of the only replica, if nothing of them remains and the table allows it. */
+/** Gives up the first segments, if nothing of them remains and the table allows it. */
 function withoutLostStart(
   files: FileSystem,
   inventory: Inventory,
   shortfalls: readonly Shortfall[],
-  { directory, config, logStartOffset, highWatermark }: CheckedDirectory,
+  { directory, config, logStartOffset, highWatermark, isReplicated }: CheckedDirectory,
 ): Inventory {
   const present = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
   const firstIntact =
@@ -157,7 +157,7 @@ function withoutLostStart(
   const isWholeLog = firstIntact === Infinity && gone.at(-1)?.isActive === true;
   // Offsets that consumers have seen must not be assigned again.
   const start = isWholeLog ? Math.max(inventory.fsyncedOffset, highWatermark) : firstIntact;
-  const evidence = { ...policyOf(config), isLogStart: true, isWholeLog };
+  const evidence = { ...policyOf(config), ownsStart: !isReplicated, isLogStart: true, isWholeLog };
   const hasLoss = gone.length > 0 && gone[0].baseOffset < start && start < Infinity;
   if (!hasLoss || decide("lost", evidence).action !== "advanceStart") return inventory;
   padFile(files, segmentPaths(directory, start)[0], 0);

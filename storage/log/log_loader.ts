@@ -65,8 +65,9 @@ import {
   partitionDirectoryName,
   type TopicPartition,
 } from "../topic_partition.ts";
+import type { ReplicaFacts } from "../recovery/recovery_table.ts";
 
-export interface LoadOptions {
+export interface LoadOptions extends ReplicaFacts {
   readonly partition: TopicPartition;
   /** The partition directory. */
   readonly directory: string;
@@ -79,9 +80,6 @@ export interface LoadOptions {
   /** Whether the parent log directory was shut down cleanly. */
   readonly clean: boolean;
   readonly logStartOffset: number;
-  /** See `Evidence` for these facts. */
-  readonly hasCompleteReplica?: boolean;
-  readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
   /** See `RecoveryJob`. */
@@ -395,7 +393,7 @@ function checkEnd(
 }
 
 /** Returns the end of the active segment, or undefined if corruption hides it. */
-function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | undefined {
+function findEnd({ active }: LogSegments, isReplicated: boolean): SegmentEnd | undefined {
   return tryRead(() => {
     active.indexes.check();
     // A replica must not rejoin the ISR with a corrupt tail that it could fetch again.
@@ -430,7 +428,7 @@ function recoveryJob(
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
-  const { hasCompleteReplica = false, highWatermark } = options;
+  const { hasCompleteReplica, highWatermark } = options;
   const leaderEpoch = hasCompleteReplica ? repairs?.leaderEpochOf(partition) : undefined;
   const leaderEpochMax = leaderEpoch === undefined
     ? undefined
@@ -457,8 +455,8 @@ function recoveryJob(
     isTiered: isTiered(config, markers),
     isReplicated: options.isReplicated,
     hasCompleteReplica,
-    isMirror: config.isMirroring,
-    isCompacted: config.compact,
+    isMirror: config.isMirroring === true,
+    isCompacted: config.compact || options.wasCompacted === true,
     isRecoveryPointCurrent: options.isRecoveryPointCurrent,
     ...repairs && { repair },
     indexIntervalBytes: config.indexIntervalBytes,

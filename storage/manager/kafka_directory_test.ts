@@ -30,6 +30,7 @@ import { TailCache } from "../segment/tail_cache.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { bytesOf } from "../testing/test_log.ts";
 import { parsePartitionDirectoryName } from "../topic_partition.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 const ROOT = "/kafka";
 const ARCHIVE = await readTestArchive("kafka_4_3_1/logs.tar.gz");
@@ -66,6 +67,7 @@ function load(files: MemoryFiles, name: string, clean: boolean): PartitionLog {
     onDirty: fail,
     onFailure: fail,
   }, {
+    ...ONLY_REPLICA,
     partition: parsePartitionDirectoryName(name)!,
     directory,
     topicId: readPartitionMetadata(files, directory)!,

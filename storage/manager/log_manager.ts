@@ -23,7 +23,7 @@ import type { LogConfig } from "../log/log_config.ts";
 import { leastUsedDirectory, type LogDirectory, partitionPath } from "./log_directory.ts";
 import { LogFlusher } from "./log_flusher.ts";
 import { PartitionDirectories } from "./partition_directories.ts";
-import { LogOpener, type LogToOpen } from "./log_opener.ts";
+import { LogOpener, type LogToRecover } from "./log_opener.ts";
 import { DiskLoads } from "../segment/disk_loads.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { LogMaintenance, type WorkIntervals } from "./periodic_work.ts";
@@ -291,7 +291,7 @@ export class LogManager {
    * Recovers logs off the event loop before they are opened, if an unclean shutdown or corruption
    * requires it. Throws `JobAbortedError` if `stopRecovery` interrupts it.
    */
-  async recover(logs: readonly LogToOpen[]): ReturnType<LogOpener["recover"]> {
+  async recover(logs: readonly LogToRecover[]): ReturnType<LogOpener["recover"]> {
     const result = await this.opener.recover(logs);
     await this.io.markInUse();
     return result;
@@ -329,7 +329,7 @@ export class LogManager {
   }
 
   /** See `LogOpener.recoverNow`. */
-  recoverNow(log: LogToOpen): void {
+  recoverNow(log: LogToRecover): void {
     this.opener.recoverNow(log);
   }
 

@@ -21,7 +21,7 @@ import {
   type RecoveryRunners,
 } from "../recovery/recover_logs.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
-import { decide } from "../recovery/recovery_table.ts";
+import { decide, ONLY_REPLICA, type ReplicaFacts } from "../recovery/recovery_table.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
 /** How many logs are inspected per event loop iteration. */
@@ -39,10 +39,10 @@ export interface LogToOpen {
   readonly path?: string;
   /** The first offset of a new log (default: 0). */
   readonly baseOffset?: number;
-  /** See `Evidence` for these facts. */
-  readonly hasCompleteReplica?: boolean;
-  readonly isReplicated?: boolean;
 }
+
+/** A log that already exists. */
+export type LogToRecover = LogToOpen & ReplicaFacts;
 
 /** The log was loaded with a different topic ID than the one it is being opened with. */
 export class InconsistentTopicIdError extends Error {
@@ -81,7 +81,7 @@ export class LogOpener {
    * Inspects the logs and recovers those that need it, so that `open` is fast. Returns the recovery
    * outcomes by path. Throws `JobAbortedError` if stopped; every log then remains recoverable.
    */
-  async recover(logs: readonly LogToOpen[]): Promise<ReadonlyMap<string, RecoveryOutcome>> {
+  async recover(logs: readonly LogToRecover[]): Promise<ReadonlyMap<string, RecoveryOutcome>> {
     const topicIds = new Map(logs.map((log) => [pathOf(log), log.topicId]));
     const jobs = new Map<LogDirectory, RecoveryJob[]>();
     for (const [i, log] of logs.entries()) {
@@ -101,7 +101,7 @@ export class LogOpener {
   }
 
   /** Like `recover`, but blocks, so that the partition cannot be deleted in the meantime. */
-  recoverNow(log: LogToOpen): void {
+  recoverNow(log: LogToRecover): void {
     const prepared = this.prepare(log);
     const context = { emit() {}, isAborted: () => false };
     let state: PreparedLog["state"];
@@ -120,7 +120,7 @@ export class LogOpener {
     return new Promise((resolve) => afterIoPoll(this.environment.clock, resolve));
   }
 
-  private prepare(log: LogToOpen): PartitionLog | RecoveryJob | Error {
+  private prepare(log: LogToRecover): PartitionLog | RecoveryJob | Error {
     try {
       return tryLoadLog(this.environment, this.loadOptions(log), () => this.checkRepair(log));
     } catch (error) {
@@ -129,7 +129,7 @@ export class LogOpener {
   }
 
   /** Accepts the gaps that a repair has left only if no other replica has the committed records. */
-  private checkRepair(log: LogToOpen): void {
+  private checkRepair(log: LogToRecover): void {
     const { files } = this.environment;
     removeInventory(files, pathOf(log));
     if (decide("repaired", log).action === "offline") throw new RepairedLogError(pathOf(log));
@@ -181,13 +181,14 @@ export class LogOpener {
     }
     if (prepared instanceof Error) throw prepared;
     if (prepared === undefined) requireExactCase(this.environment.files, path);
-    const options = this.loadOptions(log);
+    // A broker has recovered all existing logs by now, so no decision depends on other replicas.
+    const options = this.loadOptions({ ...log, ...ONLY_REPLICA });
     return prepared === undefined
       ? loadLog(this.environment, options)
       : loadRecovered(this.environment, options, prepared);
   }
 
-  private loadOptions(log: LogToOpen): LoadOptions {
+  private loadOptions(log: LogToRecover): LoadOptions {
     const { partition, topicId, config, directory, baseOffset = 0, hasCompleteReplica } = log;
     const name = partitionDirectoryName(partition);
     const { state } = directory;

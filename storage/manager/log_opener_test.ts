@@ -2,11 +2,12 @@ import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/tes
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
-import { InconsistentTopicIdError, type LogToOpen } from "./log_opener.ts";
+import { InconsistentTopicIdError, type LogToRecover } from "./log_opener.ts";
 import { CorruptLogError } from "../recovery/corruption.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 const LOG = "00000000000000000000.log";
 
@@ -23,8 +24,9 @@ function filled(topics: readonly string[], paths = ["/data"]): TestManager {
 }
 
 /** Returns the logs that the node would open at startup. */
-function logsOf({ manager }: TestManager): LogToOpen[] {
+function logsOf({ manager }: TestManager): LogToRecover[] {
   return manager.partitionDirectories.current().map(({ name, directory }) => ({
+    ...ONLY_REPLICA,
     partition: { topic: name.slice(0, -2), partition: 0 },
     topicId: TEST_TOPIC_ID,
     config: DEFAULT_LOG_CONFIG,

@@ -9,7 +9,7 @@ import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
 import { describeOffsets, type LogCorruption, type ReadableEnd } from "./corruption.ts";
 import { findBatchFrom, hasUnwrittenPage, isTornEnd } from "./find_batch.ts";
 import type { RecoveryJob } from "./recovery.ts";
-import { type Action, decide, type Evidence, type Reason } from "./recovery_table.ts";
+import { type Action, decide, type Reason } from "./recovery_table.ts";
 import { type InvalidRange, offsetLimitOf, scanSegment, type SegmentScan } from "./scan_segment.ts";
 
 /** Maximum number of lost ranges to list in a message. */
@@ -26,8 +26,8 @@ export interface Examination extends Omit<SegmentScan, "baseOffset" | "nextBaseO
   readonly segments: readonly Segment[];
   /** No crash explains a fault below this offset. */
   readonly fsyncedOffset: number;
-  readonly canRepair?: boolean;
-  readonly isKnown?: boolean;
+  readonly canRepair: boolean;
+  readonly isKnown: boolean;
   /** Replaces `visit` after the first lost range. */
   readonly visitLater?: SegmentScan["visit"];
 }
@@ -108,7 +108,7 @@ export function examineSegment(log: Examination, at: number): Verdict {
 
 function factsOf(
   { isReplicated, hasCompleteReplica, isMirror, isCompacted }: RecoveryJob,
-): Evidence {
+) {
   return { isReplicated, hasCompleteReplica, isMirror, isCompacted };
 }
 

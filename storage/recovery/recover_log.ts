@@ -444,7 +444,8 @@ class LogRecovery {
     const log = { job, segments, fsyncedOffset: job.recoveryPoint, visit: onProgress, onProgress };
     for (const at of segments.keys()) {
       if ((segments[at + 1]?.baseOffset ?? Infinity) <= offset) continue;
-      const verdict = examineSegment(log, at);
+      // `rebuildProducers` does not throw for corruption that it can leave to a repair.
+      const verdict = examineSegment({ ...log, canRepair: false, isKnown: false }, at);
       if (verdict.lost.length === 0) continue;
       return verdict.action === "offline" || verdict.action === "refetch" ? [at, verdict] : null;
     }

@@ -193,10 +193,12 @@ Deno.test("recoverLog: a batch that a closed segment has lost is not taken for a
 
 Deno.test("recoverLog: a compacted replica is truncated at a gap only if compaction cannot explain it", () => {
   for (const isRecoveryPointCurrent of [false, true]) {
-    const test = segmented(7);
-    rewrite(test, 3, (bytes) => bytes.slice(0, 2 * BATCH));
-    const config = { ...test.config, compact: true };
-    test.crash({ config, isReplicated: true, recoveryPoint: 3, isRecoveryPointCurrent });
-    assertEquals(offsets(test), isRecoveryPointCurrent ? upTo(5) : [...upTo(5), 6]);
+    for (const compact of [false, true]) {
+      const test = segmented(7);
+      rewrite(test, 3, (bytes) => bytes.slice(0, 2 * BATCH));
+      const policy = { config: { ...test.config, compact }, wasCompacted: !compact };
+      test.crash({ ...policy, isReplicated: true, recoveryPoint: 3, isRecoveryPointCurrent });
+      assertEquals(offsets(test), isRecoveryPointCurrent ? upTo(5) : [...upTo(5), 6]);
+    }
   }
 });

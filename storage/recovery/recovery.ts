@@ -11,9 +11,10 @@ import type { Inventory } from "../integrity/inventory.ts";
 import type { UnwrittenIndexes } from "../segment/segment_indexes.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { LogCorruption, ReadableEnd } from "./corruption.ts";
+import type { Facts, ReplicaFacts } from "./recovery_table.ts";
 
 /** A log that cannot be loaded from its metadata files and the ends of its segments alone. */
-export interface RecoveryJob {
+export interface RecoveryJob extends ReplicaFacts, Pick<Facts, "isMirror" | "isCompacted"> {
   readonly partition: TopicPartition;
   /** The partition directory. */
   readonly directory: string;
@@ -32,11 +33,6 @@ export interface RecoveryJob {
   readonly logStartOffset: number;
   /** Whether the log may start before its first segment. */
   readonly isTiered?: boolean;
-  /** See `Evidence` for these facts. */
-  readonly isReplicated?: boolean;
-  readonly hasCompleteReplica: boolean;
-  readonly isMirror?: boolean;
-  readonly isCompacted?: boolean;
   /** Whether the recovery point is from a checkpoint that is written before every compaction. */
   readonly isRecoveryPointCurrent?: boolean;
   /** Set if the open log repairs corruption. */

@@ -33,7 +33,7 @@ export class RecoveryDamage {
 
   /** Whether other replicas can repair the log. */
   private get isRepairable(): boolean {
-    const { repair, isReplicated = false, isMirror = false } = this.job;
+    const { repair, isReplicated, isMirror } = this.job;
     return repair !== undefined && (isReplicated || isMirror);
   }
 

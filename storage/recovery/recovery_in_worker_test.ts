@@ -6,6 +6,7 @@ import { batchOfSize } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
 import type { RecoveryJob } from "./recovery.ts";
 import { RecoveryInWorker } from "./recovery_in_worker.ts";
+import { ONLY_REPLICA } from "./recovery_table.ts";
 
 const LOG = "00000000000000000000.log";
 
@@ -19,6 +20,7 @@ class WorkerFixture implements AsyncDisposable {
     const test = new TestLog();
     for (let i = 0; i < 5; i++) test.appendBatch(batchOfSize(100));
     const loaded = tryLoadLog(test.environment, {
+      ...ONLY_REPLICA,
       partition: { topic: "topic", partition: 0 },
       directory: TEST_DIRECTORY,
       topicId: TEST_TOPIC_ID,

@@ -35,53 +35,61 @@ export type Action =
   /** Leaves the files unchanged, until another replica leads or the operator repairs the log. */
   | "offline";
 
-/** An omitted fact is false. Rows read their facts from left to right, so a costly one may be a getter. */
-export interface Evidence {
+/** Rows read their facts from left to right, so a costly one may be a getter. */
+export interface Facts {
   /** The partition has other replicas, in sync or not. */
-  readonly isReplicated?: boolean;
+  readonly isReplicated: boolean;
   /** Another replica is in the ISR or the ELR, so it has the committed records. */
-  readonly hasCompleteReplica?: boolean;
+  readonly hasCompleteReplica: boolean;
+  /** This is the leader or the only replica, so it sets the log start offset. */
+  readonly ownsStart: boolean;
   /** A mirror fetches a truncated end again, but would never notice a hole. */
-  readonly isMirror?: boolean;
+  readonly isMirror: boolean;
   /** The object store may have the records. */
-  readonly isTiered?: boolean;
-  readonly isCompacted?: boolean;
+  readonly isTiered: boolean;
+  /** Compaction may have left gaps, under the current `cleanup.policy` or an earlier one. */
+  readonly isCompacted: boolean;
   /** The cleaner has provably not reached it. */
-  readonly isUncleaned?: boolean;
+  readonly isUncleaned: boolean;
   /** `cleanup.policy` includes `delete`, so consumers must expect the log start offset to advance. */
-  readonly expires?: boolean;
+  readonly expires: boolean;
   /** The open log can look for another copy of the range. */
-  readonly canRepair?: boolean;
+  readonly canRepair: boolean;
   /** The log retains records below its recovery point. */
-  readonly hasFsynced?: boolean;
-  readonly kind?: FaultKind;
+  readonly hasFsynced: boolean;
+  readonly kind: FaultKind;
   /** The inventory already lists the segment as damaged. */
-  readonly isKnown?: boolean;
-  readonly isFsynced?: boolean;
+  readonly isKnown: boolean;
+  readonly isFsynced: boolean;
   /** It looks like an interrupted write: an unwritten page, or an incomplete last batch. */
-  readonly isTorn?: boolean;
+  readonly isTorn: boolean;
   /** It is at the end of the active segment. */
-  readonly isLogEnd?: boolean;
+  readonly isLogEnd: boolean;
   /** It starts at the first segment, and no byte of its segments remains. */
-  readonly isLogStart?: boolean;
+  readonly isLogStart: boolean;
   /** No byte of it remains, and a clean shutdown has recorded where it ended. */
-  readonly isRemoved?: boolean;
+  readonly isRemoved: boolean;
   /** No record of the log remains. */
-  readonly isWholeLog?: boolean;
-  readonly precedesBatch?: boolean;
-  readonly precedesCommitted?: boolean;
+  readonly isWholeLog: boolean;
+  readonly precedesBatch: boolean;
+  readonly precedesCommitted: boolean;
   /** A later segment has a valid batch. */
-  readonly precedesSegment?: boolean;
+  readonly precedesSegment: boolean;
 }
 
 /** Why an invalid range is not treated as a torn write. */
 export type Reason = "precedesBatch" | "isNotTorn" | "isFsynced" | "precedesSegment";
 
-export type Row = readonly [finding: Finding, evidence: Evidence, action: Action, reason?: Reason];
+export type Row = readonly [
+  finding: Finding,
+  when: Partial<Facts>,
+  action: Action,
+  reason?: Reason,
+];
 
 /** The first matching row applies. */
 // deno-fmt-ignore
-export const RECOVERY_TABLE: readonly Row[] = [
+export const RECOVERY_TABLE = [
   // The later batches may exist nowhere else, so a range that no crash explains is repaired (ADR 37).
   ["invalid",  { isKnown: true },                                             "repair"],
   ["invalid",  { canRepair: true, isLogEnd: false, isFsynced: true },         "repair"],
@@ -113,6 +121,7 @@ export const RECOVERY_TABLE: readonly Row[] = [
   ["short",    { isLogEnd: true, isFsynced: true },                           "offline"],
   ["short",    {},                                                            "repair"],
   // The rest of a compacted log would look like a complete table.
+  ["lost",     { ownsStart: false },                                          "keep"],
   ["lost",     { isTiered: true },                                            "keep"],
   ["lost",     { isMirror: true },                                            "keep"],
   ["lost",     { isLogStart: true, expires: true },                           "advanceStart"],
@@ -121,17 +130,37 @@ export const RECOVERY_TABLE: readonly Row[] = [
   // The log has gaps where another replica has records.
   ["repaired", { hasCompleteReplica: true },                                  "offline"],
   ["repaired", {},                                                            "keep"],
-];
+] as const satisfies readonly Row[];
+
+type FactsRead<R, F> = R extends readonly [F, infer When, ...unknown[]] ? keyof When : never;
+
+/** Every fact that a row of the finding reads. A new fact in a row is a type error in each caller. */
+export type Evidence<F extends Finding> = Pick<
+  Facts,
+  FactsRead<typeof RECOVERY_TABLE[number], F> & keyof Facts
+>;
+
+/** The facts that follow from a partition's metadata. */
+export type ReplicaFacts = Pick<Facts, "isReplicated" | "hasCompleteReplica">;
+
+/** The facts of a log that recovery cannot complete from another replica. */
+export const ONLY_REPLICA: ReplicaFacts = { isReplicated: false, hasCompleteReplica: false };
 
 /** Returns the facts that follow from a topic's configs. */
-export function policyOf(config: LogConfig): Evidence {
-  return { isTiered: config.remote !== null, isMirror: config.isMirroring, expires: config.delete };
+export function policyOf(config: LogConfig): Pick<Facts, "isTiered" | "isMirror" | "expires"> {
+  return {
+    isTiered: config.remote !== null,
+    isMirror: config.isMirroring === true,
+    expires: config.delete,
+  };
 }
 
-export function decide(finding: Finding, evidence: Evidence): { action: Action; reason?: Reason } {
-  const holds = ([fact, value]: [string, unknown]) =>
-    (evidence[fact as keyof Evidence] ?? false) === value;
-  const row = RECOVERY_TABLE.find(([each, facts]) =>
+export function decide<F extends Finding>(
+  finding: F,
+  evidence: NoInfer<Evidence<F>>,
+): { action: Action; reason?: Reason } {
+  const holds = ([fact, value]: [string, unknown]) => evidence[fact as keyof Evidence<F>] === value;
+  const row: Row | undefined = RECOVERY_TABLE.find(([each, facts]) =>
     each === finding && Object.entries(facts).every(holds)
   );
   invariant(row !== undefined, "the last row of each finding matches any evidence");

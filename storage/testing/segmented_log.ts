@@ -6,6 +6,7 @@ import { CorruptLogError, lastOffsetOf, type LogCorruption } from "../recovery/c
 import type { RecoveryJob } from "../recovery/recovery.ts";
 import { batchOfSize, TEST_TIME_MS } from "./batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "./test_log.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 /** The size of each record's batch, in bytes. */
 export const BATCH = 100;
@@ -43,6 +44,7 @@ export const contents = ({ files }: TestLog) =>
 /** Returns the recovery job that loading the log requires. */
 export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob {
   const loaded = tryLoadLog(test.environment, {
+    ...ONLY_REPLICA,
     partition: { topic: "topic", partition: 0 },
     directory: TEST_DIRECTORY,
     topicId: TEST_TOPIC_ID,

@@ -15,6 +15,7 @@ import type { LogSlice } from "../log/log_slice.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { TEST_TIME_MS, textBatch } from "./batches.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 export const TEST_DIRECTORY = "/data/topic-0";
 export const TEST_TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
@@ -78,6 +79,7 @@ export class TestLog {
 
   private load(options: Partial<LoadOptions>): PartitionLog {
     return loadLog(this.environment, {
+      ...ONLY_REPLICA,
       partition: { topic: "topic", partition: 0 },
       directory: TEST_DIRECTORY,
       topicId: TEST_TOPIC_ID,

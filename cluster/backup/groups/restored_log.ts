@@ -17,6 +17,7 @@ import type { Extent } from "../../../storage/remote/manifest.ts";
 import { batchesInFile } from "../../../storage/segment/batches_in_file.ts";
 import { LOG_SUFFIX } from "../../../storage/segment/file_names.ts";
 import { partitionDirectoryName } from "../../../storage/topic_partition.ts";
+import { ONLY_REPLICA } from "../../../storage/recovery/recovery_table.ts";
 
 /** A batch ends before the record that would exceed this size. */
 const BATCH_BYTES = 64 * 1024;
@@ -202,6 +203,7 @@ export class RestoredLog {
     const { options, options: { files, clock }, topic, path, cipher } = this;
     const failures: unknown[] = [];
     const log = loadLog({ ...createStandaloneLogEnvironment(options, failures), cipher }, {
+      ...ONLY_REPLICA,
       partition: { topic: topic.name, partition: this.partition },
       directory: path,
       topicId: topic.id,

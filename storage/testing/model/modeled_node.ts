@@ -21,6 +21,7 @@ import { afterPowerLoss } from "./power_loss.ts";
 import { SlowCleaning } from "./slow_cleaning.ts";
 import type { Interruption, LogStep, NodeStep, SimpleStep, Step } from "./steps.ts";
 import { Trap } from "./trap.ts";
+import { ONLY_REPLICA } from "../../recovery/recovery_table.ts";
 
 const BACKOFF_MS = 100;
 
@@ -339,6 +340,7 @@ export class ModeledNode implements Environment {
     }
     const existing = this.logs.filter(({ topic }) => files.exists(`/data/${topic}-0`));
     await manager.recover(existing.map(({ topic, topicId, config }) => ({
+      ...ONLY_REPLICA,
       partition: { topic, partition: 0 },
       topicId,
       config,
