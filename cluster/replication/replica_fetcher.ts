@@ -8,6 +8,7 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, expiryTime, type Timer } from "../../lib/async/clock.ts";
+import { invariant, InvariantError } from "../../lib/invariant.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
@@ -255,6 +256,11 @@ export class ReplicaFetcher implements PartitionWatcher {
     const { number, request } = session.next(bytesMax, this.hasConsumers);
     this.inFlight++;
     try {
+      for (const partition of this.unflushed) {
+        const isReported =
+          session.find(partition.topicId, partition.index)?.partition === partition;
+        invariant(!isReported, "a fetch offset acknowledges only flushed records");
+      }
       const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
         maxWaitMs: isFirst ? 0 : Math.min(config.number("replica.fetch.wait.max.ms"), waitMsMax),
@@ -280,7 +286,8 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.isLeaderResponding = false;
     if (this.isStopped) return;
     this.leaderBackoff.fail();
-    this.options.logger.debug("fetch request to the leader failed", {
+    const level = error instanceof InvariantError ? "error" : "debug";
+    this.options.logger[level]("fetch request to the leader failed", {
       leader: this.options.leaderId,
       error: error instanceof Error ? error.message : String(error),
     });
@@ -327,9 +334,11 @@ export class ReplicaFetcher implements PartitionWatcher {
     const { errorCode, divergingEpoch, records } = data;
     if (errorCode !== ErrorCode.NONE) return this.fail(followed, errorName(errorCode));
     try {
+      invariant(this.followed.get(partition) === followed, "only a followed partition is fetched");
       // Ignore the rest of the response until the log has been truncated (KAFKA-14704).
       if (divergingEpoch.epoch >= 0) {
         const offset = truncationOffset(log, divergingEpoch);
+        invariant(offset <= log.logEndOffset, "a log diverges within its records", offset);
         if (!checks.allowsTruncation(partition, offset, data.highWatermark)) {
           return this.delay(followed);
         }
@@ -558,8 +567,13 @@ export class ReplicaFetcher implements PartitionWatcher {
   private fail(followed: FollowedPartition, error: unknown): void {
     // The leader may learn of a metadata change later than this broker.
     const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.partitionBackoff.isAtMax;
-    if (this.isFollowing(followed) && !this.isStopped && !isTransient) {
-      const { leaderId } = this.options;
+    const { leaderId, logger } = this.options;
+    if (error instanceof InvariantError) {
+      logger.error("failed to replicate partition", {
+        log: followed.partition.log.name,
+        error: error.stack,
+      });
+    } else if (this.isFollowing(followed) && !this.isStopped && !isTransient) {
       const message = error instanceof Error ? error.message : String(error);
       this.warning.log({ leader: leaderId, log: followed.partition.log.name, error: message });
     }

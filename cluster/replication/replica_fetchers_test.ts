@@ -2,9 +2,10 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { Scheduler } from "../../lib/async/scheduler.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { patchMethod } from "../../lib/testing/patches.ts";
 import { scaled } from "../../lib/testing/runs.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { type FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
@@ -15,6 +16,7 @@ import { EMPTY_IMAGE, NO_LEADER, type PartitionImage } from "../image/metadata_i
 import { Partition } from "../replicas/partition.ts";
 import { requestOf } from "../testing/test_controller.ts";
 import { TestHost } from "../testing/test_host.ts";
+import { FollowerSession } from "./follower_session.ts";
 import { ReplicaFetchers } from "./replica_fetchers.ts";
 import { ReplicationThrottle } from "./replication_throttle.ts";
 
@@ -47,6 +49,7 @@ interface PendingFetch {
 
 class TestFollower {
   readonly fetchers: ReplicaFetchers;
+  readonly errors: string[] = [];
   private readonly logs = new TestManager(new MemoryFiles(), ["/data"]);
   private readonly config = new BrokerConfig(new Map());
   private readonly pending: PendingFetch[] = [];
@@ -58,7 +61,7 @@ class TestFollower {
       alterPartition: () => Promise.reject(new Error("no replica should leave the ISR")),
       ...options,
       brokerEpoch: () => 1,
-      logger: silentLog,
+      logger: { ...silentLog, error: (_, fields) => this.errors.push(String(fields?.error)) },
       scheduler: new Scheduler(clock, queueMicrotask),
       logs: manager,
       throttle: new ReplicationThrottle("follower", options, () => EMPTY_IMAGE),
@@ -158,4 +161,20 @@ Deno.test("ReplicaFetchers: the maximum lag is 0 only if the follower is fetchin
     await step();
     assertEquals(runToCompletion(follower.fetchers.maxLag([partition])), expected, name);
   }
+});
+
+Deno.test("ReplicaFetchers: if a bug leaves a removed partition in the session, its response is rejected and logged", async () => {
+  const follower = new TestFollower();
+  const partition = new Partition("topic", TEST_TOPIC_ID, 0, new TestLog().log, new TestHost(NODE));
+  partition.applyImage(ledBy(2, 0));
+  follower.fetchers.update(partition);
+  const undo = patchMethod(FollowerSession, "remove", () => () => {})();
+  try {
+    follower.fetchers.remove(partition);
+  } finally {
+    undo();
+  }
+  await follower.respond(ErrorCode.NONE, 0);
+  assertMatch(follower.errors.join(), /only a followed partition is fetched/);
+  assertEquals(await follower.fetchedPartitions(), []);
 });

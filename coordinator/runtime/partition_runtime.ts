@@ -9,6 +9,7 @@
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../lib/async/steps.ts";
+import { InvariantError } from "../../lib/invariant.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
@@ -234,6 +235,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       try {
         outcome = operation(this.shard);
       } catch (rejection) {
+        if (rejection instanceof InvariantError) this.reportViolation(rejection);
         return this.whenCommitted((error) => reject(error ?? rejection));
       }
       onResult(outcome, resolve, reject);
@@ -358,7 +360,8 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       await this.environment.scheduler.runLater(this.appendParts(parts, appended));
     } catch (error) {
       const { partition, environment: { logger } } = this;
-      logger.warn("coordinator background write failed", { partition, error: String(error) });
+      if (error instanceof InvariantError) this.reportViolation(error);
+      else logger.warn("coordinator background write failed", { partition, error: String(error) });
     }
     return appended.records;
   }
@@ -370,6 +373,12 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       appended.records += records.length;
       yield;
     }
+  }
+
+  /** The operation has returned no records. A reload would let its retries disrupt the whole shard. */
+  private reportViolation({ stack }: InvariantError): void {
+    const { partition, environment: { logger } } = this;
+    logger.error("coordinator operation failed", { partition, error: stack });
   }
 
   /** Discards the state, which is now ahead of the log. */

@@ -1,3 +1,4 @@
+import { invariant, InvariantError } from "../../lib/invariant.ts";
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -354,4 +355,18 @@ Deno.test("runtime: stop appends pending records and rejects new writes", async 
   assertEquals(after.errorName, "NOT_COORDINATOR");
   await environment.settle();
   assertEquals(log.endOffset, 1);
+});
+
+Deno.test("runtime: a violated invariant is logged, and fails only its operation", async () => {
+  const { runtime, environment, log, failed } = await loaded();
+  const violate = (): never => {
+    invariant(false, "a rule");
+  };
+  const other = runtime.write(set("a", 1));
+  const rejected = assertRejects(() => runtime.write(violate), InvariantError);
+  const background = runtime.writeInBackground([0].values().map(violate));
+  await environment.settle();
+  await Promise.all([other, rejected, background]);
+  assertEquals(environment.lines, Array(2).fill("coordinator operation failed"));
+  assertEquals([log.endOffset, failed], [1, []]);
 });

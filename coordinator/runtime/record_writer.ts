@@ -2,6 +2,7 @@
  * Replays a shard's new records, accumulates them for one event loop iteration and appends them as
  * one batch.
  */
+import { invariant } from "../../lib/invariant.ts";
 import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchBuilder, type BatchOptions } from "../../protocol/records/builder.ts";
@@ -89,6 +90,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     requireActive(); // The flush may have failed.
     const timestamp = environment.clock.now();
     try {
+      invariant(encoded.length === records.length, "an atomic write includes all its records");
       encoded.forEach(({ key, value }, i) => {
         shard.replay(records[i], this.nextOffset, NO_PRODUCER_ID);
         this.batch ??= new BatchBuilder({ compression: environment.compression() });
@@ -145,6 +147,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     requireActive(); // The flush may have failed.
     const end = log.append(batch, transaction);
     try {
+      invariant(end > this.nextOffset, "records are replayed in log order", end, this.nextOffset);
       replay();
       this.nextOffset = end;
     } catch (error) {

@@ -31,6 +31,7 @@ import type { TransactionRecord } from "./transaction_record.ts";
 import type { TransactionSettings } from "./transaction_settings.ts";
 import {
   addPartitions,
+  assertTransition,
   complete,
   endTransaction,
   endTransactionWithBump,
@@ -173,6 +174,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     transactionalId: string,
     metadata: TransactionMetadata | null,
   ): TransactionRecord {
+    assertTransition(this.transactions.get(transactionalId), metadata);
     const valueVersion = this.options.settings.transactionVersion > 0 ? 1 : 0;
     return { transactionalId, metadata, valueVersion };
   }

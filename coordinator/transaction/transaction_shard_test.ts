@@ -1,15 +1,22 @@
 import { MIRROR_PRODUCER_ID_MIN } from "../../cluster/image/mirror_topics.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
+import { InvariantError } from "../../lib/invariant.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { TestRuntime } from "../testing/test_runtime.ts";
-import { partitionsByTopic, type TransactionMetadata } from "./transaction_metadata.ts";
+import {
+  newTransaction,
+  partitionsByTopic,
+  statusName,
+  type TransactionMetadata,
+  TransactionStatus,
+} from "./transaction_metadata.ts";
 import type { TransactionRecord } from "./transaction_record.ts";
 import { TransactionSettings } from "./transaction_settings.ts";
 import { type InitRequest, type MaybeProducer, TransactionShard } from "./transaction_shard.ts";
-import { NEEDS_PRODUCER_ID } from "./transitions.ts";
+import { assertTransition, NEEDS_PRODUCER_ID } from "./transitions.ts";
 
 const HOUR_MS = 60 * 60 * 1000;
 const ORDERS = partitionsByTopic([{ topic: "orders", partition: 2 }]);
@@ -354,5 +361,35 @@ Deno.test("InitProducerId replaces an ID from before the mirror once, and fences
     else assertThrows(retry, KafkaError, "fenced");
     assertEquals(fixture.init().producerId, next.producerId);
     assertThrows(retry, KafkaError, "fenced");
+  }
+});
+
+Deno.test("transaction shard: a prepared commit cannot be turned into an abort", () => {
+  const test = new Fixture();
+  test.end(test.begin());
+  assertThrows(() => test.shard.abortTimedOut(...test.prepared[0], null), InvariantError);
+  test.complete();
+  assertEquals(test.state(), "CompleteCommit");
+});
+
+Deno.test("assertTransition() accepts only the changes of Kafka's state machine", () => {
+  const idle = ["deleted", "Empty", "Ongoing", "PrepareAbort"];
+  const valid: Record<string, string[]> = {
+    Ongoing: ["Ongoing", "PrepareCommit", "PrepareAbort"],
+    PrepareCommit: ["CompleteCommit"],
+    PrepareAbort: ["CompleteAbort"],
+  };
+  const base = { ...newTransaction(1, 1, 0), producerEpoch: 1, partitions: ORDERS };
+  const states = Object.values(TransactionStatus).map((status) => ({ ...base, status }));
+  for (const from of states) {
+    for (const to of [null, ...states]) {
+      const name = to === null ? "deleted" : statusName(to.status);
+      if ((valid[statusName(from.status)] ?? idle).includes(name)) assertTransition(from, to);
+      else assertThrows(() => assertTransition(from, to), InvariantError);
+    }
+  }
+  const ongoing = states[TransactionStatus.ONGOING];
+  for (const change of [{ producerId: 2 }, { producerEpoch: 0 }, { partitions: new Map() }]) {
+    assertThrows(() => assertTransition(ongoing, { ...ongoing, ...change }), InvariantError);
   }
 });

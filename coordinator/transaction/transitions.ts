@@ -3,6 +3,7 @@
  * KIP-98, KIP-360, KIP-890). Each is a pure function that takes the current state and a request,
  * and returns the next state or throws `KafkaError`.
  */
+import { invariant } from "../../lib/invariant.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
 import type { ProducerIdAndEpoch } from "../runtime/shard.ts";
@@ -10,6 +11,7 @@ import {
   EPOCH_BUMP_VERSION,
   hasPartitions,
   isEpochExhausted,
+  isExpirable,
   isPrepared,
   mergePartitions,
   NO_PARTITIONS,
@@ -343,4 +345,30 @@ export function complete(current: TransactionMetadata, nowMs: number): Transacti
     partitions: NO_PARTITIONS,
     lastUpdateMs: nowMs,
   };
+}
+
+/** Checks a change before it is written; null is a tombstone. Replay may skip states, so it is exempt. */
+export function assertTransition(
+  current: TransactionMetadata | undefined,
+  next: TransactionMetadata | null,
+): void {
+  const { EMPTY, ONGOING, PREPARE_COMMIT, COMPLETE_COMMIT, COMPLETE_ABORT } = TransactionStatus;
+  const from = current?.status ?? EMPTY;
+  const to = next?.status ?? EMPTY;
+  if (current !== undefined && isPrepared(current)) {
+    const outcome = from === PREPARE_COMMIT ? COMPLETE_COMMIT : COMPLETE_ABORT;
+    return invariant(to === outcome, "a prepared transaction completes with its outcome", from, to);
+  }
+  if (next === null || isExpirable(next)) {
+    return invariant(
+      from !== ONGOING && to === EMPTY,
+      "only a prepared transaction ends",
+      from,
+      to,
+    );
+  }
+  invariant(to !== PREPARE_COMMIT || from === ONGOING, "only an ongoing transaction commits", from);
+  invariant(next.producerId === current?.producerId, "a transaction keeps its producer id");
+  invariant(next.producerEpoch >= current.producerEpoch, "the producer epoch never decreases");
+  invariant(next.partitions.size >= current.partitions.size, "a transaction keeps its topics");
 }

@@ -6,6 +6,7 @@
  * Only empty groups and completed assignments are persisted. Intermediate states exist only in
  * memory, so a reloaded coordinator reverts to the last persisted generation.
  */
+import { invariant } from "../../../lib/invariant.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { JoinGroupResponse } from "../../../protocol/messages/11_join_group.ts";
@@ -150,7 +151,7 @@ export class ClassicGroup implements Group {
   /** Throws if the transition is invalid. */
   transitionTo(state: ClassicGroupState, nowMs: number): void {
     if (!VALID_PREVIOUS_STATES[state].includes(this.current)) {
-      throw new Error(`Group ${this.groupId} cannot transition from ${this.current} to ${state}`);
+      invariant(false, `group ${this.groupId} never moves from ${this.current} to ${state}`);
     }
     this.previous = this.current;
     this.current = state;
@@ -161,8 +162,11 @@ export class ClassicGroup implements Group {
    * Starts the next generation with the current members. The group becomes Empty if it has none.
    */
   startNextGeneration(nowMs: number): void {
-    this.generation++;
     const isEmpty = this.membersById.size === 0;
+    invariant(this.current === "PreparingRebalance", "a generation follows a join phase");
+    invariant(isEmpty || this.joins.has(this.leaderId!), "the leader has joined its generation");
+    invariant(this.syncs.size === 0, "no SyncGroup request outlives its generation");
+    this.generation++;
     this.protocolName = isEmpty ? null : this.chosenProtocol();
     this.refreshSubscription();
     this.transitionTo(isEmpty ? "Empty" : "CompletingRebalance", nowMs);

@@ -2,10 +2,11 @@
  * The three steps of a rebalance (KIP-848): bump the group epoch, compute the target assignment for
  * it, and reconcile the member with that target.
  */
+import { invariant } from "../../../lib/invariant.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import type { Target, TopicPartitions } from "../modern/assignment.ts";
+import { epochsOf, gainsAny, type Target, type TopicPartitions } from "../modern/assignment.ts";
 import { updateGroupEpoch } from "../modern/epochs.ts";
 import { findAssignor } from "./assignors/mod.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
@@ -118,6 +119,13 @@ export class Rebalancing {
       isOwned: (topicId, partition) => group.isOwned(topicId, partition),
     });
     if (sameAssignmentState(next, member)) return member;
+    const isTaken = (topicId: string, partition: number) =>
+      group.isOwned(topicId, partition) &&
+      !epochsOf(member.pendingRevocation, topicId).has(partition);
+    invariant(!gainsAny(member.assigned, next.assigned, isTaken), "a partition has one owner");
+    const advances = next.memberEpoch !== member.memberEpoch &&
+      member.state !== MemberState.UNKNOWN;
+    invariant(!advances || next.pendingRevocation.size === 0, "a revoking member keeps its epoch");
     records.push(assignmentRecord(group.groupId, next));
     // Classic members use join and sync timeouts instead.
     if (next.classic !== null) return next;

@@ -176,3 +176,18 @@ export function addPartition(
   if (epochs === undefined) assignment.set(topicId, new Map([[partition, epoch]]));
   else epochs.set(partition, epoch);
 }
+
+/** Whether `matches` holds for any partition that is in `after`, but not in `before`. */
+export function gainsAny(
+  before: Assignment,
+  after: Assignment,
+  matches: (topicId: string, partition: number) => boolean,
+): boolean {
+  for (const [topicId, epochs] of after) {
+    const held = epochsOf(before, topicId);
+    for (const partition of epochs.keys()) {
+      if (!held.has(partition) && matches(topicId, partition)) return true;
+    }
+  }
+  return false;
+}

@@ -1,4 +1,5 @@
 /** Advances the group epoch and the target assignment, and validates member epochs. */
+import { invariant } from "../../../lib/invariant.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ModernGroupKind } from "../group.ts";
@@ -70,6 +71,13 @@ export function appendTargetRecords<T>(
   { groupEpoch, nowMs, memberIds, targets }: NewTargets<T>,
   records: GroupRecord[],
 ): void {
+  const { assignmentEpoch } = group;
+  invariant(
+    groupEpoch > assignmentEpoch,
+    "a new target has a new epoch",
+    groupEpoch,
+    assignmentEpoch,
+  );
   for (const memberId of memberIds) {
     const record = changedTargetRecord(group, format, memberId, targets);
     if (record !== null) records.push(record);

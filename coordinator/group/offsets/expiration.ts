@@ -3,6 +3,7 @@
  * the explicit time that an old client set.
  */
 import { expiryTime } from "../../../lib/async/clock.ts";
+import { invariant } from "../../../lib/invariant.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { Group, OffsetExpiry } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
@@ -52,6 +53,8 @@ export function* expireOffsets(
         }
       }
     }
+    const isUntouched = records.length === 0 && store.hasGroup(groupId);
+    invariant(hasOffsets || !isUntouched, "a group expires only with its offsets");
     yield { group, records, isDeletable: !hasOffsets && group.isEmpty };
   }
 }

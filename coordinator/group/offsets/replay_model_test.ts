@@ -122,7 +122,7 @@ function compacted(log: readonly LogEntry[]): Positioned[] {
 /** Returns the state that clients see, both now and after committing all open transactions. */
 function visibleState(test: TestOffsets): unknown {
   for (const groupId of ["g", "h"]) test.group(groupId);
-  const before = [test.state(), test.offsets.size];
+  const before = [test.state(), test.offsets.size, test.offsets.bytes];
   for (const producerId of [7, 8, 9]) test.offsets.replayEndTransaction(producerId, true);
   const details = ["g", "h"].map((groupId) =>
     (test.fetch(null, { groupId }).topics ?? []).toSorted((a, b) => a.name! < b.name! ? -1 : 1)

@@ -2,6 +2,7 @@
  * Handles StreamsGroupHeartbeat (88, KIP-1071), with which members join, stay alive, acknowledge
  * tasks and leave.
  */
+import { invariant } from "../../../lib/invariant.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -11,7 +12,7 @@ import type {
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { atEpoch } from "../modern/assignment.ts";
+import { atEpoch, gainsAny } from "../modern/assignment.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { partitionsByEndpoint } from "./endpoints.ts";
 import type { Fencing } from "./fencing.ts";
@@ -98,6 +99,9 @@ export class HeartbeatHandler {
     const target = this.rebalancing.updateTarget(group, updated, groupEpoch, inputs, records);
     const after = reconcile(updated, { ...target, owned, owners: group.owners });
     if (!sameAssignmentState(before, after)) {
+      const isTaken = (id: string, task: number) => group.owners.hasActiveOwner(id, task);
+      const isShared = gainsAny(updated.assigned.active, after.assigned.active, isTaken);
+      invariant(!isShared, "an active task has one owner");
       records.push(assignmentRecord(groupId, after));
       this.fencing.restartRebalanceTimeout(groupId, after);
     }

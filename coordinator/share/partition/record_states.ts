@@ -5,6 +5,7 @@
  * An acknowledgement takes effect when its write is committed. The end of a lock takes effect
  * immediately, and is written until a write succeeds. At most one write is in flight.
  */
+import { invariant } from "../../../lib/invariant.ts";
 import {
   encodeFailure,
   RENEW_EXEMPT,
@@ -322,6 +323,15 @@ export class RecordStates {
     const changed: StateBatch[] = [];
     let completeCount = 0;
     for (const run of this.runs) {
+      const isLocked = run.owner !== null;
+      invariant(
+        isLocked === (run.state === ACQUIRED),
+        "exactly the Acquired records have an owner",
+      );
+      invariant(
+        isLocked || run.pendingState === null,
+        "an uncommitted acknowledgement keeps its lock",
+      );
       const state = run.pendingState ?? run.state;
       if (isFinal(state)) completeCount += run.size;
       if (run.writeId !== this.nextWriteId) continue;

@@ -8,6 +8,7 @@
 import { backoffMs } from "../../../lib/async/backoff.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { Deadline } from "../../../lib/async/deadline.ts";
+import { invariant, InvariantError } from "../../../lib/invariant.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { DeadLetterRange, DeadLetterSink } from "../dead_letter_sink.ts";
@@ -42,7 +43,7 @@ const LOSS_WARNINGS = [
 
 export interface SharePartitionHost {
   readonly clock: Clock;
-  readonly logger: Pick<LogOutput, "warn">;
+  readonly logger: Pick<LogOutput, "warn" | "error">;
   readonly persister: Pick<ShareStatePersister, "write">;
   readonly deadLetters: DeadLetterSink | null;
   readonly settings: ShareSettings;
@@ -199,26 +200,33 @@ export class SharePartition {
       if (writeRetry.atMs <= nowMs || this.nextWrite !== null) void this.write();
       else dueMs = Math.min(dueMs, writeRetry.atMs);
     }
-    if (dueMs === Infinity) this.timer.clear();
+    if (dueMs === Infinity || this.isClosed) this.timer.clear();
     else this.timer.set(Math.max(0, dueMs - nowMs));
   }
 
   private async write(): Promise<void> {
     const { key, host, stateEpoch, leaderEpoch, nextWrite: waiting } = this;
-    const { startOffset, deliveryCompleteCount, stateBatches } = this.states.beginWrite();
-    const update = { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
     this.nextWrite = null;
     const startMs = host.clock.monotonic();
     const ended = Promise.withResolvers<void>();
     this.writing = { startMs, ended: ended.promise };
     let failure: KafkaError | null = null;
     try {
+      const { startOffset, deliveryCompleteCount, stateBatches } = this.states.beginWrite();
+      const update = { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
+      invariant(startOffset >= this.storedStartOffset, "the start offset never decreases");
       await host.persister.write(key, update);
       this.storedStartOffset = startOffset;
       this.confirmedMs = startMs;
     } catch (error) {
       failure = toClientError(error);
-      if (isStaleStateError(error)) this.close();
+      if (error instanceof InvariantError) {
+        host.logger.error("share-partition state is invalid; unloading it", {
+          ...key,
+          error: error.stack,
+        });
+        this.close();
+      } else if (isStaleStateError(error)) this.close();
       else if (!this.isClosed) this.warn("failed to write share-partition state", error);
     }
     this.writing = null;

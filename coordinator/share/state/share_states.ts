@@ -2,6 +2,7 @@
  * The stored state of share-partitions, and the commands that change it (`ShareCoordinatorShard`).
  * A command returns records, and only replaying them changes the state.
  */
+import { invariant } from "../../../lib/invariant.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ShareSnapshotValue } from "../../../protocol/share_records/00_share_snapshot.ts";
 import type { ShareUpdateValue } from "../../../protocol/share_records/01_share_update.ts";
@@ -272,6 +273,14 @@ export class ShareStates implements StateUsage<ShareRecord> {
   /** Returns the update as a record, or a snapshot that includes it if one is due. */
   private recordOf(state: ShareState, update: ShareUpdateValue): ShareRecord {
     const { key, value, updatesSinceSnapshot } = state;
+    invariant(
+      update.startOffset >= value.startOffset,
+      "only initialization lowers the start offset",
+    );
+    invariant(
+      update.leaderEpoch >= value.leaderEpoch,
+      "only initialization lowers the leader epoch",
+    );
     if (updatesSinceSnapshot < this.options.updatesPerSnapshot()) {
       return { type: "ShareUpdate", key, value: update, valueVersion: 0 };
     }

@@ -40,6 +40,7 @@ export class ShareModel {
   private readonly reference: Reference;
   private readonly owners: LockOwner[] = ["a", "b", "c"].map((memberId) => ({ memberId }));
   private real!: SharePartition;
+  private readonly errors: unknown[] = [];
   private leaderEpoch = 0;
   private log: (OffsetRange & { readonly isAborted: boolean })[] = [];
   /** It stays at a pending dead letter, like the start offset of the share-partition. */
@@ -150,7 +151,7 @@ export class ShareModel {
     this.real = new SharePartition(KEY, this.leaderEpoch, stored, stored.startOffset, {
       clock,
       settings,
-      logger: { warn: () => {} },
+      logger: { warn: () => {}, error: (_, fields) => this.errors.push(fields) },
       persister: { write: (_, update) => call(writes, update) },
       deadLetters: {
         isEnabled: () => reference.hasDeadLetters,
@@ -324,7 +325,14 @@ export class ShareModel {
   }
 
   private compare(hadDeadLetters: boolean): void {
-    const { reference, real: { states: { runs, startOffset } } } = this;
+    const { reference, real: { states: { runs, startOffset, endOffset } } } = this;
+    assertEquals(this.errors, []);
+    let next = startOffset;
+    for (const { firstOffset, lastOffset } of runs) {
+      assert(firstOffset === next && lastOffset >= next, "the runs are not adjacent");
+      next = lastOffset + 1;
+    }
+    assert(next === endOffset, "the runs do not reach the end offset");
     for (const [offset, record] of reference.records.entries()) {
       const run = offset < startOffset ? undefined : runs[runIndexAt(runs, offset)];
       const state = offset < startOffset
