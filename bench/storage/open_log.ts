@@ -28,6 +28,8 @@ export function openLog(directory: string, topic: string, tail: TailCache): Part
     partition: { topic, partition: 0 },
     directory: joinPath(directory, `${topic}-0`),
     topicId: TOPIC_ID,
+    isReplicated: false,
+    hasCompleteReplica: false,
     config: DEFAULT_LOG_CONFIG,
     clean: true,
     logStartOffset: 0,

@@ -181,7 +181,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     ),
   },
   "the transaction timeout aborts a prepared transaction": {
-    symptom: /EndTxn: PRODUCER_FENCED/,
+    symptom: /a prepared transaction completes with its outcome/,
     plant: overrideMethod(
       TransactionShard.prototype,
       (self) => self["scheduleAborts"],

@@ -164,6 +164,15 @@ test("the rest of a compacted log is not passed off as complete", async (cluster
   ]);
 });
 
+test("a compacted log without any record left continues at its end", async (cluster, ids) => {
+  await fill(cluster, ids, "compact");
+  for (const id of ids) cluster.replicaOn(id, "t")!.log.roll();
+  const closed = [0, 1, 2, 3, 4, 5, 6, 7];
+  await whileStopped(cluster, () => ids.forEach((id) => remove(cluster, id, closed)));
+  await untilStart(cluster, ids, VALUES.length);
+  assertMatch(lossesOf(cluster).join(), /offsets 0 to 39/);
+});
+
 test("a missing segment expires with its successor", async (cluster, ids) => {
   await fill(cluster, ids);
   await cluster.sim.sleep(20_000);
