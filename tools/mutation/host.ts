@@ -6,6 +6,7 @@
  */
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { type Request, type Response, RESPONSE_PREFIX } from "./host_process.ts";
@@ -52,6 +53,10 @@ async function handle({ file, index, mutant = NO_MUTANT }: Request): Promise<Res
     return { triggered: triggered() };
   } catch (error) {
     return { failure: String(error) };
+  } finally {
+    // Work that the test has left running must not block the next request.
+    activate(NO_MUTANT, Deno.args[0]);
+    await setImmediate();
   }
 }
 

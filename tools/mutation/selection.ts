@@ -5,7 +5,7 @@ import { type Tier, TIERS } from "../test/tiers.ts";
 import type { Mutant } from "./mutants.ts";
 
 /** These tests read or bundle the source text, which the instrumentation changes. */
-const READS_SOURCE = /^(tools|npm)\//;
+const READS_SOURCE = /^(tools|npm|tests\/system\/released\/types)\//;
 
 /** Returns the paths at or below `target`. Throws `ArgumentError` if there are none. */
 export function within(paths: readonly string[], target: string): string[] {
