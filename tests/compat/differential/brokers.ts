@@ -19,6 +19,8 @@ export interface Brokers {
   run(suite: string): Promise<[kafka: Transcript, ours: Transcript]>;
 }
 
+type TestedNode = Pick<RunningNode, "name" | "host" | "port" | "site">;
+
 type UseBrokers = (brokers: Brokers) => Promise<void>;
 
 /** Starts Apache Kafka and Takhin, calls `use`, and shuts them down gracefully. */
@@ -57,15 +59,18 @@ function directoryName({ name }: SuiteSet): string {
   return `differential_${name}`;
 }
 
-function configsOf({ configs }: SuiteSet): Record<string, string> {
+export function configsOf({ configs }: SuiteSet): Record<string, string> {
   return { ...NODE_CONFIGS, ...STATIC_CONFIGS, ...TRANSACTION_CONFIGS, ...configs };
 }
 
-async function recordingsOf(set: SuiteSet, { site }: RunningNode): Promise<Recordings> {
+export async function recordingsOf(set: SuiteSet, { site }: TestedNode): Promise<Recordings> {
   return new Recordings(Object.keys(set.suites), await fingerprintOf(set.moduleUrl, site));
 }
 
-async function runOn({ name, host, port, site }: RunningNode, suite: Suite): Promise<Transcript> {
+export async function runOn(
+  { name, host, port, site }: TestedNode,
+  suite: Suite,
+): Promise<Transcript> {
   const target = new Target(name, host, port, site.controllerPort);
   try {
     await suite(target);
