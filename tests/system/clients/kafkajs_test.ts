@@ -12,7 +12,8 @@ import { NodeProcess } from "../../support/processes/node_process.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
-const BASE_TIME_MS = 1_700_000_000_000;
+/** An hour ago, so that retention deletes no record however long a test takes. */
+const BASE_TIME_MS = Date.now() - 3_600_000;
 
 /** Calls `run` with a new node and a KafkaJS client. */
 async function withNode(
