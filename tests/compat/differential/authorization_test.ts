@@ -7,7 +7,7 @@ import { HOST } from "../../support/processes/ports.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 import { configsOf, recordingsOf, runOn } from "./brokers.ts";
-import { Comparison } from "./comparison.ts";
+import { compareTranscripts } from "./comparison.ts";
 import { formatDifferences } from "./format_differences.ts";
 import { KNOWN_DIFFERENCES } from "./known.ts";
 import { createResources, TOPICS } from "./security/resources.ts";
@@ -40,9 +40,8 @@ for (const set of [AUTHORIZATION, OPEN_AUTHORIZATION]) {
       const recorded = await (await recordingsOf(set, node)).read(name);
       if (name in SETUPS) await runOn(node, (target) => asUser(target, "admin", SETUPS[name]));
 
-      const comparison = new Comparison(KNOWN_DIFFERENCES, true);
-      comparison.add(recorded, await runOn(node, suite));
-      const { differences } = comparison;
+      const options = { known: KNOWN_DIFFERENCES, isRecorded: true };
+      const { differences } = compareTranscripts(recorded, await runOn(node, suite), options);
       assert(differences.length === 0, formatDifferences(differences, PRINTED_CASES_MAX));
     });
   }

@@ -1,8 +1,4 @@
-/**
- * Compares the transcripts of one suite over several attempts. Brokers apply metadata changes
- * asynchronously, and timeouts can fire on a busy machine, so a test case fails only if it differs
- * in every attempt.
- */
+/** Compares the two transcripts of a suite. */
 import type { Transcript } from "./recording/transcript.ts";
 import {
   classifyDifferences,
@@ -26,62 +22,40 @@ export class CaseMismatchError extends Error {
   override name = "CaseMismatchError";
 }
 
-interface Verdict {
-  /** The line of Kafka's transcript. */
-  readonly kafka: string;
-  readonly unknown: readonly Difference[];
-  readonly hasKnown: boolean;
+export interface Comparison {
+  /** The differences that are not known. */
+  readonly differences: readonly Difference[];
+  readonly summary: string;
 }
 
-export class Comparison {
-  private verdicts: readonly Verdict[] = [];
-
-  /** If Kafka's transcripts are recorded, the requests must match too. */
-  constructor(
-    private readonly known: readonly KnownDifference[],
-    private readonly isRecorded: boolean,
-  ) {}
-
-  /** Adds an attempt. Throws `CaseMismatchError` if the test cases differ or there are none. */
-  add(kafka: Transcript, ours: Transcript): void {
-    if (kafka.length !== ours.length || kafka.length === 0) {
-      throw new CaseMismatchError(
-        `${kafka.length} test cases for Kafka, ${ours.length} for Takhin`,
-      );
-    }
-    const earlier = this.verdicts.length === kafka.length ? this.verdicts : [];
-    this.verdicts = kafka.map((line, i) =>
-      earlier[i]?.unknown.length === 0 ? earlier[i] : this.compare(line, ours[i])
-    );
+/**
+ * If Kafka's transcript is recorded, the requests must match too. Throws `CaseMismatchError` if the
+ * test cases differ or there are none.
+ */
+export function compareTranscripts(
+  kafka: Transcript,
+  ours: Transcript,
+  { known, isRecorded }: { known: readonly KnownDifference[]; isRecorded: boolean },
+): Comparison {
+  if (kafka.length !== ours.length || kafka.length === 0) {
+    throw new CaseMismatchError(`${kafka.length} test cases for Kafka, ${ours.length} for Takhin`);
   }
-
-  /** The unexpected differences of the test cases that have not matched in any attempt. */
-  get differences(): Difference[] {
-    return this.verdicts.flatMap(({ unknown }) => unknown);
-  }
-
-  /** Kafka's response to each test case, from the attempt that matched, or else from the last. */
-  get kafkaTranscript(): Transcript {
-    return this.verdicts.map(({ kafka }) => kafka);
-  }
-
-  get summary(): string {
-    const known = this.verdicts.filter(({ hasKnown }) => hasKnown).length;
-    const suffix = known === 0 ? "" : `, ${known} with known differences`;
-    return `${this.verdicts.length} comparisons${suffix}`;
-  }
-
-  private compare(kafka: string, ours: string): Verdict {
-    if (kafka === ours) return { kafka, unknown: [], hasKnown: false };
-    const [expected, actual] = [kafka, ours].map((line): SavedResponse => JSON.parse(line));
+  const differences: Difference[] = [];
+  let knownCount = 0;
+  for (const [i, line] of kafka.entries()) {
+    if (line === ours[i]) continue;
+    const [expected, actual] = [line, ours[i]].map((each): SavedResponse => JSON.parse(each));
     const { label, request } = expected;
     if (actual.label !== label) {
       throw new CaseMismatchError(`test case "${label}" for Kafka is "${actual.label}" for Takhin`);
     }
-    const { unknown, seen } = classifyDifferences(compareResponses(expected, actual), this.known);
-    if (this.isRecorded && actual.request !== request && !POLLING_APIS.test(label)) {
+    const { unknown, seen } = classifyDifferences(compareResponses(expected, actual), known);
+    if (isRecorded && actual.request !== request && !POLLING_APIS.test(label)) {
       unknown.push({ label, request, path: REQUEST_PATH, kafka: request, ours: actual.request });
     }
-    return { kafka, unknown, hasKnown: seen.size > 0 };
+    differences.push(...unknown);
+    if (seen.size > 0) knownCount++;
   }
+  const suffix = knownCount === 0 ? "" : `, ${knownCount} with known differences`;
+  return { differences, summary: `${kafka.length} comparisons${suffix}` };
 }

@@ -1,24 +1,29 @@
-/** Runs the suites of one set, repeats those that differ, and reports one check per suite. */
+/** Runs the suites of one set, repeats those that time out, and reports one check per suite. */
 import { messageOf } from "../../../sdk/runtime/thrown.ts";
 import { CheckError, type Report } from "../report.ts";
 import { type Brokers, withLiveKafka, withRecordedKafka } from "./brokers.ts";
-import { CaseMismatchError, Comparison, REQUEST_PATH } from "./comparison.ts";
+import {
+  CaseMismatchError,
+  compareTranscripts,
+  type Comparison,
+  REQUEST_PATH,
+} from "./comparison.ts";
 import { formatDifferences } from "./format_differences.ts";
 import { KNOWN_DIFFERENCES } from "./known.ts";
 import { recordCommand, RecordingError } from "./recording/recordings.ts";
 import type { SuiteSet } from "./suites/suite_set.ts";
+import { isCausedByTimeout, isTimeoutError } from "./timeouts.ts";
 
 /** `replay` reads Kafka's responses from the recordings. `record` is live and writes them. */
 export type Mode = "live" | "record" | "replay";
 
-/** Maximum number of attempts per suite. */
+/** Maximum number of attempts at a suite that times out. One must match completely. */
 const ATTEMPTS_MAX = 4;
 /** Maximum number of differing test cases printed if a suite fails, and if it is repeated. */
 const FAILED_CASES_MAX = 200;
 const REPEATED_CASES_MAX = 3;
 
 interface Progress {
-  readonly comparison: Comparison;
   attempts: number;
 }
 
@@ -33,8 +38,7 @@ export class SuiteSetRun {
     private readonly report: Report,
   ) {
     for (const suite of Object.keys(set.suites).filter((suite) => selected.has(suite))) {
-      const comparison = new Comparison(KNOWN_DIFFERENCES, mode === "replay");
-      this.pending.set(suite, { comparison, attempts: 0 });
+      this.pending.set(suite, { attempts: 0 });
     }
   }
 
@@ -71,21 +75,22 @@ export class SuiteSetRun {
 
   /** Returns false if the suite did not complete, which leaves the brokers in an unknown state. */
   private async attempt(suite: string, progress: Progress, brokers: Brokers): Promise<boolean> {
-    const { comparison } = progress;
     const isLast = ++progress.attempts === ATTEMPTS_MAX;
     const startMs = performance.now();
+    const isRecorded = this.mode === "replay";
+    let comparison: Comparison;
     try {
-      comparison.add(...await brokers.run(suite));
+      const [kafka, ours] = await brokers.run(suite);
+      comparison = compareTranscripts(kafka, ours, { known: KNOWN_DIFFERENCES, isRecorded });
+      if (this.mode === "record") await brokers.recordings.write(suite, kafka);
     } catch (error) {
       if (error instanceof RecordingError) throw error;
-      const isMismatch = error instanceof CaseMismatchError;
-      // In a replay, any other error comes from Takhin, and a retry would hide an occasional hang.
-      const isFinal = isLast || (this.mode === "replay" && !isMismatch);
-      const hint = isMismatch ? this.staleHint(suite) : "";
+      // In a replay, the error comes from Takhin, and a retry would hide an occasional hang.
+      const isFinal = isLast || isRecorded || !isTimeoutError(error);
+      const hint = error instanceof CaseMismatchError ? this.staleHint(suite) : "";
       await this.failAttempt(suite, isFinal, hint + describeError(error));
       return false;
     }
-    if (this.mode === "record") await brokers.recordings.write(suite, comparison.kafkaTranscript);
     const { differences, summary } = comparison;
     if (differences.length === 0) {
       this.pending.delete(suite);
@@ -94,8 +99,9 @@ export class SuiteSetRun {
       return true;
     }
     const hint = differences.some(({ path }) => path === REQUEST_PATH) ? this.staleHint(suite) : "";
-    const cases = formatDifferences(differences, isLast ? FAILED_CASES_MAX : REPEATED_CASES_MAX);
-    await this.failAttempt(suite, isLast, `${hint}${differences.length} differences: ${cases}`);
+    const isFinal = isLast || !isCausedByTimeout(suite, differences);
+    const cases = formatDifferences(differences, isFinal ? FAILED_CASES_MAX : REPEATED_CASES_MAX);
+    await this.failAttempt(suite, isFinal, `${hint}${differences.length} differences: ${cases}`);
     return true;
   }
 
@@ -109,7 +115,7 @@ export class SuiteSetRun {
 
   private async failAttempt(suite: string, isLast: boolean, message: string): Promise<void> {
     if (isLast) await this.fail(suite, message);
-    else this.report.note(`repeating ${suite}: ${message}`);
+    else this.report.note(`repeating ${suite} after a timeout: ${message}`);
   }
 
   private async fail(name: string, message: string): Promise<void> {
