@@ -1,7 +1,10 @@
 /** Keeps commands quick to start, by limiting the modules that each one loads before it runs. */
+import { basename } from "node:path";
 import { COMMAND_TABLE } from "../../cli/command_table.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { CLIENT_LIBRARIES } from "../../npm/contents.js";
+import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
+import { stageProgram } from "../staging.ts";
 import { loadedBy } from "./loaded_modules.ts";
 
 const ROOT = new URL("../../", import.meta.url);
@@ -70,18 +73,44 @@ Deno.test("startup: a node loads the mirror's code only on demand", () => {
   assert(matching(loadedBy("server/mirror_host.ts", { followsDynamic: true }), mirror).length > 0);
 });
 
-/** From source, each module costs about 0.3 ms and 40 KiB. Prefer a `LazyModule` to raising these. */
-const NODE_MODULES_MAX = 932;
-const NODE_BYTES_MAX = 4_080_000;
+/** About 10% above the size when they were set. Prefer a `LazyModule` to raising these. */
+const BUILT_FILES_MAX = 342;
+const BUILT_BYTES_MAX = 2_310_000;
 
 const DEFAULT_START = ["main.ts", "cli/program.ts", moduleOf("start"), "cli/node/run_node.ts"];
 
-Deno.test("startup: a default start stays within its budget of modules and bytes", () => {
-  const loaded = new Set(DEFAULT_START.flatMap((entry) => [...loadedBy(entry).keys()]));
-  const modules = [...loaded].filter((path) => path.endsWith(".ts"));
-  const bytes = modules.reduce((sum, path) => sum + Deno.statSync(new URL(path, ROOT)).size, 0);
-  assert(modules.length <= NODE_MODULES_MAX, `${modules.length} modules`);
-  assert(bytes <= NODE_BYTES_MAX, `${bytes} bytes`);
+const BUILT_STATIC_IMPORT = /\b(?:from|import)\s*"\.\/([\w-]+\.js)"/g;
+
+/** Returns the files in `dist` that a chain of dynamically imported modules loads. */
+function builtFilesLoadedBy(chain: readonly string[], dist: string): string[] {
+  const paths = Array.from(Deno.readDirSync(dist), ({ name }) => `${dist}/${name}`);
+  const loaded = new Set<string>();
+  let next = "";
+  for (const entry of chain.toReversed()) {
+    // A built file has its module's name and a hash, and several modules can have that name.
+    const found = paths
+      .filter((path) => basename(path).replace(/(-\w+)?\.js$/, ".ts") === basename(entry))
+      .filter((path, _, all) => all.length === 1 || Deno.readTextFileSync(path).includes(next));
+    assertEquals(found.length, 1, `expected one built file for ${entry}, but found [${found}]`);
+    loaded.add(found[0]);
+    next = basename(found[0]);
+  }
+  for (const path of loaded) {
+    for (const [, name] of Deno.readTextFileSync(path).matchAll(BUILT_STATIC_IMPORT)) {
+      loaded.add(`${dist}/${name}`);
+    }
+  }
+  return [...loaded];
+}
+
+Deno.test("startup: a default start of the built package stays within its budget", async () => {
+  await using directory = await TemporaryDirectory.create();
+  await stageProgram(directory.join("build/"), directory.join("dist"));
+  const files = builtFilesLoadedBy(DEFAULT_START, directory.join("dist"));
+  const bytes = files.reduce((sum, path) => sum + Deno.statSync(path).size, 0);
+  const size = `a default start loads ${files.length} files with ${bytes} bytes`;
+  assert(files.length <= BUILT_FILES_MAX && bytes <= BUILT_BYTES_MAX, size);
+  assert(bytes > BUILT_BYTES_MAX / 2, `${size}; lower the budget, unless imports were missed`);
 });
 
 Deno.test("startup: a default start loads no group protocol, TLS, ACL guard or metric family", () => {
