@@ -1,226 +1,208 @@
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import type { QuorumEffect, QuorumEvent } from "./effects.ts";
-import type { FetchRequest, PeerRequest, ReplicaKey } from "./messages.ts";
-import { Quorum } from "./quorum.ts";
-import { SimulatedLog } from "./testing/simulated_log.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import {
+  candidate,
+  follower,
+  keyOf,
+  leader,
+  newFollower,
+  prospective,
+  TestReplica,
+  unattached,
+} from "./testing/test_replica.ts";
 
-const ELECTION_MS = 1000;
-const FETCH_MS = 2000;
-
-const keyOf = (id: number): ReplicaKey => ({ id, directoryId: `disk ${id}` });
-
-const sentIn = (effects: readonly QuorumEffect[]) =>
-  effects.flatMap((each) => each.kind === "send" ? [each] : []);
-
-/** Member 1 of a quorum. The test plays the other members. */
-class TestMember {
-  readonly log: SimulatedLog;
-  readonly quorum: Quorum;
-  nowMs = 0;
-
-  constructor(members: number) {
-    this.log = new SimulatedLog(Array.from({ length: members }, (_, i) => keyOf(i + 1)));
-    this.quorum = new Quorum({
-      self: keyOf(1),
-      log: this.log,
-      random: new SeededRandom(1),
-      electionTimeoutMs: ELECTION_MS,
-      fetchTimeoutMs: FETCH_MS,
-      stored: null,
-      nowMs: 0,
-    });
-  }
-
-  /** Handles an event, and fsyncs any appended records immediately. */
-  step(event: QuorumEvent): QuorumEffect[] {
-    const effects = this.quorum.step(event, this.nowMs);
-    for (const effect of effects) {
-      if (effect.kind === "appendLeaderChange") {
-        this.log.append([{ epoch: effect.epoch, value: null }]);
-      }
-    }
-    const { endOffset, durableOffset } = this.log;
-    if (endOffset === durableOffset) return effects;
-    this.log.durableOffset = endOffset;
-    return [...effects, ...this.step({ kind: "flushed", endOffset })];
-  }
-
-  /** Advances time to the member's next deadline. */
-  tick(): QuorumEffect[] {
-    this.nowMs = Math.max(this.nowMs, this.quorum.deadlineMs);
-    return this.step({ kind: "tick" });
-  }
-
-  send(request: PeerRequest, token = 0) {
-    const effects = this.step({ kind: "request", request, token });
-    return effects.flatMap((each) => each.kind === "reply" ? [each] : []);
-  }
-
-  fetch(id: number, fetchOffset = this.log.endOffset, highWatermark = 0): FetchRequest {
-    const { epoch, log: { lastEpoch } } = { epoch: this.quorum.epoch, log: this.log };
-    return { kind: "fetch", epoch, replica: keyOf(id), lastEpoch, fetchOffset, highWatermark };
-  }
-
-  /** Returns a member that has won a pre-vote and an election. */
-  static elected(members = 3): TestMember {
-    const member = new TestMember(members);
-    let effects: QuorumEffect[] = [];
-    for (let round = 0; round < 10 && !member.quorum.isLeader; round++) {
-      const requests = sentIn(effects).filter(({ request }) => request.kind === "vote");
-      effects = requests.length === 0
-        ? member.tick()
-        : requests.flatMap(({ to: from, request }) => {
-          const { epoch } = request;
-          const response = { kind: "vote", isGranted: true, epoch, leaderId: -1 } as const;
-          return member.step({ kind: "response", from, request, response });
-        });
-    }
-    assert(member.quorum.isLeader);
-    return member;
-  }
-
-  voteFor(candidate: number, preVote: boolean): PeerRequest {
-    const { epoch } = this.quorum;
-    const logEnd = { lastEpoch: 100, endOffset: 100 };
-    const [candidateKey, voter] = [keyOf(candidate), keyOf(1)];
-    return {
-      kind: "vote",
-      epoch: preVote ? epoch : epoch + 1,
-      candidate: candidateKey,
-      voter,
-      ...logEnd,
-      preVote,
-    };
-  }
-}
-
-const leadersIn = (effects: readonly QuorumEffect[]) =>
-  effects.flatMap((each) => each.kind === "leader" ? [each.leaderId] : []);
+const PRE_VOTES = ["pre-vote to 2", "pre-vote to 3"];
+const lostEnd = { epoch: 2, endOffset: 5 };
 
 Deno.test("quorum: a single voter becomes the leader immediately and sets no timer", () => {
-  const member = new TestMember(1);
-  assertEquals(member.quorum.deadlineMs, 0);
-  const effects = member.step({ kind: "tick" });
-  assertEquals(effects.map(({ kind }) => kind), [
-    "persist",
-    "persist",
-    "appendLeaderChange",
-    "commit",
-    "leader",
-  ]);
-  assertEquals([member.quorum.leader, member.quorum.highWatermark], [{ epoch: 1, leaderId: 1 }, 1]);
-  assertEquals(member.quorum.deadlineMs, Infinity);
+  for (const leaderId of [-1, 1, 2]) {
+    const replica = new TestReplica({ voters: [1], stored: { leaderId } });
+    assertEquals(replica.quorum.deadlineMs, 0);
+    assertEquals(replica.after(0), [
+      "persist epoch 4 voted 1",
+      "persist epoch 4 leader 1 voted 1",
+      "elected by 1",
+    ]);
+    assertEquals(replica.flush(), ["commit 4", "announce 1"]);
+    assertEquals([replica.quorum.isLeader, replica.quorum.deadlineMs], [true, Infinity]);
+  }
 });
 
-Deno.test("quorum: a leader is announced once a majority has its first record", () => {
-  const member = TestMember.elected();
-  assertEquals(member.quorum.highWatermark, 0);
-  const { endOffset } = member.log;
-  const request = member.fetch(2, endOffset);
-  const effects = member.step({ kind: "request", request, token: 1 });
-  assertEquals(leadersIn(effects), [1]);
-  assertEquals(member.quorum.highWatermark, endOffset);
+Deno.test("quorum: a restarted follower resumes fetching, unless it can lead alone", () => {
+  for (const options of [{}, { voters: [2] }, { voters: [1], lostEnd }]) {
+    const { sent, quorum } = newFollower(options);
+    assertEquals([sent[0].to, quorum.leader.leaderId, quorum.isLeader], [2, 2, false]);
+  }
 });
 
-Deno.test("quorum: a follower with a live leader rejects pre-votes (KIP-996)", () => {
-  const member = new TestMember(3);
-  const send = (preVote: boolean) => {
-    const [{ response }] = member.send(member.voteFor(3, preVote));
-    return response.kind === "vote" && response.isGranted;
-  };
-  assertEquals(send(true), true);
-  const begin = { kind: "beginEpoch", epoch: 1, leaderId: 2 } as const;
-  const [{ request }] = sentIn(member.step({ kind: "request", request: begin, token: 1 }));
-  const outcome = { kind: "records", offset: 0 } as const;
-  const response = { kind: "fetch", epoch: 1, leaderId: 2, highWatermark: 0, outcome } as const;
-  member.step({ kind: "response", from: 2, request, response });
-  assertEquals(send(true), false);
-  assertEquals(member.quorum.leader, { epoch: 1, leaderId: 2 });
-  member.step({ kind: "disconnected", from: 2 });
-  assertEquals(send(true), true);
-});
-
-Deno.test("quorum: a leader resigns if a majority stops fetching", () => {
-  const member = TestMember.elected();
-  member.send(member.fetch(2));
-  const fetchedMs = member.nowMs;
-  let effects: QuorumEffect[] = [];
-  while (member.quorum.isLeader) effects = member.tick();
-  assert(member.nowMs - fetchedMs <= 2 * FETCH_MS, `after ${member.nowMs - fetchedMs} ms`);
-  assertEquals(leadersIn(effects), [-1]);
-  const resignations = sentIn(effects).flatMap(({ to, request }) =>
-    request.kind === "endEpoch" ? [[to, request.successors]] : []
-  );
-  assertEquals(resignations, [[2, [2, 3]], [3, [2, 3]]]);
-});
-
-Deno.test("quorum: a fetch is delayed until there is new data or the maximum wait elapses", () => {
-  const member = TestMember.elected();
-  const { endOffset } = member.log;
-  member.send(member.fetch(2), 1);
-  const upToDate = member.fetch(2, endOffset, endOffset);
-  assertEquals(member.send(upToDate, 2), []);
-  member.log.append([{ epoch: member.quorum.epoch, value: "new" }]);
-  const responses = member.step({ kind: "appended" }).flatMap((each) =>
-    each.kind === "reply"
-      ? [[each.token, each.response.kind === "fetch" && each.response.outcome]]
-      : []
-  );
-  assertEquals(responses, [[2, { kind: "records", offset: endOffset }]]);
-
-  assertEquals(member.send(member.fetch(2, endOffset + 1, endOffset + 1), 3), []);
-  const sinceMs = member.nowMs;
-  let late: QuorumEffect[] = [];
-  while (late.every(({ kind }) => kind !== "reply")) late = member.tick();
-  assertEquals(member.nowMs - sinceMs, 500);
-});
-
-Deno.test("quorum: a leaderless voter starts an election if a less up-to-date voter requests a pre-vote", () => {
-  const member = new TestMember(3);
-  const leader = { kind: "beginEpoch", epoch: 1, leaderId: 3 } as const;
-  const fetched = (fetch: PeerRequest) =>
-    member.step({
-      kind: "response",
-      from: 3,
-      request: fetch,
-      response: {
-        kind: "fetch",
-        epoch: 1,
-        leaderId: 3,
-        highWatermark: 0,
-        outcome: { kind: "records", offset: 0 },
-      },
+Deno.test("quorum: a follower that times out wins a pre-vote before it raises the epoch", () => {
+  for (const leaderId of [0, 2]) {
+    const replica = follower({ stored: { leaderId } });
+    assertEquals(replica.after(1899), []);
+    assertEquals(replica.after(1), PRE_VOTES);
+    assertEquals(replica.respond("pre-vote", 3, true), [
+      "announce -1",
+      "persist epoch 4 voted 1",
+      "vote to 2",
+      "vote to 3",
+    ]);
+    assertEquals(replica.sent.at(-1)!.request, {
+      kind: "vote",
+      epoch: 4,
+      candidate: keyOf(1),
+      voter: keyOf(3),
+      preVote: false,
+      lastEpoch: 2,
+      endOffset: 3,
     });
-  const [{ request: fetch }] = sentIn(member.step({ kind: "request", request: leader, token: 1 }));
-  fetched(fetch);
-  member.log.append([{ epoch: 1, value: null }]);
-  const voteRecipients = (effects: readonly QuorumEffect[]) =>
-    sentIn(effects).filter(({ request }) => request.kind === "vote").map(({ to }) => to);
-  const behind = { ...member.voteFor(2, true), lastEpoch: 1, endOffset: 0 } as PeerRequest;
-  const send = () => member.step({ kind: "request", request: behind, token: 2 });
-  assertEquals(voteRecipients(send()), [], "the leader is still alive");
-  member.step({ kind: "disconnected", from: 3 });
-  assertEquals(voteRecipients(send()), [2, 3]);
+    assertEquals(replica.respond("vote", 3, true), [
+      "persist epoch 4 leader 1 voted 1",
+      "elected by 1,3",
+      "beginEpoch to 2",
+      "beginEpoch to 3",
+    ]);
+  }
 });
 
-Deno.test("quorum: after a split vote, a candidate retries without waiting for an unresponsive voter", () => {
-  const member = new TestMember(3);
-  member.log.append([{ epoch: 0, value: null }]);
-  const votesIn = (effects: QuorumEffect[]) =>
-    sentIn(effects).filter(({ request }) => request.kind === "vote");
-  const nextVoteRequest = () => {
-    for (;;) {
-      const [first] = votesIn(member.tick());
-      if (first !== undefined) return first;
-    }
-  };
-  const { to: from, request } = nextVoteRequest();
-  const response = { kind: "vote", isGranted: true, epoch: 0, leaderId: -1 } as const;
-  assertEquals(votesIn(member.step({ kind: "response", from, request, response })).length, 2);
-  const sinceMs = member.nowMs;
-  const rival = { candidate: keyOf(2), voter: keyOf(1), lastEpoch: 0, endOffset: 1 };
-  member.send({ kind: "vote", epoch: 1, preVote: false, ...rival });
-  assertEquals(nextVoteRequest().request.epoch, 1);
-  assert(member.nowMs - sinceMs < ELECTION_MS);
+Deno.test("quorum: a replica that loses a pre-vote returns to its leader without a write", () => {
+  for (const leaderId of [0, 2]) {
+    const replica = prospective({ stored: { leaderId } });
+    assertEquals(replica.respond("pre-vote", 2, null), []);
+    assertEquals(replica.respond("pre-vote", 3, false), [`fetch to ${leaderId}`]);
+  }
+});
+
+Deno.test("quorum: a late vote counts in neither another round nor another epoch", () => {
+  const replica = candidate();
+  const { request } = replica.sent.at(-1)!;
+  assertEquals(replica.respond("pre-vote", 3, true), []);
+  replica.msUntil("pre-vote");
+  assertEquals(replica.respond("vote", 3, true), []);
+  replica.respond("pre-vote", 2, true);
+  const response = { kind: "vote", isGranted: true, epoch: 3, leaderId: -1 } as const;
+  assertEquals(replica.step({ kind: "response", from: 3, request, response }), []);
+});
+
+Deno.test("quorum: only a rejected pre-vote shortens the wait for the other responses", () => {
+  for (
+    const [role, name, isGranted, waitMs] of [
+      [prospective, "pre-vote", false, 300],
+      [prospective, "pre-vote", true, 2000],
+      [prospective, "pre-vote", null, 2000],
+      [candidate, "vote", false, 1500],
+    ] as const
+  ) {
+    const replica = role({ voters: [1, 2, 3, 4, 5] });
+    replica.respond(name, 2, isGranted);
+    assertEquals(replica.msUntil("fetch"), waitMs, `${name} ${isGranted}`);
+  }
+});
+
+Deno.test("quorum: after a split vote, the best log and then the lowest ID retries first", () => {
+  const [first, unopposed, outranked] = [[300, 100], [1500, 250], [300, 1500]];
+  for (
+    const [rivals, fields, expected] of [
+      [[2], {}, first],
+      [[0], {}, outranked],
+      [[0, 2], {}, outranked],
+      [[2, 0], {}, outranked],
+      [[0], { endOffset: 2 }, first],
+      [[2], { endOffset: 4 }, outranked],
+      [[2], { preVote: true }, unopposed],
+      [[2], { epoch: 2 }, unopposed],
+    ] as const
+  ) {
+    const replica = candidate({ voters: [0, 1, 2] });
+    for (const id of rivals) replica.receiveVote(id, fields);
+    const waits = [replica.msUntil("fetch"), replica.msUntil("pre-vote")];
+    assertEquals(waits, expected, JSON.stringify([rivals, fields]));
+  }
+});
+
+Deno.test("quorum: a voter that lost its leader starts a pre-vote if a lagging voter requests one", () => {
+  const lagging = { preVote: true, endOffset: 2 };
+  for (const role of [newFollower, prospective]) {
+    assertEquals(role().receiveVote(3, lagging), ["reject", ...PRE_VOTES]);
+  }
+  for (const role of [unattached, follower, candidate, leader]) {
+    assertEquals(role().receiveVote(3, lagging), ["reject"], role.name);
+  }
+  for (const fields of [{ preVote: false }, { epoch: 2 }, { voter: keyOf(2) }]) {
+    assertEquals(newFollower().receiveVote(3, { ...lagging, ...fields }), ["reject"]);
+  }
+  for (const options of [{ voters: [2, 3] }, { lostEnd }]) {
+    assertEquals(newFollower(options).receiveVote(3, lagging), ["reject"]);
+  }
+});
+
+Deno.test("quorum: only the leader's disconnection brings an election forward", () => {
+  for (const [from, atMs, waitMs] of [[2, 0, 100], [2, 1850, 50], [3, 0, 1900]]) {
+    const replica = follower();
+    replica.after(atMs);
+    replica.step({ kind: "disconnected", from });
+    assertEquals(replica.msUntil("pre-vote"), waitMs);
+  }
+  const replica = prospective({ stored: { leaderId: 2 } });
+  replica.step({ kind: "disconnected", from: 2 });
+  assertEquals(replica.msUntil("fetch"), 2000);
+});
+
+Deno.test("quorum: BeginQuorumEpoch sets the leader once per epoch, and keeps that epoch's vote", () => {
+  const follows = (id: number) => [`announce ${id}`, "respond", `fetch to ${id}`];
+  for (
+    const [known, epoch, leaderId, ...effects] of [
+      [-1, 2, 2, "respond"],
+      [-1, 3, 1, "respond"],
+      [0, 3, 2, "respond"],
+      [-1, 3, 0, "persist epoch 3 leader 0 voted 2", ...follows(0)],
+      [2, 4, 2, "persist epoch 4 leader 2", ...follows(2)],
+      [0, 4, 1, "persist epoch 4", "announce -1", "respond", "fetch to 2"],
+    ] as const
+  ) {
+    const replica = unattached({ voters: [0, 1, 2], stored: { leaderId: known, voted: keyOf(2) } });
+    assertEquals(replica.receive({ kind: "beginEpoch", epoch, leaderId }), effects);
+  }
+});
+
+Deno.test("quorum: after EndQuorumEpoch, the successors start elections in the given order", () => {
+  for (const [successors, electionMs] of [[[1, 3], 50], [[3, 1], 1050]] as const) {
+    const replica = follower({ stored: { voted: keyOf(2) } });
+    assertEquals(replica.receive({ kind: "endEpoch", epoch: 3, leaderId: 2, successors }), [
+      "persist epoch 3 voted 2",
+      "announce -1",
+      "respond",
+    ]);
+    assertEquals(replica.msUntil("pre-vote"), electionMs);
+  }
+});
+
+Deno.test("quorum: EndQuorumEpoch neither installs its sender nor deposes another leader", () => {
+  for (const [role, epoch] of [[unattached, 3], [follower, 2], [leader, 3]] as const) {
+    const effects = role().receive({ kind: "endEpoch", epoch, leaderId: 3, successors: [1] });
+    assertEquals(effects, ["respond"], role.name);
+  }
+});
+
+Deno.test("quorum: a non-voter raises the epoch only of a leaderless replica that lost records", () => {
+  for (
+    const [replica, epoch] of [[unattached({ lostEnd }), 9], [unattached(), 3], [
+      follower({ lostEnd }),
+      3,
+    ]] as const
+  ) {
+    replica.log.startVoters = [1, 2, 3].map((id) => ({ id, directoryId: "" }));
+    replica.receiveFetch(7, { epoch: 10 });
+    replica.receiveVote(7, { epoch: 9 });
+    assertEquals([replica.quorum.epoch, replica.pending.size], [epoch, 0]);
+  }
+});
+
+Deno.test("quorum: a leaderless replica soon retries a lost pre-vote, and announces no leader change", () => {
+  const replica = prospective();
+  for (const id of [2, 3]) replica.respond("pre-vote", id, false);
+  assertEquals(replica.msUntil("pre-vote"), 100);
+  assertEquals(replica.respond("pre-vote", 2, true), [
+    "persist epoch 4 voted 1",
+    "vote to 2",
+    "vote to 3",
+  ]);
 });

@@ -19,7 +19,7 @@ export class SimulatedLog implements QuorumLog {
   records: SimulatedRecord[] = [];
   /** The log is fsynced up to this offset. */
   durableOffset = 0;
-  readonly lostEnd: LogEnd | null = null;
+  lostEnd: LogEnd | null = null;
   /** The voter set at the log start offset. */
   startVoters: readonly ReplicaKey[];
 

@@ -1,0 +1,167 @@
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import {
+  follower,
+  keyOf,
+  newFollower,
+  prospective,
+  TestReplica,
+  unattached,
+} from "./testing/test_replica.ts";
+
+const lostEnd = { epoch: 2, endOffset: 5 };
+const NO_LEADER = { leaderId: -1, highWatermark: -1 };
+
+const outcomeOf = (kind: "diverging" | "snapshot", epoch: number, endOffset: number) => ({
+  outcome: { kind, end: { epoch, endOffset } },
+});
+
+Deno.test("fetcher: reports and commits only fsynced records", () => {
+  const replica = follower();
+  assertEquals(replica.respondToFetch({ highWatermark: 5 }), ["appendFetched"]);
+  replica.append(3, 3, 3);
+  assertEquals(replica.flush(4), ["commit 4"]);
+  assertEquals(replica.flush(6), ["commit 5", "fetch to 2"]);
+  assertEquals(replica.sent.at(-1)!.request, {
+    kind: "fetch",
+    epoch: 3,
+    replica: keyOf(1),
+    lastEpoch: 3,
+    fetchOffset: 6,
+    highWatermark: 5,
+  });
+  replica.respondToFetch({ highWatermark: 4 });
+  assertEquals(replica.flush(), ["fetch to 2"], "the high watermark never decreases");
+});
+
+Deno.test("fetcher: truncates to the earlier end of the diverging epoch, and commits nothing yet", () => {
+  for (const [epoch, endOffset, expected] of [[2, 2, 2], [1, 9, 1], [0, 0, 0]]) {
+    const replica = follower();
+    const response = { ...outcomeOf("diverging", epoch, endOffset), highWatermark: 9 };
+    assertEquals(replica.respondToFetch(response), [`truncate to ${expected}`]);
+    assertEquals(replica.flush(), ["fetch to 2"]);
+  }
+});
+
+Deno.test("fetcher: fails instead of dropping committed records", () => {
+  for (
+    const [kind, effect] of [["diverging", "truncate to 2"], [
+      "snapshot",
+      "snapshot 2 from 2",
+    ]] as const
+  ) {
+    const respond = (endOffset: number) =>
+      follower({ logStartOffset: 2 }).respondToFetch(outcomeOf(kind, 2, endOffset));
+    assertEquals(respond(2), [effect]);
+    assertThrows(() => respond(1), Error, "the leader 2 lacks committed records");
+  }
+});
+
+Deno.test("fetcher: a snapshot transfer postpones the election, and commits once it is installed", () => {
+  const replica = follower();
+  assertEquals(replica.respondToFetch(outcomeOf("snapshot", 3, 5)), ["snapshot 5 from 2"]);
+  assertEquals(replica.step({ kind: "installed", succeeded: false }), ["fetch to 2"]);
+  replica.respondToFetch(outcomeOf("snapshot", 3, 5));
+  replica.after(1000);
+  assertEquals([replica.step({ kind: "installing" }), replica.after(1899)], [[], []]);
+  replica.append(3, 3);
+  replica.log.compact(5);
+  assertEquals(replica.step({ kind: "installed", succeeded: true }), ["commit 5", "fetch to 2"]);
+  const leaderless = unattached();
+  leaderless.step({ kind: "installing" });
+  assertEquals(leaderless.msUntil("pre-vote"), 100);
+});
+
+Deno.test("fetcher: a failed or rejected fetch backs off and does not postpone the election", () => {
+  for (const response of [null, { outcome: null }]) {
+    const replica = follower();
+    replica.after(1000);
+    assertEquals(replica.respondToFetch(response), []);
+    assertEquals([replica.msUntil("fetch to 2"), replica.msUntil("pre-vote")], [100, 800]);
+  }
+});
+
+Deno.test("fetcher: ignores the result of an abandoned fetch", () => {
+  const replica = prospective({ stored: { leaderId: 2 } });
+  const [abandoned] = replica.sent;
+  replica.msUntil("fetch to 2");
+  assertEquals(replica.respondToFetch({}, abandoned), []);
+  assertEquals(replica.respondToFetch(), ["appendFetched"]);
+  replica.respondToFetch(null, abandoned);
+  assertEquals(replica.flush(), ["fetch to 2"]);
+});
+
+Deno.test("fetcher: an intact replica accepts records only from its leader", () => {
+  assertEquals(unattached().respondToFetch(NO_LEADER), []);
+  assertEquals(unattached().respondToFetch({ leaderId: 2 }), [
+    "persist epoch 3 leader 2",
+    "announce 2",
+  ]);
+});
+
+Deno.test("fetcher: without a leader, queries other voters and bootstrap servers, or backs off", () => {
+  assertEquals(new TestReplica({ voters: [2, 1] }).after(0), ["fetch to 2"]);
+  assertEquals(new TestReplica({ voters: [], bootstrapIds: [-2] }).after(0), ["fetch to -2"]);
+  const alone = new TestReplica({ voters: [] });
+  assertEquals([alone.after(100), alone.quorum.deadlineMs], [[], 200]);
+});
+
+Deno.test("fetcher: a repair alternates between the known leader and other voters until it responds", () => {
+  const replica = newFollower({ lostEnd });
+  for (const to of [3, 2]) {
+    assertEquals(replica.respondToFetch({ ...NO_LEADER, outcome: null }), []);
+    assertEquals(replica.after(100), [`repair to ${to}`]);
+  }
+  assertEquals(replica.respondToFetch({ highWatermark: -1 }), ["appendFetched"]);
+  assertEquals(replica.flush(), ["fetch to 2"]);
+});
+
+Deno.test("fetcher: a repair from another voter can only extend the log", () => {
+  for (
+    const [response, effects, afterBackoff] of [
+      [{}, ["appendRepaired"], []],
+      [outcomeOf("snapshot", 2, 4), ["snapshot 4 from 3"], []],
+      [outcomeOf("snapshot", 2, 3), [], ["repair to 3"]],
+      [outcomeOf("diverging", 1, 1), [], ["repair to 3"]],
+      [{ highWatermark: 0 }, [], ["repair to 3"]],
+    ] as const
+  ) {
+    const replica = unattached({ lostEnd });
+    assertEquals(replica.respondToFetch({ ...NO_LEADER, ...response }), [...effects]);
+    assertEquals(replica.after(100), [...afterBackoff]);
+  }
+});
+
+Deno.test("fetcher: a former leader's high watermark does not commit repaired records", () => {
+  const replica = newFollower({ lostEnd });
+  replica.respondToFetch({ highWatermark: 5 });
+  assertEquals(replica.flush(), ["commit 3", "fetch to 2"]);
+  replica.msUntil("repair to 3");
+  replica.respondToFetch(NO_LEADER);
+  replica.append(2, 2);
+  assertEquals(replica.flush(), []);
+});
+
+Deno.test("fetcher: is caught up as of a fetch once it has committed that fetch's high watermark", () => {
+  const replica = newFollower();
+  // Each fetch takes 10 ms and returns one record.
+  const times = [5, 6, 7, 7, 7].map((highWatermark) => {
+    replica.after(10);
+    replica.respondToFetch({ highWatermark });
+    replica.append(3);
+    replica.flush();
+    return replica.quorum.caughtUpMs(replica.nowMs);
+  });
+  assertEquals(times, [-Infinity, 0, 0, 20, 40]);
+  assertEquals(replica.quorum.fetching.lastLeaderContact, { leaderId: 2, contactMs: 40 });
+});
+
+Deno.test("fetcher: the usual fetch time ignores a single pause, and decays slowly", () => {
+  const replica = newFollower();
+  const usual = [1500, 0, 640, 700, 10].map((durationMs) => {
+    replica.after(durationMs);
+    replica.respondToFetch();
+    replica.flush();
+    return replica.quorum.fetching.usualFetchMs;
+  });
+  assertEquals(usual, [0, 0, 0, 640, 630]);
+});
