@@ -1,0 +1,59 @@
+import { concatenate } from "../../lib/bytes.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
+import { batchBytes, segmentFile } from "../testing/test_disk.ts";
+import { type GapContext, isTornTail } from "./torn_tail.ts";
+
+/** `tail` starts at `position`, where offset 5 should be. */
+function isTorn(
+  tail: Uint8Array[],
+  context: Partial<GapContext> = {},
+  nextSegment = batchBytes(""),
+  position = 100,
+): boolean {
+  const files = new MemoryFiles();
+  files.put(segmentFile(0), concatenate([new Uint8Array(position).fill(1), ...tail]));
+  files.put(segmentFile(7), nextSegment);
+  const defaults = { syncedOffset: undefined, isAtSegmentEnd: false };
+  return isTornTail(files, files.paths, { position, nextOffset: 5 }, { ...defaults, ...context });
+}
+
+Deno.test("torn tail: a hole in the fsynced records is corruption", () => {
+  const results = [undefined, 5, 6].map((syncedOffset) =>
+    isTorn([batchBytes("hole 6@1")], { syncedOffset })
+  );
+  assertEquals(results, [true, true, false]);
+});
+
+Deno.test("torn tail: needs a hole, except at a segment end that is known to be unsynced", () => {
+  const next = batchBytes("7@1");
+  assertEquals(isTorn([], { syncedOffset: 5, isAtSegmentEnd: true }, next), true);
+  assertEquals(isTorn([], { isAtSegmentEnd: true }, next), false);
+  assertEquals(isTorn([batchBytes("x5@1 6@1")], { syncedOffset: 5 }), false);
+});
+
+Deno.test("torn tail: a hole after the next valid batch does not explain the gap", () => {
+  const large = buildBatch([{ value: new Uint8Array(9000), timestamp: 0 }], { baseOffset: 5 });
+  assertEquals(isTorn([large.subarray(0, 80), batchBytes("hole 6@1")]), true);
+  assertEquals(isTorn([large.subarray(0, 80), batchBytes("6@1 hole")]), false);
+});
+
+Deno.test("torn tail: the rest of a page is a hole if it has at least eight zeros", () => {
+  const results = [7, 8].map((zeros) =>
+    isTorn([new Uint8Array(zeros), batchBytes("6@1")], {}, undefined, 4096 - zeros)
+  );
+  assertEquals(results, [false, true]);
+});
+
+Deno.test("torn tail: the batches after the hole span at most ten seconds, in all segments", () => {
+  const results = [10_000, 10_001].map((laterMs) =>
+    isTorn([batchBytes("hole 6@1")], {}, batchBytes("7@1", laterMs))
+  );
+  assertEquals(results, [true, false]);
+  assertEquals(
+    isTorn([batchBytes("hole 6@1 7@1"), batchBytes("6@1", 10_001)]),
+    true,
+    "a stale batch is ignored",
+  );
+});
