@@ -339,8 +339,8 @@ function* startControlledShutdown(
 }
 
 /**
- * Handles UnregisterBroker: removes the broker from every ISR and ELR, and deletes its
- * registration.
+ * Handles UnregisterBroker: removes the broker from every ISR, and deletes its registration. As in
+ * Kafka, it stays in the ELR, from which it cannot be elected.
  */
 export function* unregisterBroker(
   brokerId: number,
