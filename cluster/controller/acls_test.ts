@@ -1,9 +1,12 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { createAcl } from "../../security/testing/acls.ts";
+import { AclOperation, PatternType, PermissionType, ResourceType } from "../../security/acl.ts";
+import { aclsOf, createAcl } from "../../security/testing/acls.ts";
+import { AclOwners } from "../image/mirror_acl_owners.ts";
+import { MirrorController } from "../testing/mirror_controller.ts";
 import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { createAcls, deleteAcls } from "./acls.ts";
 
@@ -39,9 +42,11 @@ Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid 
   const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
   const creations = [{ ...acl, resourcePatternType }];
   cluster.submit((context) => createAcls(requestOf(CreateAclsRequest, { creations }), context));
-  const filters = [{ ...ANY, patternTypeFilter: 5 }, { ...ANY, operation: 16 }, ANY].map((
-    each,
-  ) => ({
+  const invalid = [{ resourceTypeFilter: 8 }, { patternTypeFilter: 5 }, { operation: 16 }, {
+    permissionType: 4,
+  }];
+  const filters = [...invalid, {}].map((each) => ({
+    ...ANY,
     ...each,
     resourceNameFilter: null,
     principalFilter: null,
@@ -52,7 +57,7 @@ Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid 
   );
   assertEquals(
     filterResults!.map(({ errorCode }) => errorName(errorCode!)),
-    ["INVALID_REQUEST", "INVALID_REQUEST", "NONE"],
+    [...invalid.map(() => "INVALID_REQUEST"), "NONE"],
   );
   assertEquals(cluster.image.acls.size, 0);
 });
@@ -90,4 +95,60 @@ Deno.test("CreateAcls: accepts a CIDR host at every metadata.version, but not an
       ["NONE", "NONE", "INVALID_REQUEST"],
     );
   }
+});
+
+const ACL = createAcl("", {});
+
+Deno.test("CreateAcls: an ACL needs a concrete resource, operation, permission and principal", () => {
+  const cluster = new TestController();
+  for (
+    const [fields, message] of [
+      [{ resourceType: ResourceType.CLUSTER }, /only valid name/],
+      [{ resourceType: ResourceType.CLUSTER, resourceName: "kafka-cluster" }, /^$/],
+      [{ resourceName: "" }, /should not be empty/],
+      [{ resourceType: ResourceType.ANY }, /resourceType ANY/],
+      [{ resourcePatternType: PatternType.MATCH }, /patternType MATCH/],
+      [{ resourcePatternType: PatternType.PREFIXED }, /^$/],
+      [{ operation: AclOperation.ANY }, /operation ANY/],
+      [{ permissionType: PermissionType.ANY }, /permissionType ANY/],
+      [{ principal: "alice" }, /no colon/],
+    ] as const
+  ) {
+    const creations = [{ ...ACL, resourcePatternType: ACL.patternType, ...fields }];
+    const { results } = cluster.submit((context) => createAcls({ creations }, context));
+    assertMatch(results![0].errorMessage!, message);
+  }
+  assertEquals(cluster.image.acls.size, 2);
+});
+
+Deno.test("CreateAcls: stores a binding once, unless it differs in any field", () => {
+  const cluster = new TestController();
+  const acls = aclsOf(
+    {},
+    {},
+    { type: "GROUP" },
+    { name: "u" },
+    { pattern: "PREFIXED" },
+    { user: "bob" },
+    { host: "::1" },
+    { operation: "WRITE" },
+    { permission: "DENY" },
+  );
+  const creations = Array.from(
+    acls.values(),
+    (acl) => ({ ...acl, resourcePatternType: acl.patternType }),
+  );
+  const create = () => cluster.recordsOf((context) => createAcls({ creations }, context)).length;
+  assertEquals([create(), create()], [8, 0]);
+});
+
+Deno.test("DeleteAcls: a mirror's copy can be deleted only after it is taken over", () => {
+  const cluster = new MirrorController();
+  const id = AclOwners.of(cluster.image)!.copyId(ACL);
+  cluster.apply([metadataRecord("AccessControlEntryRecord", 0, { ...ACL, id })]);
+  assertEquals([cluster.deleteAcl(ACL), cluster.image.acls.size], ["POLICY_VIOLATION", 1]);
+  assertEquals([cluster.createAcl(ACL), cluster.image.acls.size], ["NONE", 1]);
+  assertEquals(AclOwners.of(cluster.image)!.isInScope(ACL, id), false);
+  assertEquals([cluster.deleteAcl(ACL), cluster.image.acls.size], ["NONE", 0]);
+  assertEquals([cluster.createAcl(ACL), cluster.image.acls.size], ["NONE", 1]);
 });

@@ -8,6 +8,7 @@ import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partitio
 import { LeaderRecoveryState, type PartitionImage } from "../image/metadata_image.ts";
 import { IsrRemoval } from "../isr_removal.ts";
 import {
+  idOf,
   requestOf,
   TestController,
   type TestControllerOptions,
@@ -25,6 +26,8 @@ interface Proposal {
   /** Broker epochs as seen by the leader (default: the registered epochs). */
   readonly epochs?: Readonly<Record<number, number>>;
   readonly version?: number;
+  readonly topicId?: string;
+  readonly partitionIndex?: number;
 }
 
 /** Proposes an ISR for t-0. Returns the error name and the other response fields. */
@@ -39,9 +42,9 @@ function propose(cluster: TestController, isr: readonly number[], proposal: Prop
     brokerId: sender,
     brokerEpoch: proposal.brokerEpoch ?? epochOf(sender),
     topics: [{
-      topicId: cluster.image.topicsByName.get("t")!.id,
+      topicId: proposal.topicId ?? cluster.image.topicsByName.get("t")!.id,
       partitions: [{
-        partitionIndex: 0,
+        partitionIndex: proposal.partitionIndex ?? 0,
         leaderEpoch: proposal.leaderEpoch ?? leaderEpoch,
         partitionEpoch: proposal.partitionEpoch ?? partitionEpoch,
         leaderRecoveryState: recovery,
@@ -171,6 +174,7 @@ Deno.test("AlterPartition: an uncleanly elected leader reports that it has recov
   assertEquals(cluster.partition("t").leaderRecoveryState, LeaderRecoveryState.RECOVERING);
   const recovery = LeaderRecoveryState.RECOVERING;
   assertEquals(propose(cluster, [2, 3], { recovery }).error, "INVALID_REQUEST");
+  assertEquals(propose(cluster, [2], { recovery }).error, "NONE");
   assertEquals(propose(cluster, [2, 3]).error, "NONE");
   assertEquals(cluster.partition("t").leaderRecoveryState, LeaderRecoveryState.RECOVERED);
 });
@@ -216,4 +220,53 @@ Deno.test("AlterPartition: a replica deposes an incomplete leader, once per lead
     propose(cluster, [], { recovery: IsrRemoval.INCOMPLETE_LEADER, sender, leaderEpoch }).error;
   assertEquals([4, 2, 3].map(depose), ["INVALID_REQUEST", "NONE", "FENCED_LEADER_EPOCH"]);
   assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2], elr: [3] });
+});
+
+Deno.test("AlterPartition: rejects an unknown topic or partition", () => {
+  const cluster = clusterOf();
+  assertEquals(propose(cluster, [1], { topicId: idOf(99) }).error, "UNKNOWN_TOPIC_ID");
+  assertEquals(propose(cluster, [1], { partitionIndex: 1 }).error, "UNKNOWN_TOPIC_OR_PARTITION");
+});
+
+Deno.test("AlterPartition: a follower cannot change the ISR, even to one that contains it", () => {
+  const cluster = clusterOf();
+  for (const recovery of [LeaderRecoveryState.RECOVERED, IsrRemoval.DAMAGED]) {
+    assertEquals(propose(cluster, [2], { sender: 2, recovery }).error, "INVALID_REQUEST");
+  }
+  assertEquals(cluster.partition("t").isr, [1, 2, 3]);
+});
+
+Deno.test("AlterPartition: only a candidate nominates a leader, which must be one replica with its disk", () => {
+  const cluster = clusterOf();
+  for (const id of [3, 2, 1]) cluster.fence(id);
+  for (const id of [1, 2]) cluster.addBroker(id);
+  cluster.addBroker(3, { logDirs: [idOf(99)] });
+  for (
+    const [sender, isr, error] of [
+      [3, [2], "INVALID_REQUEST"],
+      [1, [1, 2], "INVALID_REQUEST"],
+      [1, [3], "INELIGIBLE_REPLICA"],
+      [1, [2], "NEW_LEADER_ELECTED"],
+    ] as const
+  ) assertEquals(propose(cluster, isr, { sender }).error, error);
+  assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2], elr: [] });
+});
+
+Deno.test("AlterPartition: a leader is deposed only if there is one, and another can be found", () => {
+  const [withoutElr, leaderless] = [clusterOf({ elr: false }), clusterOf()];
+  propose(withoutElr, [1]);
+  for (const id of [1, 2, 3]) leaderless.fence(id);
+  for (const cluster of [withoutElr, leaderless]) {
+    const { error } = propose(cluster, [], { recovery: IsrRemoval.INCOMPLETE_LEADER, sender: 2 });
+    assertEquals(error, "ELIGIBLE_LEADERS_NOT_AVAILABLE");
+  }
+});
+
+Deno.test("AlterPartition: without a leader, an unwritable replica stays in the ELR and a corrupt one leaves", () => {
+  const cluster = clusterOf();
+  for (const id of [1, 2, 3]) cluster.fence(id);
+  for (const [recovery, ...elr] of [[IsrRemoval.UNWRITABLE, 2, 3], [IsrRemoval.DAMAGED, 3]]) {
+    assertEquals(propose(cluster, [], { recovery, sender: 2 }).error, "NONE");
+    assertEquals(cluster.partition("t").elr, elr);
+  }
 });

@@ -1,12 +1,13 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { LeaderContact } from "../../raft/raft_listener.ts";
-import { TestController } from "../testing/test_controller.ts";
+import { directoryOf, idOf, TestController } from "../testing/test_controller.ts";
 import { BrokerHeartbeatManager } from "./broker_heartbeat_manager.ts";
-import type { ControllerOperation } from "./operation.ts";
+import type { ControllerContext, ControllerOperation } from "./operation.ts";
 
 const SESSION_MS = 9_000;
 
@@ -21,24 +22,29 @@ class Fixture {
   lastLeader: LeaderContact | null = null;
   /** If set, controller operations fail with this error. */
   failure: Error | null = null;
+  /** The number of submitted operations. */
+  operations = 0;
+  quorumContactAgeMs = 0;
+  readonly controller = {
+    isActive: true,
+    links: this.cluster.links,
+    inspect: <R>(query: (context: ControllerContext) => R) => query(this.cluster.context),
+    submit: <R>(operation: ControllerOperation<R>) => this.submit(operation),
+  };
   readonly manager = new BrokerHeartbeatManager({
     nodeId: 1,
-    controller: {
-      isActive: true,
-      links: this.cluster.links,
-      inspect: (query) => query(this.cluster.context),
-      submit: (operation) => this.submit(operation),
-    },
+    controller: this.controller,
     clock: this.clock,
     logger: silentLog,
     sessionMs: () => SESSION_MS,
-    quorumContactMs: () => this.clock.monotonic(),
+    quorumContactMs: () => this.clock.monotonic() - this.quorumContactAgeMs,
     isConnectionRefused: (id) => Promise.resolve(this.notListening.has(id)),
     probeBroker: (id) => this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve(),
     lastLeader: () => this.lastLeader,
   });
 
   private submit<R>(operation: ControllerOperation<R>): Promise<R> {
+    this.operations++;
     if (this.failure !== null) return Promise.reject(this.failure);
     return Promise.resolve(this.cluster.submit(operation));
   }
@@ -204,4 +210,115 @@ Deno.test("BrokerHeartbeatManager: a hung former leader's timeout counts from it
   fixture.heartbeat(3);
   await fixture.advance(300);
   assertEquals(fixture.fenced, [2]);
+});
+
+Deno.test("BrokerHeartbeatManager: a standby controller, the local broker and a stale epoch have no session", async () => {
+  const fixture = new Fixture();
+  fixture.heartbeat(1);
+  fixture.manager.onHeartbeat(2, fixture.epochOf(2) - 1);
+  fixture.controller.isActive = false;
+  fixture.heartbeat(3);
+  assertEquals([1, 2, 3].filter((id) => fixture.manager.isAlive(id)), []);
+  fixture.notListening.add(2);
+  await fixture.activate();
+  assertEquals(fixture.fenced, []);
+});
+
+Deno.test("BrokerHeartbeatManager: a process with other disks waits for an unfenced broker to reconnect", () => {
+  const fixture = new Fixture();
+  const { manager, cluster, clock } = fixture;
+  const other = idOf(99);
+  cluster.fence(3);
+  // This registration predates directory IDs.
+  cluster.apply([metadataRecord("RegisterBrokerRecord", 2, { brokerId: 4, fenced: false })]);
+  manager.handleLeaderChange({ leaderId: 1, epoch: 1 });
+  clock.jump(1_499);
+  assertEquals([2, 3, 4].filter((id) => manager.isAlive(id, [other])), [2]);
+  assertEquals(manager.isAlive(2, [other, directoryOf(2)]), false);
+  clock.jump(1);
+  assertEquals(manager.isAlive(2, [other]), false);
+});
+
+Deno.test("BrokerHeartbeatManager: heartbeats show that a broker is responsive only until it fetches", async () => {
+  const fixture = await new Fixture().activate();
+  fixture.hanging.add(2).add(3);
+  fixture.manager.onFetch(2);
+  for (let i = 0; i < 5; i++) {
+    for (const id of [2, 3]) fixture.heartbeat(id);
+    await fixture.advance(500);
+  }
+  assertEquals(fixture.fenced, [2]);
+});
+
+Deno.test("BrokerHeartbeatManager: a controller that may be isolated fences no unresponsive broker", async () => {
+  const fixture = await new Fixture().activate();
+  fixture.heartbeat(3);
+  fixture.hanging.add(2);
+  for (const [ageMs, ...fenced] of [[751], [750, 2]]) {
+    fixture.quorumContactAgeMs = ageMs;
+    await fixture.advance(2_500);
+    assertEquals(fixture.fenced, fenced);
+  }
+});
+
+Deno.test("BrokerHeartbeatManager: a refused probe is ignored after a reconnection or a stop", async () => {
+  for (
+    const [interrupt, ...fenced] of [
+      [() => {}, 2],
+      [(fixture: Fixture) => fixture.heartbeat(2)],
+      [(fixture: Fixture) => fixture.manager.stop()],
+    ] as const
+  ) {
+    const fixture = new Fixture();
+    fixture.heartbeat(2);
+    fixture.notListening.add(2);
+    fixture.manager.connectionLost(2, fixture.epochOf(2));
+    interrupt(fixture);
+    await new Promise<void>(inNextIteration);
+    assertEquals(fixture.fenced, fenced);
+  }
+});
+
+Deno.test("BrokerHeartbeatManager: a broker that has outlived a refused probe is not fenced for another", async () => {
+  const fixture = new Fixture();
+  fixture.notListening.add(2);
+  await fixture.activate();
+  fixture.heartbeat(2);
+  fixture.cluster.heartbeat(2);
+  fixture.manager.connectionLost(2, fixture.epochOf(2));
+  await fixture.advance(100);
+  assertEquals(fixture.fenced, []);
+});
+
+Deno.test("BrokerHeartbeatManager: failed fencing is not retried after a heartbeat or a failover", async () => {
+  for (
+    const interrupt of [
+      (fixture: Fixture) => fixture.heartbeat(2),
+      (fixture: Fixture) => fixture.controller.isActive = false,
+    ]
+  ) {
+    const fixture = new Fixture();
+    fixture.failure = new Error("no space");
+    fixture.notListening.add(2);
+    await fixture.activate();
+    fixture.failure = null;
+    interrupt(fixture);
+    await fixture.advance(1_000);
+    assertEquals(fixture.fenced, []);
+  }
+});
+
+Deno.test("BrokerHeartbeatManager: new link reports start one handover at a time", async () => {
+  const fixture = await new Fixture().activate();
+  const report = (epoch = fixture.epochOf(3)) => fixture.manager.onLinkReport(3, epoch, [2]);
+  fixture.cluster.createTopic("t", [[2, 3]]);
+  assertThrows(() => report(0), KafkaError, "Expected broker epoch");
+  // The first operation cannot complete during this loop.
+  for (let i = 0; i < 3; i++) {
+    report();
+    fixture.clock.advance(500);
+  }
+  assertEquals([fixture.operations, fixture.cluster.partition("t").leader], [1, 2]);
+  await fixture.advance(1_500);
+  assertEquals([fixture.operations, fixture.cluster.partition("t").leader], [2, 3]);
 });

@@ -12,7 +12,7 @@ import {
   requestOf,
   TestController,
 } from "../testing/test_controller.ts";
-import { processHeartbeat, registerController, unregisterBroker } from "./brokers.ts";
+import { fenceBroker, processHeartbeat, registerController, unregisterBroker } from "./brokers.ts";
 import { LOST_DIRECTORY, MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
@@ -398,4 +398,100 @@ Deno.test("fencing: replicas join the ELR only once the ISR is below min ISR", (
   assertEquals(dataOf(cluster.records, "PartitionChangeRecord").at(-1)!.eligibleLeaderReplicas, [
     2,
   ]);
+});
+
+/** Returns a cluster in which all replicas of t-0 are fenced and in the ELR. */
+function leaderlessCluster(brokers = [1, 2]): TestController {
+  const cluster = new TestController({ brokers });
+  cluster.createTopic("t", [brokers], { "min.insync.replicas": "2" });
+  for (const id of brokers) cluster.fence(id);
+  return cluster;
+}
+
+Deno.test("registration: a fenced incarnation withdraws its clean shutdown by omitting its previous epoch", () => {
+  const cluster = leaderlessCluster();
+  const { incarnationId } = cluster.image.brokers.get(1)!;
+  for (const [previousBrokerEpoch, ...elr] of [[0, 1, 2], [-1, 2]]) {
+    cluster.register(1, { incarnationId, previousBrokerEpoch });
+    assertEquals(cluster.partition("t").elr, elr);
+  }
+});
+
+Deno.test("registration: a retry changes neither leaderships nor a controlled shutdown", () => {
+  const cluster = new TestController();
+  cluster.createTopic("t");
+  const { incarnationId } = cluster.image.brokers.get(1)!;
+  cluster.register(1, { incarnationId });
+  assertEquals(cluster.partition("t").leader, 1);
+  cluster.heartbeat(1, { wantShutDown: true });
+  cluster.register(1, { incarnationId });
+  assertEquals(cluster.image.brokers.get(1)!.inControlledShutdown, true);
+});
+
+Deno.test("registration: a replica stays a candidate unless a new disk has replaced its directory", () => {
+  const [old, added] = [directoryOf(1), idOf(99)];
+  for (
+    const [brokers, directory, logDirs, isCandidate] of [
+      [[1, 2], old, [added], false],
+      [[1, 2], LOST_DIRECTORY, [old, added], false],
+      [[1, 2], LOST_DIRECTORY, [old], true],
+      [[1, 2], old, [old, added], true],
+      [[1, 2], UNASSIGNED_DIRECTORY, [added], true],
+      [[1], old, [added], true],
+    ] as const
+  ) {
+    const cluster = leaderlessCluster([...brokers]);
+    const topicId = cluster.image.topicsByName.get("t")!.id;
+    const directories = brokers.map(directoryOf).with(0, directory);
+    cluster.apply([
+      metadataRecord("PartitionChangeRecord", 2, { topicId, partitionId: 0, directories }),
+    ]);
+    cluster.register(1, { logDirs });
+    assertEquals(
+      cluster.partition("t").lastKnownElr.includes(1),
+      isCandidate,
+      `${directory} in ${logDirs}`,
+    );
+  }
+});
+
+Deno.test("shutdown: a broker is fenced once, after the handoff", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  cluster.createTopic("t", [[1, 2]]);
+  const heartbeat = () => cluster.heartbeat(1, { wantShutDown: true }).isFenced;
+  cluster.isHandoffComplete = false;
+  assertEquals([heartbeat(), heartbeat()], [false, false]);
+  cluster.isHandoffComplete = true;
+  assertEquals([heartbeat(), written(cluster, heartbeat)], [true, []]);
+});
+
+Deno.test("fencing: applies once, and only to the given broker epoch", () => {
+  const cluster = new TestController();
+  const { epoch } = cluster.image.brokers.get(1)!;
+  const fence = (
+    each: number,
+  ) => [cluster.submit((context) => fenceBroker(1, each, context)), isActive(cluster.image, 1)];
+  assertEquals([epoch - 1, epoch, epoch].map(fence), [[false, true], [true, false], [
+    false,
+    false,
+  ]]);
+});
+
+Deno.test("UnregisterBroker: an ELR member is replaced only if unclean election is enabled", () => {
+  for (const [value, ...elr] of [["false", 1], ["true"]] as const) {
+    const cluster = new TestController({ brokers: [1, 2] });
+    cluster.createTopic("t", [[1, 2]]);
+    for (const id of [2, 1]) cluster.fence(id);
+    cluster.heartbeat(2);
+    const topic = { resourceType: ConfigResourceType.TOPIC, resourceName: "t" };
+    cluster.apply([
+      metadataRecord("ConfigRecord", 0, {
+        ...topic,
+        name: "unclean.leader.election.enable",
+        value,
+      }),
+    ]);
+    cluster.submit((context) => unregisterBroker(1, context));
+    assertEquals(cluster.partition("t").elr, elr);
+  }
 });

@@ -1,10 +1,19 @@
+import { PROTECT_INTERNAL_TOPICS, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import { DeleteTopicsRequest } from "../../protocol/messages/20_delete_topics.ts";
+import { topicPrefix } from "../../storage/remote/layout.ts";
+import { incarnationRecords } from "../image/incarnation.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
+import { deletedTopicsOf } from "../image/topic_tombstones.ts";
+import { usedSchemaIdsOf } from "../image/used_schema_ids.ts";
 import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { deleteTopics } from "./delete_topics.ts";
+import { UNLIMITED } from "./operation.ts";
+
+/** The topic that the client may not delete. */
+const DENIED = "denied";
 
 interface TopicRef {
   readonly name?: string;
@@ -18,7 +27,9 @@ function remove(cluster: TestController, ...topics: TopicRef[]): Result[] {
   const request = requestOf(DeleteTopicsRequest, {
     topics: topics.map(({ name = null, topicId = ZERO_UUID }) => ({ name, topicId })),
   });
-  const { responses } = cluster.submit((context) => deleteTopics(request, context));
+  const { responses } = cluster.submit((context) =>
+    deleteTopics(request, context, UNLIMITED, (name) => name !== DENIED)
+  );
   return responses!.map(({ name, topicId, errorCode }): Result => [
     name ?? null,
     topicId ?? ZERO_UUID,
@@ -103,4 +114,31 @@ Deno.test("DeleteTopics: a recreated topic gets a new ID", () => {
   assertEquals(cluster.image.topicsById.get(first), undefined);
   assertEquals(cluster.image.topicsByName.get("a")!.partitions.length, 1);
   assertEquals(configsOf(cluster.image, ConfigResourceType.TOPIC, "a").size, 0);
+});
+
+Deno.test("DeleteTopics: a denied topic keeps its metadata and its remote data, and its ID reveals no name", () => {
+  const cluster = new TestController();
+  cluster.apply(incarnationRecords({ lineage: "test", generation: 0 }));
+  const [id, deniedId] = ["a", DENIED].map((name) => cluster.createTopic(name));
+  assertEquals(remove(cluster, { name: "a" }, { name: DENIED }, { topicId: deniedId }), [
+    [null, deniedId, "TOPIC_AUTHORIZATION_FAILED"],
+    ["a", id, "NONE"],
+    [DENIED, ZERO_UUID, "TOPIC_AUTHORIZATION_FAILED"],
+  ]);
+  assertEquals([...cluster.image.topicsByName.keys()], [DENIED]);
+  const prefixes = [topicPrefix("a", id), topicPrefix(DENIED, deniedId)];
+  assertEquals(prefixes.map(deletedTopicsOf(cluster.image)), [true, false]);
+});
+
+Deno.test("DeleteTopics: _schemas is deleted only without protection, and its IDs then count as unknown", () => {
+  for (const [isProtected, error] of [[true, "POLICY_VIOLATION"], [false, "NONE"]] as const) {
+    const cluster = new TestController({
+      config: { [PROTECT_INTERNAL_TOPICS]: String(isProtected) },
+    });
+    cluster.apply(incarnationRecords({ lineage: "test", generation: 0 }));
+    const id = cluster.createTopic(SCHEMAS_TOPIC);
+    assertEquals(remove(cluster, { topicId: id }), [[SCHEMAS_TOPIC, id, error]]);
+    assertEquals(usedSchemaIdsOf(cluster.image).isUnknown, !isProtected);
+    assertEquals(deletedTopicsOf(cluster.image)(topicPrefix(SCHEMAS_TOPIC, id)), !isProtected);
+  }
 });

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { ConfigResourceType, NO_LEADER, recoveryCandidates } from "../image/metadata_image.ts";
-import { requestOf, TestController } from "../testing/test_controller.ts";
+import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
 import { RECORDS_PER_REQUEST_MAX } from "./operation.ts";
@@ -128,4 +128,29 @@ Deno.test("min ISR: after lowering it to 1, electing an ELR member clears the EL
   cluster.fence(1);
   cluster.heartbeat(2);
   assertEquals(cluster.partition("t").leader, NO_LEADER);
+});
+
+Deno.test("min ISR: no ELR record is written for another config or topic, or with ELR disabled", () => {
+  for (
+    const [elr, key, ...added] of [
+      [true, MIN_ISR, "ClearElrRecord", "PartitionChangeRecord"],
+      [true, "retention.ms"],
+      [false, MIN_ISR],
+    ] as const
+  ) {
+    const cluster = new TestController({ elr });
+    for (const name of ["t", "other"]) cluster.createTopic(name);
+    cluster.fence(1);
+    const changes = [{ resource: TOPIC, operations: new Map([[key, { set: "2" }]]) }];
+    const records = cluster.recordsOf((context) => incrementalAlterConfigs(changes, context));
+    assertEquals(records.map(({ type }) => type), ["ConfigRecord", ...added]);
+  }
+});
+
+Deno.test("min ISR: a partition without a leader or candidates is not changed", () => {
+  const cluster = clusterWith(1, [3, 2, 1]);
+  cluster.register(1, { logDirs: [idOf(99)] });
+  const before = cluster.partition("t");
+  setMinIsr(cluster, [TOPIC, 2]);
+  assertEquals(cluster.partition("t"), before);
 });

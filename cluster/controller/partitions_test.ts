@@ -8,7 +8,7 @@ import {
 import {
   ListPartitionReassignmentsRequest,
 } from "../../protocol/messages/46_list_partition_reassignments.ts";
-import { LeaderRecoveryState } from "../image/metadata_image.ts";
+import { LeaderRecoveryState, recoveryCandidates } from "../image/metadata_image.ts";
 import { ignoreFencing } from "../testing/controller_faults.ts";
 import { requestOf, TestController } from "../testing/test_controller.ts";
 import {
@@ -329,4 +329,52 @@ Deno.test("markRecovered: updates only the partitions that the broker leads", ()
   assertEquals(cluster.recordsOf((context) => markRecovered(1, context)).length, 2);
   assertEquals(states(), [RECOVERED, RECOVERED, RECOVERED]);
   assertEquals(cluster.partition("a").leaderEpoch, epoch);
+});
+
+Deno.test("elections: while replicas compare their logs, only an unclean election is accepted", () => {
+  const cluster = new TestController({ brokers: [1, 2, 3] });
+  cluster.createTopic("t", [[1, 2, 3]]);
+  joinIsr(cluster, "t", 0, [1]);
+  cluster.fence(1);
+  const errors = [UNCLEAN, UNCLEAN, PREFERRED].map((type) =>
+    elect(cluster, type, { t: [0] })["t-0"]
+  );
+  assertEquals(errors, ["NONE", "NONE", "PREFERRED_LEADER_NOT_AVAILABLE"]);
+  assertEquals(recoveryCandidates(cluster.partition("t")), [2, 3]);
+});
+
+Deno.test("reassignments: an original replica stays until completion, even if it is out of sync", () => {
+  const cluster = clusterOfFive();
+  cluster.fence(2);
+  reassign(cluster, { replicas: [1, 3] });
+  assertEquals(stateOf(cluster), [[1, 3, 2], [3], [2]]);
+});
+
+Deno.test("reassignments: canceling an addition elects no out-of-sync replica", () => {
+  const cluster = clusterOfFive();
+  reassign(cluster, { replicas: [1, 2, 3] });
+  joinIsr(cluster, "t", 0, [1]);
+  cluster.fence(1);
+  assertEquals(reassign(cluster, { replicas: null }), ["NONE", null]);
+  assertEquals([stateOf(cluster), cluster.partition("t").leader], [[[1, 2], [], []], -1]);
+});
+
+Deno.test("reassignments: an unclean cancellation compares logs if ELR is enabled and there is a choice", () => {
+  for (
+    const [elr, running, leader, ...candidates] of [[true, [1, 2], -1, 1, 2], [true, [2], 2], [
+      false,
+      [1, 2],
+      1,
+    ]] as const
+  ) {
+    const cluster = new TestController({ brokers: [1, 2, 3, 4], elr });
+    cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": "true" });
+    reassign(cluster, { replicas: [3, 4] });
+    joinIsr(cluster, "t", 0, [1, 2, 3]);
+    for (const id of [1, 2]) cluster.fence(id);
+    for (const id of running) cluster.heartbeat(id);
+    reassign(cluster, { replicas: null });
+    const partition = cluster.partition("t");
+    assertEquals([partition.leader, recoveryCandidates(partition)], [leader, candidates]);
+  }
 });

@@ -3,7 +3,8 @@ import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { TestController } from "../testing/test_controller.ts";
+import { LOST_DIRECTORY } from "../directory_ids.ts";
+import { directoryOf, TestController } from "../testing/test_controller.ts";
 import type { ControllerContext } from "./operation.ts";
 import {
   electPreferredLeaders,
@@ -119,9 +120,9 @@ Deno.test("handover: any set of broken links moves a leader at most once, to a r
   }
 });
 
-Deno.test("handover: moves 10,000 partitions in one operation", () => {
+Deno.test("handover: moves up to 10,000 partitions in one operation", () => {
   const cluster = new TestController({ brokers: [1, 2] });
-  for (const name of ["t", "u"]) cluster.createTopic(name, Array(5_000).fill([1, 2]));
+  for (const name of ["t", "u"]) cluster.createTopic(name, Array(5_001).fill([1, 2]));
   for (let i = 0; i < 3; i++) cluster.links.report(2, [1], 0);
   assertEquals(cluster.submit(electReachableLeaders).get(1)!.length, 10_000);
 });
@@ -154,4 +155,29 @@ Deno.test("failover: elects an unreachable replica only if there is no other", (
   assertEquals(leadersOf(cluster), [3]);
   cluster.fence(3);
   assertEquals(leadersOf(cluster), [2]);
+});
+
+Deno.test("periodic elections: one operation elects at most 1,000 leaders", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  const topicId = cluster.createTopic("t", Array(1_001).fill([1, 2]));
+  cluster.apply(
+    leadersOf(cluster).map((_, partitionId) =>
+      metadataRecord("PartitionChangeRecord", 2, { topicId, partitionId, leader: 2 })
+    ),
+  );
+  assertEquals([cluster.submit(electPreferredLeaders), cluster.submit(electPreferredLeaders)], [
+    1_000,
+    1,
+  ]);
+});
+
+Deno.test("handover: a leader stays if its successor has lost its directory", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  const topicId = cluster.createTopic("t", [[1, 2]]);
+  const directories = [directoryOf(1), LOST_DIRECTORY];
+  cluster.apply([
+    metadataRecord("PartitionChangeRecord", 2, { topicId, partitionId: 0, directories }),
+  ]);
+  reportLinks(cluster, { 2: [1] });
+  assertEquals([leadersOf(cluster), cluster.partition("t").leaderEpoch], [[1], 0]);
 });
