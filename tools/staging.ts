@@ -119,7 +119,11 @@ async function stageNative(work: string, destination: string, target: Target): P
 }
 
 /** Bundles the program, its workers and its assets into `destination`. */
-export async function stageProgram(work: string, destination: string, commit?: string): Promise<void> {
+export async function stageProgram(
+  work: string,
+  destination: string,
+  commit?: string,
+): Promise<void> {
   const modules = await install(work, packageJson.devDependencies);
   const options = [`--modules=${modules}`, `--output=${destination}`, "--program-only"];
   if (commit !== undefined) options.push(`--commit=${commit}`);
