@@ -31,7 +31,8 @@ Deno.test("VersionedMap: every version matches a copied Map after random changes
       // A deep comparison of this many arrays takes seconds.
       assertEquals(JSON.stringify([...map]), JSON.stringify([...model]), `seed ${seed}`);
       assertEquals([map.size, map.has("key-1")], [model.size, model.has("key-1")]);
-      assertEquals([[...map.keys()], [...map.values()]], [[...model.keys()], [...model.values()]]);
+      assertEquals(JSON.stringify([...map.keys()]), JSON.stringify([...model.keys()]));
+      assertEquals(JSON.stringify([...map.values()]), JSON.stringify([...model.values()]));
       for (let i = 0; i < 600; i++) assertEquals(map.get(`key-${i}`), model.get(`key-${i}`));
     }
   }

@@ -20,6 +20,9 @@ import { OffsetFetchRequest } from "../messages/09_offset_fetch.ts";
 
 type Value = Record<string, unknown>;
 
+/** Creating this generator is expensive, and thousands of fields use it. */
+const STRINGS = fc.string({ unit: "grapheme", maxLength: 12 });
+
 /** Generates arbitrary values of one message version, including unknown tagged fields. */
 function valuesOf(message: Message, version: number): fc.Arbitrary<Value> {
   return structValues(message, version, isFlexible(message, version));
@@ -79,7 +82,7 @@ function kindValues(field: Field, version: number, flexible: boolean): fc.Arbitr
     case "uuid":
       return fc.uint8Array({ minLength: 16, maxLength: 16 }).map(uuidText);
     case "string":
-      return fc.string({ unit: "grapheme", maxLength: 12 });
+      return STRINGS;
     case "bytes":
     case "records":
       return fc.uint8Array({ maxLength: 20 });
