@@ -25,13 +25,12 @@ function groupOf(path: string): string {
 }
 
 /** Puts each file in one module. Small modules come last, so that the workers finish together. */
-export function groupFiles(paths: readonly string[]): EntryModule[] {
+export function groupFiles(paths: readonly string[], shareMax = MERGED_SHARE_MAX): EntryModule[] {
   const size = (files: readonly string[]) => isLong(files[0]) ? paths.length : files.length;
   const modules: { name: string; files: string[] }[] = [];
   // Neighbors in the alphabet often share their imports too.
   for (const [name, files] of Map.groupBy(paths.toSorted(), groupOf)) {
-    const fits = (each: EntryModule) =>
-      size(each.files) + size(files) <= paths.length * MERGED_SHARE_MAX;
+    const fits = (each: EntryModule) => size(each.files) + size(files) <= paths.length * shareMax;
     const merged = modules.findLast(fits);
     if (merged === undefined) modules.push({ name, files });
     else merged.files.push(...files);

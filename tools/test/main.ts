@@ -25,11 +25,14 @@ const EXTRA_WORKERS: Readonly<Record<Tier, number>> = {
 /** Each worker can run a cluster, so this bounds the memory on a machine with many cores. */
 const WORKERS_MAX = 8;
 
+function workerCount(extraWorkers: number): number {
+  return Math.min(navigator.hardwareConcurrency + extraWorkers, WORKERS_MAX);
+}
+
 async function denoTest(args: readonly string[], extraWorkers: number): Promise<number> {
-  const workers = Math.min(navigator.hardwareConcurrency + extraWorkers, WORKERS_MAX);
   const child = new Deno.Command(Deno.execPath(), {
     args: denoTestArguments(args),
-    env: { DENO_JOBS: Deno.env.get("DENO_JOBS") ?? String(workers) },
+    env: { DENO_JOBS: Deno.env.get("DENO_JOBS") ?? String(workerCount(extraWorkers)) },
   }).spawn();
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     Deno.addSignalListener(signal, () => child.kill(signal));
@@ -43,7 +46,11 @@ async function runTiers(tiers: readonly Tier[], options: readonly string[]): Pro
   console.log(`Running ${paths.length} of ${all.size} test files (${tiers.join(", ")})`);
   const directory = await Deno.makeTempDir({ prefix: "tests_" });
   try {
-    const modules = groupFiles(paths).map((module) => {
+    // Each isolate loads and compiles the node's code again. Quick tests are short enough to stay
+    // balanced with about one module per worker.
+    const isQuick = tiers.every((tier) => tier === "quick");
+    const shareMax = isQuick ? 1 / workerCount(EXTRA_WORKERS.quick) : undefined;
+    const modules = groupFiles(paths, shareMax).map((module) => {
       const path = join(directory, module.name);
       Deno.writeTextFileSync(path, sourceOf(module, ROOT));
       return path;
