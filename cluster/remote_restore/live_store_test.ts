@@ -1,15 +1,16 @@
 /** Verifying and fencing a store while a cluster is writing to it. */
+import { BrokerConfig } from "../../config/broker_config.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { retryingStore } from "../../lib/object_store/retrying_store.ts";
-import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
+import { type Fault, MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { DirectIo } from "../../storage/remote/direct_io.ts";
-import { partitionPrefix } from "../../storage/remote/layout.ts";
+import { partitionPrefix, STORE_KEY } from "../../storage/remote/layout.ts";
 import {
   EMPTY_MANIFEST,
   type Entry,
@@ -17,11 +18,14 @@ import {
   summarize,
 } from "../../storage/remote/manifest.ts";
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
-import { writeOwner } from "../../storage/remote/store_owner.ts";
+import { readOwner, writeOwner } from "../../storage/remote/store_owner.ts";
+import { firstEntries } from "../../storage/testing/manifest_entries.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
+import { recoveryOf } from "../testing/recoveries.ts";
 import { idOf } from "../testing/test_controller.ts";
-import { checkpointKey, encodeCheckpoint } from "./checkpoint.ts";
-import { fencePartition } from "./fence.ts";
+import { checkpointKey, encodeCheckpoint, storeIdOf } from "./checkpoint.ts";
+import { fencePartition, fenceStore, writeRecovery } from "./fence.ts";
+import type { RestorePlan } from "./plan.ts";
 import { verifyStore } from "./verify.ts";
 
 const PREFIX = partitionPrefix("orders", idOf(1), 0);
@@ -36,6 +40,8 @@ async function createStore() {
   await io.put(checkpointKey(0, 0), runToCompletion(encodeCheckpoint(EMPTY_IMAGE, KEYLESS, 0)));
   return {
     memory,
+    io,
+    random,
     objects,
     fence: (generation: number) => fencePartition(objects, generation, random),
     verify: () => verifyStore({ io, readsData: false, onStep() {} }),
@@ -103,4 +109,93 @@ Deno.test("fencePartition: succeeds if the response to its write is lost", async
   };
   const { writer, version } = await fence(1);
   assertEquals([writer.generation, version], [1, 2]);
+});
+
+Deno.test("fencePartition: gives up after 20 conflicts", async () => {
+  const { memory, fence } = await createStore();
+  memory.intercept = ({ method }) => method === "PUT" ? { failBefore: "conflict" } : null;
+  await assertRejects(() => fence(1), StoreError, "keeps changing");
+  assertEquals(memory.counts.GET, 20);
+});
+
+const CONFIG = new BrokerConfig(new Map());
+const ORIGINAL = { generation: 0, offset: 3, rehearsedGeneration: 0 };
+
+/** Returns the parts of a plan that fencing reads. The newest checkpoint is at offset 7. */
+function planOf({ maxGeneration = 4, offset = 7, isCopy = false, hadRehearsal = false }) {
+  return {
+    config: CONFIG,
+    owner: { clusterId: "old", lineage: "planned", generation: 2, original: ORIGINAL },
+    newest: { key: checkpointKey(1, 7), origin: { storeId: isCopy ? 0 : storeIdOf(CONFIG) } },
+    checkpoint: { key: checkpointKey(1, offset) },
+    rehearsalKey: hadRehearsal ? checkpointKey(1, 8) : undefined,
+    maxGeneration,
+  } as RestorePlan;
+}
+
+Deno.test("fenceStore: each run exceeds all known generations, even if store.json is lost or corrupt", async () => {
+  const { io } = await createStore();
+  const steps: [change: () => unknown, maxGeneration: number, lineage: string, number][] = [
+    [() => {}, 4, "lineage", 5],
+    [() => {}, 4, "lineage", 6],
+    [() => io.delete([STORE_KEY]), 0, "planned", 3],
+    [() => io.put(STORE_KEY, new Uint8Array(1)), 0, "planned", 3],
+  ];
+  for (const [change, maxGeneration, lineage, generation] of steps) {
+    await change();
+    const owner = { clusterId: "new", lineage, generation };
+    assertEquals(await fenceStore(io, "new", planOf({ maxGeneration })), owner);
+    assertEquals((await readOwner(io))!.owner, { ...owner, original: ORIGINAL });
+  }
+});
+
+Deno.test("fenceStore: a copy records its original's position, and the generations of an abandoned rehearsal", async () => {
+  const { io } = await createStore();
+  await io.put(checkpointKey(1, 7), new Uint8Array(1));
+  const cases = [
+    [{ isCopy: true }, 1],
+    [{ hadRehearsal: true, offset: 6 }, 4],
+    [{ hadRehearsal: true, offset: 7 }, 4],
+    [{ hadRehearsal: true, offset: 8 }, 1],
+  ] as const;
+  for (const [source, rehearsedGeneration] of cases) {
+    await fenceStore(io, "new", planOf(source));
+    const { original } = (await readOwner(io))!.owner;
+    assertEquals(original, { generation: 1, offset: 7, rehearsedGeneration });
+  }
+});
+
+Deno.test("writeRecovery: writes the manifest unless it is both fenced and unchanged", async () => {
+  const cases = [[false, 1, 1], [true, 1, 2], [false, 2, 2]] as const;
+  for (const [isEdited, generation, version] of cases) {
+    const { objects, fence, ...store } = await createStore();
+    await fence(1);
+    const recovery = { ...recoveryOf([]), ...await objects.readManifest(), isEdited };
+    const written = await writeRecovery(store, objects, recovery, generation);
+    assertEquals([written.version, written.writer.generation], [version, generation]);
+    assertEquals((await objects.readManifest()).manifest, written);
+  }
+});
+
+Deno.test("writeRecovery: stores the fillers, and a page for a long manifest", async () => {
+  for (const [count, pages] of [[79, 0], [80, 1]]) {
+    const { objects, memory, ...store } = await createStore();
+    const entries = firstEntries(count);
+    const fillers = [{ entry: entries[0], bytes: new Uint8Array(1) }];
+    const written = await writeRecovery(store, objects, { ...recoveryOf(entries), fillers }, 1);
+    assertEquals(await Array.fromAsync(objects.entries(written)), entries);
+    assertEquals(written.pages.length, pages);
+    assertEquals(memory.objects.has(PREFIX + entries[0].name), true);
+  }
+});
+
+Deno.test("writeRecovery: tolerates a lost response, but not another writer", async () => {
+  const { objects, memory, ...store } = await createStore();
+  const write = (fault: Fault) => {
+    memory.once(({ method }) => method === "PUT", fault);
+    return writeRecovery(store, objects, recoveryOf([]), 1);
+  };
+  await assertRejects(() => write({ failBefore: "misconfigured" }), StoreError, "injected");
+  assertEquals(await write({ failAfter: true }), (await objects.readManifest()).manifest);
+  await assertRejects(() => write({}), StoreError, "stop the old cluster");
 });

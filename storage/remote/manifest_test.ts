@@ -3,6 +3,7 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { entry } from "../testing/manifest_entries.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import {
   emptied,
@@ -17,21 +18,6 @@ import {
   withStart,
 } from "./manifest.ts";
 import { PartitionObjects } from "./partition_objects.ts";
-
-function entry(baseOffset: number, nextOffset: number): Entry {
-  const logBytes = 10 * (nextOffset - baseOffset);
-  return {
-    name: `${baseOffset}-${nextOffset}.data`,
-    baseOffset,
-    nextOffset,
-    logBytes,
-    storedBytes: logBytes,
-    maxTimestamp: nextOffset,
-    uploadedMs: 0,
-    keyIds: [],
-    chunks: [],
-  };
-}
 
 const namesOf = (objects: readonly { name: string }[]) => objects.map(({ name }) => name);
 
