@@ -12,7 +12,7 @@ import {
   RETAINED_TOMBSTONES,
   tombstoneRecords,
 } from "../image/topic_tombstones.ts";
-import { type Claimant, isClone, standingOf } from "./ownership.ts";
+import { type Claimant, isClone, ownershipError, standingOf } from "./ownership.ts";
 
 const INCARNATION = { lineage: "lineage", generation: 0 };
 
@@ -59,6 +59,11 @@ Deno.test("standingOf: a restart loop neither locks the owner out nor lets a kno
   assertEquals(timelinesOf(image).length, TIMELINES_MAX);
   assertEquals(standingOf(claimant(image), stored), "successor");
   assertEquals(standingOf({ ...claimant(image), wasTwin: true }, stored), "diverged");
+  const { startOffset } = timelinesOf(image)[0];
+  const standings = [startOffset - 1, startOffset].map((offset) =>
+    standingOf(claimant(image), { ...stored, history: { ...stored.history, offset } })
+  );
+  assertEquals(standings, ["successor", "diverged"]);
 });
 
 Deno.test("standingOf: a later generation needs a recovery or a takeover that was never refused", () => {
@@ -96,6 +101,7 @@ Deno.test("isClone: a rescheduled pod or a new port is not a clone, but copied f
     ["3f2a9c1b7d4e:9092", "8c1d0e5a6b7f:9092", 1, false],
     ["localhost:40001", "localhost:40002", 1, false],
     ["localhost:9092", "kafka.example.org:9092", 1, false],
+    ["kafka.example.org:9092", "localhost:9092", 1, false],
     [pod, pod, 2, false],
     ["localhost:40001", "localhost:40002", 2, true],
     ["10.0.0.1:9092", "10.0.0.2:9092", 2, true],
@@ -109,4 +115,12 @@ Deno.test("isClone: a rescheduled pod or a new port is not a clone, but copied f
   for (const [before, now, inode, expected] of cases) {
     assertEquals(isClone(at(before, 1), at(now, inode)), expected, `${before} and ${now}`);
   }
+  const inOtherPath = (inode: number) => isClone(at(pod, 1), { ...at(pod, inode), path: "/copy" });
+  assertEquals([inOtherPath(1), inOtherPath(2)], [false, true]);
+});
+
+Deno.test("ownershipError: names the cluster that owns a foreign store", () => {
+  const own = claimant(FIRST);
+  const { message } = ownershipError("foreign", own, { ...own, clusterId: "other" });
+  assert(message.startsWith("the object store belongs to cluster other;"));
 });
