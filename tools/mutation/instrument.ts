@@ -8,10 +8,12 @@ interface Edit {
 }
 
 function editsOf(id: number, { start, end, change }: Mutant): Edit[] {
-  const call = (name: string, ...args: unknown[]): Edit[] => [
-    { start, end: start, text: ` __switches.${name}(${[id, ...args]},` },
+  const wrap = (opening: string): Edit[] => [
+    { start, end: start, text: ` __switches.${opening}` },
     { start: end, end, text: ")" },
   ];
+  const call = (name: string, ...args: unknown[]) => wrap(`${name}(${[id, ...args]},`);
+  if (change.kind === "statement") return wrap(`trigger(${id}) || (`);
   if (change.kind === "extreme") return call("extreme");
   if (change.kind !== "boundary") return call("constant", change.value);
   const comma = { start: change.gap[0], end: change.gap[1], text: "," };

@@ -5,6 +5,7 @@ import { activate, NO_MUTANT } from "./switches.ts";
 
 const SOURCE = `export default (a, b, c) => {
   if (Math.max(a, b) > (c) && !(a === b || b <= c)) return [a < b ? 1 : 2, Math.min(a, c)];
+  b += a;
   return [a >= b, !c || !a];
 };`;
 
@@ -25,7 +26,7 @@ Deno.test("an active mutant acts like the edited source, and differs only if it 
   using cleanup = new DisposableStack();
   const scratch = cleanup.adopt(Deno.makeTempFileSync(), Deno.removeSync);
   const mutants = findMutants("a.ts", SOURCE);
-  assertEquals(new Set(mutants.map(({ change }) => change.kind)).size, 4);
+  assertEquals(new Set(mutants.map(({ change }) => change.kind)).size, 5);
   const switches = new URL("./switches.ts", import.meta.url);
   const instrumented = await compile(instrument(SOURCE, mutants.entries(), switches));
   const original = await compile(SOURCE);

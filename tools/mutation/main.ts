@@ -27,6 +27,7 @@ const OPTIONS: Options = {
   budget: { value: "MS", summary: `Test time per mutant and --tests (default: ${BUDGET_MS})` },
   jobs: { value: "N", summary: "Parallel processes (default: one per core)" },
   report: { value: "FILE", summary: "Append results as JSON lines, and skip its caught mutants" },
+  statements: { summary: "Skip calls and assignments, instead of changing decisions" },
   list: { summary: "Only list the mutants" },
   help: { summary: "Show this help" },
 };
@@ -39,7 +40,8 @@ function selectMutants(args: Arguments, files: readonly SourceFile[]): Mutant[] 
   const hasPaths = args.positional.length > 0;
   const targets = hasPaths ? args.positional : filesInScope(sources);
   const paths = new Set(targets.flatMap((target) => within(sources, target)));
-  const all = files.flatMap(({ path, text }) => paths.has(path) ? findMutants(path, text) : []);
+  const all = files.flatMap(({ path, text }) => paths.has(path) ? findMutants(path, text) : [])
+    .filter(({ change }) => (change.kind === "statement") === args.has("statements"));
   const size = args.integer("sample", 1) ?? (hasPaths ? all.length : SAMPLE_SIZE);
   const mutants = sample(all, size, args.integer("seed", 0) ?? 1);
   console.error(`Selected ${mutants.length} of ${all.length} mutants in ${paths.size} files`);

@@ -1,4 +1,4 @@
-/** Finds the mutants of a source file: changes of one decision each, which a test should notice. */
+/** Finds the mutants of a source file: small changes, which a test should notice. */
 import { parse } from "@babel/parser";
 import { type Node, traverse } from "@babel/types";
 
@@ -8,7 +8,9 @@ export type Change =
   /** `<` becomes `<=`, and so on. The operator is between the two positions. */
   | { readonly kind: "boundary"; readonly operator: string; readonly gap: [number, number] }
   /** `Math.min` and `Math.max` are exchanged. */
-  | { readonly kind: "extreme" };
+  | { readonly kind: "extreme" }
+  /** A call or an assignment is skipped. This is the only change that is not to a decision. */
+  | { readonly kind: "statement" };
 
 export interface Mutant {
   /** Identifies the mutant even after other lines of its file have changed. */
@@ -25,6 +27,7 @@ const BOUNDARIES: Readonly<Record<string, string>> = { "<": "<=", "<=": "<", ">"
 const EQUALITIES = ["===", "!=="];
 const EXIT = /^(Return|Throw|Continue|Break)Statement$/;
 const LOOP = /^(While|DoWhile|For)Statement$/;
+const VALUE = /^(Object|Array|New)Expression$|Literal$/;
 const FUNCTION = /Function|Method/;
 /** Calls whose arguments decide nothing. */
 const REPORTING =
@@ -70,7 +73,9 @@ function protectsAccess(node: Node, value: boolean, rest: string, textOf: TextOf
 function constantsOf(node: Node, parent: Node): Change[] {
   if (isLogical(parent)) {
     const isChain = isLogical(node) && node.operator === parent.operator;
-    return isChain ? [] : [{ kind: "operand", value: parent.operator === "&&" }];
+    return isChain || VALUE.test(node.type)
+      ? []
+      : [{ kind: "operand", value: parent.operator === "&&" }];
   }
   if (isNegation(parent) || LOOP.test(parent.type)) return [];
   const isTest = (parent.type === "IfStatement" || parent.type === "ConditionalExpression") &&
@@ -85,6 +90,9 @@ function constantsOf(node: Node, parent: Node): Change[] {
 }
 
 function changesOf(node: Node, parent: Node, textOf: TextOf): Change[] {
+  if (parent.type === "ExpressionStatement") {
+    return /^(super\(|yield$)/.test(textOf(node)) ? [] : [{ kind: "statement" }];
+  }
   const changes = constantsOf(node, parent);
   if (node.type === "BinaryExpression" && node.operator in BOUNDARIES) {
     const gap: [number, number] = [node.left.end!, node.right.start!];
@@ -98,7 +106,7 @@ function changesOf(node: Node, parent: Node, textOf: TextOf): Change[] {
 function replacementOf(change: Change, original: string): string {
   if (change.kind === "boundary") return BOUNDARIES[change.operator];
   if (change.kind === "extreme") return original === "Math.min" ? "Math.max" : "Math.min";
-  return String(change.value);
+  return change.kind === "statement" ? "void 0" : String(change.value);
 }
 
 /** An expression precedes the expressions within it. */

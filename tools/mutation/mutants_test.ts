@@ -7,14 +7,15 @@ import { sample, testFilesOf } from "./selection.ts";
 const mutantsOf = (body: string) => findMutants("a.ts", `function f() { ${body} }`);
 
 const CASES: Readonly<Record<string, readonly string[]>> = {
-  "if (a) b();": ["a  ->  false", "a  ->  true"],
+  "if (a) b();": ["a  ->  false", "a  ->  true", "b()  ->  void 0"],
+  "return a && {};": ["a && {}  ->  false", "a  ->  true"],
   "if (!a) return;": ["!a  ->  false"],
   "if (a || b || c) throw d;": ["a  ->  false", "b  ->  false", "c  ->  false"],
   "return a && (b);": ["a && (b)  ->  false", "a  ->  true", "b  ->  true"],
-  "while (a >= b) c();": ["a >= b  ->  >"],
+  "while (a >= b) a--;": ["a >= b  ->  >", "a--  ->  void 0"],
   "return Math.min(a, b ?? c);": ["Math.min  ->  Math.max"],
   "if (a !== null) return a;": ["a !== null  ->  false"],
-  "if (a === null) return; a.b();": [],
+  "if (a === null) return; return a.b;": [],
   "invariant(a < b, c);": [],
   "if (a) this.logger.warn(b);": [],
   "throw new RangeError(a ? b : c);": [],

@@ -30,7 +30,7 @@ export function activate(id: number, path: string): () => number[] {
 }
 
 /** Returns whether the mutant applies. */
-function trigger(id: number): boolean {
+export function trigger(id: number): boolean {
   if (active === NO_MUTANT && isTriggered[id] === undefined) {
     isTriggered[id] = true;
     if (reportPath !== undefined) Deno.writeTextFileSync(reportPath, `${id}\n`, { append: true });
