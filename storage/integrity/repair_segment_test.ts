@@ -1,0 +1,182 @@
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { isSavedRange } from "../recovery/corruption.ts";
+import { corruptBatch, layoutOf, parseBatches } from "../testing/log_layout.ts";
+import { copiesOf, MonitoredLog } from "../testing/monitored_log.ts";
+import { readInventories, removeInventory } from "./inventory.ts";
+import { copySegment, type FetchCopy, repairSegment } from "./repair_segment.ts";
+
+const COMPACTED = { compact: true };
+const BATCH_BYTES = parseBatches("0")[0].size;
+
+const temporaryFiles = ({ names }: MonitoredLog) => names.filter((name) => name.endsWith(".tmp"));
+
+Deno.test("repairSegment: durably replaces the corrupt ranges, and saves those that stay incomplete", async () => {
+  const cases: [local: string, others: string, result: string, isSaved: boolean, compact?: true][] =
+    [
+      ["0 1? 2 3?|4", "1 3", "0 1 2 3|4", false],
+      ["0-1? 2? 3|4", "0-1 2", "0-1 2 3|4", false],
+      ["0 1? 2? 3|4", "1? 2", "0 ? 2 3|4", true],
+      ["0? 1 2? 3|4", "0? 2", "? 1 2 3|4", true],
+      ["0 1? 2? 3|4", "2", "0 2 3|4", true],
+      ["0 1? 2? 3|4", "2", "0 2 3|4", false, true],
+      ["0 1? 2? 3|4", "1 2?", "0 1 ? 3|4", true, true],
+    ];
+  for (const [local, others, result, isSaved, compact = false] of cases) {
+    const test = await MonitoredLog.of(local, { compact });
+    const reader = await test.verified(0);
+    const [{ position, end }] = reader.segment.integrity.damage;
+    const corrupt = test.files.readFile(test.file(0, ".log")).slice(position, end);
+    await repairSegment(reader, copiesOf(others));
+    assertEquals(test.segment(0).integrity.isDamaged, result.includes("?"), result);
+    await test.verified(0);
+    assertEquals(test.segment(0).integrity.isDamaged, result.includes("?"), result);
+    await test.log.sync();
+    const files = test.files.withSyncedNames();
+    const saved = test.names.filter(isSavedRange).map((name) => files.readFile(test.path(name)));
+    assertEquals([layoutOf({ files, log: test.log }), saved], [result, isSaved ? [corrupt] : []]);
+    test.log.raiseLogStart(4);
+    test.log.enforceRetention();
+    assertEquals(test.names.filter(isSavedRange), [], "saved ranges expire with their segment");
+  }
+});
+
+Deno.test("repairSegment: does not save a range of zeros", async () => {
+  const test = await MonitoredLog.of("0 1|2");
+  corruptBatch(test, 1, (bytes) => bytes.fill(0));
+  await repairSegment(await test.verified(0), copiesOf(""));
+  assertEquals([layoutOf(test), test.names.filter(isSavedRange)], ["0|2", []]);
+});
+
+Deno.test("repairSegment: without a copy the file is kept, and is lost only if all replicas have responded", async () => {
+  const test = await MonitoredLog.of("0 1? 2?|3");
+  const before = test.files.readFile(test.file(0, ".log"));
+  for (const lost of [[], [1], [1, 2], [2]]) {
+    await repairSegment(await test.verified(0), copiesOf("1? 2?", lost));
+    assertEquals(test.files.readFile(test.file(0, ".log")), before);
+    assertEquals(test.segment(0).integrity.isLost, lost.length === 2);
+  }
+});
+
+Deno.test("repairSegment: restores a deleted file from its open handle, without another replica", async () => {
+  for (const [layout, result] of [["0 1|2", "0 1|2"], ["0 1?|2", "0 ?|2"]]) {
+    const test = await MonitoredLog.of(layout);
+    test.segment(0).readInto(new Uint8Array(1), 0);
+    test.files.remove(test.file(0, ".log"));
+    await repairSegment(await test.verified(0), copiesOf("0? 1?"));
+    assertEquals(layoutOf(test), result);
+  }
+});
+
+Deno.test("repairSegment: removes trailing bytes and rebuilds an index, without another replica", async () => {
+  const test = await MonitoredLog.of("0|1|2");
+  test.files.put(test.file(0, ".log"), Uint8Array.of(...parseBatches("0")[0].bytes, 7));
+  await test.reopen();
+  test.files.remove(test.file(1, ".timeindex"));
+  for (const offset of [0, 1]) await repairSegment(await test.verified(offset), copiesOf("0? 1?"));
+  assertEquals([layoutOf(test), test.segmentsWith("needsRepair")], ["0|1|2", []]);
+  assert(test.files.exists(test.file(1, ".timeindex")));
+});
+
+Deno.test("repairSegment: a differently compacted copy marks the whole compacted part for replacement", async () => {
+  const [gaps, contiguous] = ["0 2?|3 5|6|7", "0? 1? 2|3|4"];
+  const cases: [local: string, others: string, marked: number[], variant?: string][] = [
+    [gaps, "2", []],
+    [gaps, "1", [0, 3]],
+    [gaps, "1 2", [0, 3]],
+    [gaps, "1 2", [], "not compacted"],
+    [gaps, "2", [], "no digest"],
+    [gaps, "1 2", [0, 3, 6], "no digest"],
+    [contiguous, "0 1?", []],
+    [contiguous, "1", [0]],
+  ];
+  for (const [local, others, marked, variant] of cases) {
+    const test = await MonitoredLog.of(local, { compact: variant !== "not compacted" });
+    if (variant === "no digest") {
+      await test.log.close();
+      removeInventory(test.files, test.log.directory);
+      test.crash({ clean: true });
+    }
+    const { purges, purges: { generation } } = test.log;
+    await repairSegment(await test.verified(0), copiesOf(others));
+    assertEquals(test.segmentsWith("needsCopy"), marked, `${local} from ${others}, ${variant}`);
+    assertEquals(purges.generation > generation && purges.endOffset >= 3, marked.length > 0);
+  }
+});
+
+Deno.test("repairSegment: the marks are stored before a differently compacted copy is swapped in", async () => {
+  const test = await MonitoredLog.of("0 2?|3 5|6", COMPACTED);
+  const reader = await test.verified(0);
+  const marked: number[] = [];
+  test.files.syncDelay = (path) => {
+    if (!path.includes("segments-") || layoutOf(test) !== "0 ?|3 5|6") return null;
+    const [{ segments }] = readInventories(test.files, test.log.directory);
+    marked.push(...segments.filter((each) => each.needsCopy).map((each) => each.baseOffset));
+    return null;
+  };
+  await repairSegment(reader, copiesOf("1"));
+  assertEquals(marked, [0, 3]);
+});
+
+Deno.test("repairSegment: keeps an intact transaction index, and marks a corrupt one for a rebuild", async () => {
+  for (const fault of ["none", "corrupt", "EMFILE"]) {
+    const test = await MonitoredLog.of("0:T1 1:A1 2?|3");
+    const [reader, path] = [await test.verified(0), test.file(0, ".txnindex")];
+    const original = test.files.readFile(path);
+    // Rewriting the index drops its cached entries.
+    reader.segment.transactionIndex.rewrite(test.log.segments.abortedBetween(0, 3));
+    if (fault === "corrupt") test.files.put(path, original.with(0, 9));
+    if (fault === "EMFILE") {
+      test.files.failure = (operation, each) =>
+        operation === "open" && each === path ? new FileSystemError(fault, path) : null;
+      await assertRejects(() => repairSegment(reader, copiesOf("2")), FileSystemError);
+    } else await repairSegment(reader, copiesOf("2"));
+    assertEquals(test.segment(0).integrity.needsTransactions, fault === "corrupt");
+    if (fault !== "corrupt") assertEquals(test.files.readFile(path), original);
+  }
+});
+
+Deno.test("copySegment: replaces the segment only with a complete copy, and gives up if none exists", async () => {
+  const cases: [others: string, lost: number[], result: string, needsCopy: boolean][] = [
+    ["1 2", [], "1 2|3", false],
+    ["", [], "|3", false],
+    ["1 2?", [], "0 2|3", true],
+    ["1 2?", [2], "0 2|3", false],
+  ];
+  for (const [others, lost, result, needsCopy] of cases) {
+    const test = await MonitoredLog.of("0 2|3", COMPACTED);
+    test.segment(0).integrity.setNeedsCopy(true);
+    await copySegment(test.reader(0), copiesOf(others, lost));
+    const [{ integrity }, { lineage, endOffset }] = [test.segment(0), test.log.purges];
+    assertEquals([layoutOf(test), integrity.needsCopy], [result, needsCopy]);
+    const effects = result === "0 2|3" ? [false, 0, 0] : [true, 1, 3];
+    assertEquals([integrity.needsTransactions, lineage, endOffset], effects);
+    assertEquals(temporaryFiles(test), []);
+  }
+});
+
+Deno.test("copySegment: checkpoints the leader epochs of batches that the log never had", async () => {
+  const test = await MonitoredLog.of("0 4@5|5@5", COMPACTED);
+  test.log.raiseLogStart(2);
+  await copySegment(test.reader(0), copiesOf("0 1-2@1 3@2 4@5"));
+  const checkpoint = test.files.readText(test.path("leader-epoch-checkpoint"));
+  assert(checkpoint.endsWith("\n1 2\n2 3\n5 4\n"), checkpoint);
+});
+
+Deno.test("segment repairs: a truncation during the fetch or the fsync discards the replacement", async () => {
+  for (const replace of [repairSegment, copySegment]) {
+    for (const step of ["fetch", "fsync"]) {
+      const test = await MonitoredLog.of("0 1 2?|3");
+      const truncate = async () => void await test.log.truncateTo(1);
+      const fetchCopy: FetchCopy = async (offset, endOffset) => {
+        if (step === "fetch") await truncate();
+        return copiesOf("0 1 2")(offset, endOffset);
+      };
+      test.files.syncDelay = (path) => path.endsWith(".log.tmp") ? truncate() : null;
+      const reader = await test.verified(0);
+      await assertRejects(() => replace(reader, fetchCopy), JobAbortedError);
+      assertEquals([layoutOf(test), test.log.size, temporaryFiles(test)], ["0", BATCH_BYTES, []]);
+    }
+  }
+});
