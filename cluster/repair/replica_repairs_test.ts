@@ -1,0 +1,364 @@
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { readInventories } from "../../storage/integrity/inventory.ts";
+import { verifySegment } from "../../storage/integrity/verify_log.ts";
+import { appendLayout, corruptBatch, layoutOf } from "../../storage/testing/log_layout.ts";
+import { NO_PAUSE } from "../../storage/testing/monitored_log.ts";
+import { type Peers, type RepairSetup, RETRY_MS, TestRepairs } from "../testing/test_repairs.ts";
+
+const INTACT = "0 1|2 3|4 5";
+const CORRUPT = "0 1|2 3?|4 5";
+const NO_COPIES = ["0-5?", "0-5?"];
+const LEADER = { image: { leader: 1 } };
+const COMPACTED_LEADER = { ...LEADER, config: { compact: true, delete: false } };
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+const DETECTED = "log is corrupt";
+const LOST = "log is corrupt, and no replica has an intact copy";
+const LOST_START = "log has lost its first records; advanced the log start offset";
+const REPAIRED = "log repaired";
+
+function started(layout: string, peers?: Peers, setup?: RepairSetup): TestRepairs {
+  const test = new TestRepairs(layout, peers, setup);
+  test.repairs.start();
+  return test;
+}
+
+const states = ({ repairs }: TestRepairs) =>
+  repairs.status.damaged.map(({ state, offsets }) => `${state}: ${offsets}`);
+
+const counts = ({ repairs: { status } }: TestRepairs) => [status.detected, status.repaired];
+
+const scrub = (test: TestRepairs, offset: number) =>
+  verifySegment(test.log.integrity!.readerOf(test.segment(offset), NO_PAUSE));
+
+async function eraseSegments(test: TestRepairs, ...offsets: number[]): Promise<void> {
+  for (const { logPath, size } of offsets.map((offset) => test.segment(offset))) {
+    test.files.writeFile(logPath, new Uint8Array(size));
+  }
+  await test.suspect(...offsets);
+}
+
+/** Starts a truncation, and returns the function that ends it. */
+function startTruncation({ partition }: TestRepairs): () => Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const done = partition.runTruncation(() => promise);
+  return () => {
+    resolve();
+    return done;
+  };
+}
+
+Deno.test("repairs: corruption is reported and stored, and then repaired from another replica", async () => {
+  const test = started(CORRUPT, [null, INTACT]);
+  const { files, log, partition, partition: { changeCount } } = test;
+  const [directory] = test.node.manager.directories;
+  directory.setCleanedOffset(log, 4);
+  await test.run();
+  const response = Promise.withResolvers<void>();
+  test.onRequest = () => response.promise;
+  await test.suspect(3);
+  assertEquals(states(test), ["repairing: offset 3"]);
+  const afterPowerFailure = files.copy();
+  afterPowerFailure.crash();
+  assert(readInventories(afterPowerFailure, log.directory)[0].segments[1].isDamaged);
+  assertEquals(directory.cleanedOffset(log), undefined);
+  response.resolve();
+  await test.run();
+  assertEquals([layoutOf(test), log.isUnderRepair, states(test)], [INTACT, false, []]);
+  assertEquals([test.messages, counts(test)], [[DETECTED, REPAIRED], [1, 1]]);
+  assert(partition.changeCount > changeCount && test.repairs.status.fetchedBytes > 0);
+  corruptBatch(test, 0);
+  await test.suspect(0);
+  assertEquals([layoutOf(test), counts(test)], [INTACT, [2, 2]]);
+});
+
+Deno.test("repairs: each fault gets its own remedy, and the active segment rolls only to be replaced", async () => {
+  const faults = {
+    batch: (test: TestRepairs) => corruptBatch(test, 2),
+    index: (test: TestRepairs) => test.files.remove(test.segment(2).paths[1]),
+    compaction: (test: TestRepairs) => test.segment(2).integrity.setNeedsCopy(true),
+    transactions: (test: TestRepairs) => test.segment(2).integrity.setNeedsTransactions(true),
+  };
+  const cases = [
+    ["batch", "0 1|2 3|", 1],
+    ["index", "0 1|2 3|", 0],
+    ["compaction", "0 1|2|", 1],
+    ["transactions", "0 1|2 3", 1],
+  ] as const;
+  for (const [fault, result, resignations] of cases) {
+    const peers = [{ layout: "2", highWatermark: 4 }, { layout: INTACT, logStartOffset: -1 }];
+    const test = started("0 1|2 3", peers, COMPACTED_LEADER);
+    await test.run();
+    faults[fault](test);
+    await scrub(test, 2);
+    await test.run();
+    assertEquals([layoutOf(test), test.resignations], [result, resignations], fault);
+    assertEquals(test.messages, [DETECTED, REPAIRED], fault);
+  }
+});
+
+Deno.test("repairs: the active segment does not roll during a truncation", async () => {
+  const test = started("0 1?", [INTACT]);
+  const endTruncation = startTruncation(test);
+  await test.suspect(1);
+  assertEquals([layoutOf(test), states(test)], ["0 ?", ["repairing: offset 1"]]);
+  await endTruncation();
+  await test.run(RETRY_MS);
+  assertEquals([layoutOf(test), test.messages], ["0 1|", [DETECTED, REPAIRED]]);
+});
+
+Deno.test("repairs: attempts back off, and only a change of state or offsets is logged", async () => {
+  const test = started(CORRUPT, [null, CORRUPT]);
+  await test.suspect(3, 3);
+  const attempts: number[] = [];
+  for (const ms of [99, 1, 199, 1]) {
+    await test.run(ms);
+    attempts.push(test.requests.length / 2);
+  }
+  assertEquals(attempts, [1, 2, 2, 3]);
+  assertEquals([states(test), test.messages], [["waiting: offset 3"], [DETECTED, DETECTED]]);
+  assertMatch(test.repairs.status.damaged[0].remedy, /cannot fetch from broker 2 \(unreachable\);/);
+  test.peers = NO_COPIES;
+  await test.run(RETRY_MS);
+  corruptBatch(test, 2);
+  await test.suspect(2);
+  await test.run(RETRY_MS);
+  assertEquals(states(test), ["lost: offsets 2 to 3"]);
+  test.peers = [INTACT];
+  await test.run(RETRY_MS);
+  assertEquals([test.messages.slice(2), counts(test)], [[LOST, LOST, REPAIRED], [1, 1]]);
+});
+
+Deno.test("repairs: the remedy for lost records depends on whether the partition is replicated", async () => {
+  for (const [replicas, remedy] of [[[1], /snapshot/], [[1, 2], /replicas follow/]] as const) {
+    const test = started(CORRUPT, NO_COPIES, { image: { replicas, isr: replicas } });
+    await test.suspect(3);
+    assertMatch(test.repairs.status.damaged[0].remedy, remedy);
+  }
+});
+
+Deno.test("repairs: a replica follows the others once an operator has accepted the loss there", async () => {
+  const test = started(CORRUPT, ["2 4", CORRUPT]);
+  await test.suspect(3);
+  assertEquals(layoutOf(test), "0 1|2|4 5");
+  assertEquals(test.logger.lines[1].fields, { log: "t-0", offset: 3 });
+});
+
+Deno.test("repairs: a segment that becomes suspect during an attempt is verified before it is replaced", async () => {
+  const test = started("0?|1?|2?|3", [INTACT]);
+  test.onRequest = () => test.requests.length === 1 && test.segment(1).suspect("a read failed");
+  await test.suspect(0, 2);
+  assertEquals(layoutOf(test), "0|?|2|3");
+  await test.run(RETRY_MS);
+  assertEquals([layoutOf(test), test.messages], ["0|1|2|3", [DETECTED, REPAIRED]]);
+});
+
+Deno.test("repairs: only a leader with another ISR member resigns, also if it is elected later", async () => {
+  for (const image of [{ leader: 2 }, { leader: 1, isr: [1] }]) {
+    const test = started(CORRUPT, [], { image });
+    const { partition, repairs } = test;
+    repairs.onPartitionChanged(partition);
+    await test.suspect(3);
+    assertEquals(test.resignations, 0);
+    partition.applyImage({ ...partition.image!, leader: 1, leaderEpoch: 10, isr: [1, 3] });
+    repairs.onPartitionChanged(partition);
+    assertEquals(test.resignations, 1);
+  }
+});
+
+Deno.test("repairs: leadership moves every 30 seconds while a repair waits, and once if records are lost", async () => {
+  const cases: [Peers, canResign: boolean, resignations: number[]][] = [
+    [[], true, [1, 2]],
+    [NO_COPIES, true, [1, 1]],
+    [NO_COPIES, false, [2, 3]],
+  ];
+  for (const [peers, canResign, expected] of cases) {
+    const test = started(CORRUPT, peers, LEADER);
+    test.canResign = canResign;
+    await test.suspect(3);
+    const resignations = [29_999, 1].map((ms) => {
+      test.node.clock.jump(ms);
+      test.repairs.onPartitionChanged(test.partition);
+      return test.resignations;
+    });
+    assertEquals(resignations, expected);
+  }
+});
+
+Deno.test("repairs: a leader gives up only committed first segments of which nothing remains anywhere", async () => {
+  const cases: [string, erased: number[], Peers, RepairSetup, logStartOffset: number][] = [
+    ["the first", [0], NO_COPIES, { ...LEADER, highWatermark: 2 }, 2],
+    ["all closed ones", [0, 2], NO_COPIES, LEADER, 4],
+    ["a later one", [2], NO_COPIES, LEADER, 0],
+    ["uncommitted", [0], NO_COPIES, { ...LEADER, highWatermark: 1 }, 0],
+    ["a replica is unreachable", [0], [NO_COPIES[0], null], LEADER, 0],
+    ["a follower", [0], NO_COPIES, {}, 0],
+    ["compacted", [0], NO_COPIES, COMPACTED_LEADER, 0],
+    ["all of a compacted log", [0, 2, 4], NO_COPIES, COMPACTED_LEADER, 6],
+    ["all, with an uncommitted end", [0, 2, 4], NO_COPIES, { ...LEADER, highWatermark: 5 }, 0],
+  ];
+  for (const [name, erased, peers, setup, logStartOffset] of cases) {
+    const test = started(INTACT, peers, setup);
+    await eraseSegments(test, ...erased);
+    assertEquals(test.log.logStartOffset, logStartOffset, name);
+    const last = logStartOffset > 0 ? LOST_START : peers === NO_COPIES ? LOST : DETECTED;
+    assertEquals([test.messages, counts(test)], [[DETECTED, last], [1, 0]], name);
+    assertEquals(states(test)[0]?.startsWith("waiting") ?? false, peers !== NO_COPIES, name);
+  }
+  const test = started("0? 1?|2", NO_COPIES, LEADER);
+  await test.suspect(0);
+  assertEquals(states(test), ["lost: offsets 0 to 1"], "corrupt bytes stay for the operator");
+});
+
+Deno.test("repairs: a lost start waits for a truncation, and is reported for a day after the last loss", async () => {
+  const test = started(INTACT, NO_COPIES, LEADER);
+  const endTruncation = startTruncation(test);
+  await eraseSegments(test, 0);
+  assertEquals(test.log.logStartOffset, 0);
+  await endTruncation();
+  await test.run(RETRY_MS);
+  await test.run(RETRY_MS);
+  await eraseSegments(test, 2);
+  test.node.clock.jump(DAY_MS);
+  assertEquals(test.repairs.status.lostStarts, ["t-0 (offsets 0 to 3)"]);
+  test.node.clock.jump(1);
+  assertEquals(test.repairs.status.lostStarts, []);
+});
+
+Deno.test("repairs: the findings of startup are handled on start, and reported until the log is deleted", async () => {
+  const [lost, corrupt] = [INTACT, CORRUPT].map((layout) =>
+    new TestRepairs(layout, [], { logStartOffset: 2 })
+  );
+  lost.log.integrity!.onStartLost(0);
+  corrupt.segment(3).suspect("it is too short");
+  for (const test of [lost, corrupt]) {
+    const reports = () => [...test.repairs.status.lostStarts!, ...states(test)];
+    await test.run();
+    assertEquals(reports(), []);
+    test.repairs.start();
+    await test.run();
+    assertEquals([reports().length, counts(test)], [1, [1, 0]]);
+    test.node.manager.delete(test.log.partition);
+    assertEquals(reports(), []);
+  }
+});
+
+Deno.test("repairs: a gap between segments is filled only if another replica has records there", async () => {
+  const cases: [Peers, result: string, messages: string[]][] = [
+    [[INTACT], "0|1 2|3", [DETECTED, REPAIRED]],
+    [["1 3", "1 3"], "0|1|3", []],
+    [[], "0|1|3", []],
+  ];
+  for (const [peers, result, messages] of cases) {
+    const test = started("0|1|3", peers);
+    await scrub(test, 1);
+    await test.run();
+    assertEquals([layoutOf(test), test.messages], [result, messages]);
+  }
+});
+
+Deno.test("repairs: a gap is ignored if its segment changes during the comparison", async () => {
+  const [truncated, corrupt] = [started("0 1|3", [INTACT]), started("0 1|3", [INTACT])];
+  truncated.onRequest = () => truncated.log.truncateTo(1);
+  corrupt.onRequest = () => corrupt.segment(0).suspect("a read failed");
+  for (const test of [truncated, corrupt]) {
+    await scrub(test, 0);
+    await test.run();
+    assertEquals(test.segment(0).integrity.damage, []);
+  }
+  assertEquals(truncated.messages, []);
+});
+
+Deno.test("repairs: only a newly compacted segment is verified, and a failure to read it is retried", async () => {
+  const test = started(CORRUPT);
+  await test.run();
+  test.log.integrity!.onCompacted(test.segment(0));
+  test.node.failOn("open", ".log", "");
+  await test.run();
+  test.files.failure = () => null;
+  await test.run(RETRY_MS);
+  assertEquals([test.messages, counts(test)], [["failed to verify log"], [0, 0]]);
+  assert(!test.segment(0).integrity.isNew);
+});
+
+Deno.test("repairs: a full disk delays the repair, and a disk failure takes the log offline", async () => {
+  for (const code of ["ENOSPC", "EIO"]) {
+    const test = started(CORRUPT, [INTACT]);
+    test.node.failOn("write", ".log.tmp", code);
+    await test.suspect(3);
+    const expected = code === "EIO" ? [true, []] : [false, ["waiting: offset 3"]];
+    assertEquals([test.log.isOffline, states(test)], expected);
+  }
+});
+
+Deno.test("repairs: an attempt that a truncation or further corruption interrupts is repeated silently", async () => {
+  const interruptions = [
+    (test: TestRepairs) => corruptBatch(test, 2),
+    (test: TestRepairs) => test.log.truncateTo(2).then(() => appendLayout(test, "2 3|4 5")),
+  ];
+  for (const interrupt of interruptions) {
+    const test = started(CORRUPT, [INTACT]);
+    test.onRequest = () => test.requests.length === 1 && interrupt(test);
+    await test.suspect(3);
+    await test.run(RETRY_MS);
+    assertEquals([layoutOf(test), test.messages], [INTACT, [DETECTED, REPAIRED]]);
+  }
+});
+
+Deno.test("repairs: a shutdown or a deletion ends the attempt, and its errors are ignored", async () => {
+  const endings = [
+    (test: TestRepairs) => test.repairs.stop(),
+    (test: TestRepairs) => test.node.manager.delete(test.log.partition),
+  ];
+  for (const end of endings) {
+    for (const step of ["fetch", "fsync"]) {
+      const test = started(CORRUPT, [INTACT]);
+      if (step === "fetch") test.onRequest = () => end(test);
+      else {
+        test.files.syncDelay = (path) => {
+          if (!path.endsWith(".log.tmp")) return null;
+          end(test);
+          return Promise.reject(new Error("the file is closed"));
+        };
+      }
+      await test.suspect(3);
+      assertEquals([test.messages, states(test)], [[DETECTED], []]);
+      assert(test.segment(3).integrity.isDamaged);
+    }
+  }
+});
+
+Deno.test("repairs: the copy of a moving replica waits until it has replaced the original", async () => {
+  const test = started(CORRUPT, [INTACT]);
+  test.hasPartition = false;
+  await test.suspect(3);
+  assertEquals(test.messages, []);
+  test.hasPartition = true;
+  await test.run(RETRY_MS);
+  assertEquals(layoutOf(test), INTACT);
+});
+
+Deno.test("repairs: scrubbing finds unread corruption, and is complete once all online directories are", async () => {
+  const test = started(CORRUPT, [INTACT]);
+  const { repairs, files, node: { clock, manager } } = test;
+  const scrubbing = () => [repairs.status.isScrubbingEnabled, repairs.status.lastScrubMs];
+  await test.run(DAY_MS);
+  assertEquals(scrubbing(), [false, null]);
+  const disk = Promise.withResolvers<void>();
+  files.readDelay = () => disk.promise;
+  test.config.setDynamic(new Map(), new Map([["takhin.log.scrub.bytes.per.second", "1000000000"]]));
+  await test.run();
+  const emptyDirectoryMs = clock.now();
+  assertEquals(scrubbing(), [true, null]);
+  disk.resolve();
+  await test.run(1);
+  await test.run();
+  assertEquals([scrubbing(), layoutOf(test)], [[true, emptyDirectoryMs], INTACT]);
+  manager.directories[1].fail(new Error("the disk has failed"));
+  assertEquals(scrubbing(), [true, clock.now()]);
+  const { scrubbedBytes } = repairs.status;
+  assert(scrubbedBytes >= test.log.size);
+  repairs.stop();
+  await test.run(365 * DAY_MS);
+  assertEquals(repairs.status.scrubbedBytes, scrubbedBytes);
+});
