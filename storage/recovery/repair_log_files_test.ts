@@ -1,0 +1,55 @@
+/** The files that `log repair` leaves next to the segments. */
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import { inventoriesAmong } from "../integrity/inventory.ts";
+import { corruptBatch, layoutOf } from "../testing/log_layout.ts";
+import { MonitoredLog } from "../testing/monitored_log.ts";
+import { REPAIR_MARKERS } from "./corruption.ts";
+import { inspectLog } from "./inspect_log.ts";
+import { repairLog } from "./repair_log.ts";
+import { COPY_BYTES } from "./rewrite_segment.ts";
+
+/** Stops the node, which has found no copy of the `lost` segments, and repairs the log. */
+async function repair(test: MonitoredLog, ...lost: number[]): Promise<string[]> {
+  for (const offset of lost) (await test.verified(offset)).segment.integrity.onUnavailable(true);
+  await test.log.close();
+  return repairLog(test.files, test.clock, inspectLog(test.files, test.log.directory));
+}
+
+Deno.test("repairLog: marks the log for replication, unless no replica has any of the removed records", async () => {
+  for (const lost of [[], [1], [3], [1, 3]]) {
+    const test = await MonitoredLog.of("0|1 2?|3 4?|5");
+    await repair(test, ...lost);
+    const markers = REPAIR_MARKERS.filter((name) => test.names.includes(name));
+    assertEquals(markers, lost.length === 2 ? [] : REPAIR_MARKERS);
+    assertEquals([layoutOf(test), inventoriesAmong(test.names)], ["0|1|3|5", []]);
+  }
+});
+
+Deno.test("repairLog: removes only the transaction indexes that await a rebuild", async () => {
+  const test = await MonitoredLog.of("0:T1 1:A1 2?|3:T1 4:A1|5");
+  test.segment(3).integrity.setNeedsTransactions(true);
+  await repair(test);
+  assertEquals([0, 3].map((base) => test.files.exists(test.file(base, ".txnindex"))), [
+    true,
+    false,
+  ]);
+  assertEquals(test.crash({ clean: true }).segments.abortedBetween(0, 6).length, 2);
+});
+
+Deno.test("repairLog: keeps a segment whose digest has changed although all batches are valid", async () => {
+  const test = await MonitoredLog.of("0 2 4|5");
+  corruptBatch(test, 2, (bytes) => new BatchView(bytes).baseOffset = 3);
+  assertEquals(await repair(test, 0), []);
+  assertEquals([layoutOf(test), inventoriesAmong(test.names)], ["0 3 4|5", []]);
+});
+
+Deno.test("repairLog: durably saves a range up to one page after its last nonzero byte", async () => {
+  const test = await MonitoredLog.of("0|1");
+  const corrupt = new Uint8Array(COPY_BYTES + 1).fill(7, 0, 1);
+  test.files.put(test.file(0, ".log"), corrupt);
+  const [path] = await repair(test);
+  test.files.crash();
+  const saved = test.files.readFile(path);
+  assertEquals([saved[0], saved.length], [7, 1 + 4096]);
+});
