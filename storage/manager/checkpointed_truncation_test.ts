@@ -1,0 +1,56 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { idle, nodeWithLog } from "../testing/two_directories.ts";
+
+/** Returns a node whose log is fsynced, and whose checkpoints are current. */
+async function checkpointed(layout: string, cleanedOffset?: number) {
+  const node = nodeWithLog(layout);
+  const { log, manager, a } = node;
+  await log.sync();
+  if (cleanedOffset !== undefined) a.setCleanedOffset(log, cleanedOffset);
+  await manager.io.checkpointsOf(a).writeAll();
+  return node;
+}
+
+const isPending = (work: Promise<unknown>) =>
+  Promise.race([work.then(() => false), idle().then(() => true)]);
+
+Deno.test("truncation: the cleaner offset drops to the start of the truncated segment", async () => {
+  for (const method of ["truncateTo", "truncateReplica"] as const) {
+    for (const [offset, cleanedOffset] of [[1, 0], [2, 2], [3, 2], [5, 4], [6, 6]]) {
+      const { files, manager, log } = await checkpointed("0 1|2 3|4 5", 6);
+      assertEquals(await manager.truncation[method](log, offset), offset < 6);
+      const [, , entry] = files.readText("/a/cleaner-offset-checkpoint").split("\n");
+      assertEquals([log.logEndOffset, entry], [offset, `t 0 ${cleanedOffset}`]);
+    }
+  }
+});
+
+Deno.test("truncation: a follower waits for the disk only to remove committed records", async () => {
+  for (const [offset, waits] of [[1, true], [2, false]] as const) {
+    const { files, manager, log } = await checkpointed("0 1 2");
+    log.raiseHighWatermark(2);
+    files.diskDelay = new Promise(() => {});
+    assertEquals(await isPending(manager.truncation.truncateReplica(log, offset)), waits);
+  }
+});
+
+Deno.test("truncation: a follower blocks acknowledgments only while the recovery point is beyond its end", async () => {
+  for (const [offset, blocksAcks] of [[1, true], [2, false]] as const) {
+    const { test } = await checkpointed("0 1");
+    const next = await test.restarted();
+    const log = next.open("t");
+    next.append(log, "c");
+    next.files.diskDelay = new Promise(() => {});
+    await next.manager.truncation.truncateReplica(log, offset);
+    assertEquals(log.syncs.blocksAcks, blocksAcks);
+  }
+});
+
+Deno.test("truncation: only an empty log that skips ahead restarts without waiting for the disk", async () => {
+  for (const [layout, offset, waits] of [["", 1, false], ["", 0, true], ["0", 5, true]] as const) {
+    const { files, manager, log, a } = await checkpointed(layout, 0);
+    files.diskDelay = new Promise(() => {});
+    assertEquals(await isPending(manager.truncateFullyAndStartAt(log, offset)), waits);
+    assertEquals(a.cleanedOffset(log), undefined);
+  }
+});

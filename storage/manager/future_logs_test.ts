@@ -1,0 +1,86 @@
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import type { LogConfig } from "../log/log_config.ts";
+import { COMPACTED, fill, pass, texts } from "../testing/cleaned_node.ts";
+import { appendLayout } from "../testing/log_layout.ts";
+import { nodeWithLog } from "../testing/two_directories.ts";
+import { copyChunk } from "./future_log.ts";
+
+/** Returns a node whose log has a complete and fsynced copy in /b. */
+async function copied(config?: Partial<LogConfig>) {
+  const node = nodeWithLog("0 1", config);
+  const { manager: { futures }, log, b } = node;
+  const copy = futures.create(log, b, 0);
+  copyChunk(log, copy);
+  await futures.syncCopy(log, () => {});
+  return { ...node, futures, copy };
+}
+
+Deno.test("future logs: a copy is replaceable only while a crash would leave as much of it as of the log", async () => {
+  const changes: Record<string, (node: Awaited<ReturnType<typeof copied>>) => unknown> = {
+    "an fsynced record": (node) => {
+      appendLayout(node, "2");
+      return node.log.sync();
+    },
+    "a leader epoch": ({ log }) => log.leaderEpochs.assign(1, 2),
+    "a log start offset": ({ copy }) => {
+      copy.raiseHighWatermark(2);
+      copy.raiseLogStart(1);
+    },
+    "a pending checkpoint": ({ copy }) => copy.syncs.blockAcksUntil(new Promise(() => {})),
+  };
+  for (const [name, change] of Object.entries(changes)) {
+    const node = await copied();
+    assert(node.futures.isReplaceable(node.log));
+    await change(node);
+    assert(!node.futures.isReplaceable(node.log), name);
+  }
+});
+
+Deno.test("future logs: acknowledgments wait for the renames only if they wait for an fsync", async () => {
+  for (const flushMessages of [1, Infinity]) {
+    const { futures, log } = await copied({ flushMessages });
+    assertEquals(futures.replace(log).syncs.blocksAcks, flushMessages === 1);
+  }
+});
+
+Deno.test("future logs: the cleaner offset moves with the log, if it has one", async () => {
+  for (const offsets of [[], [1]]) {
+    const { futures, log, a, b } = await copied();
+    for (const offset of offsets) a.setCleanedOffset(log, offset);
+    futures.replace(log);
+    const stored = [a, b].map(({ state }) =>
+      [...state.cleanedOffsets.values()].map((it) => it.offset)
+    );
+    assertEquals(stored, [[], offsets]);
+  }
+});
+
+Deno.test("future logs: a failed swap changes nothing, and only a disk failure drops the log on that disk", async () => {
+  const cases = [["/b/", "ENOSPC", true, true], ["/b/", "EIO", true, false], [
+    "/a/",
+    "EIO",
+    false,
+    true,
+  ]] as const;
+  for (const [directory, code, hasLog, hasCopy] of cases) {
+    const { test, manager, futures, log, copy } = await copied();
+    test.failOn("rename", directory, code);
+    assertThrows(() => futures.replace(log), FileSystemError);
+    assertEquals(test.directoryNames("/a"), ["t-0"]);
+    assertEquals(manager.get(log.partition) === log, hasLog);
+    assertEquals(futures.of(log.partition)?.log === copy, hasCopy);
+  }
+});
+
+Deno.test("future logs: a log is not compacted while it is being copied", async () => {
+  const { test, manager, log, b } = nodeWithLog("", COMPACTED);
+  await manager.start();
+  fill(test, log, "a=1", "a=2", "b=1");
+  manager.futures.create(log, b, 0);
+  await pass(test);
+  assertEquals(texts(log).length, 3);
+  manager.futures.drop(log.partition);
+  await pass(test);
+  assertEquals(texts(log).length, 2);
+});

@@ -1,0 +1,67 @@
+/** What `DirectoryFailures` records and reports when it takes a directory offline. */
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import type { LogConfig } from "../log/log_config.ts";
+import { UNVERIFIED_MARKER } from "../log/remote_markers.ts";
+import { readExpectedEnd } from "../recovery/expected_end.ts";
+import { TIERED } from "../testing/monitored_log.ts";
+import { TestLog } from "../testing/test_log.ts";
+import { nodeWithLog } from "../testing/two_directories.ts";
+import { readPartitionMetadata } from "../text_formats.ts";
+import { DirectoryFailures } from "./directory_failures.ts";
+
+const failure = (code: string) => new FileSystemError(code, "/a");
+
+function mounted(layout = "0 1", config?: Partial<LogConfig>) {
+  const [node, logger] = [nodeWithLog(layout, config), new LogRecorder()];
+  const { files, manager: { directories } } = node;
+  files.putText("/a/meta.properties", "");
+  const failures = new DirectoryFailures({ files, directories, logger, defer() {}, onLost() {} });
+  return { ...node, logger, failures };
+}
+
+Deno.test("offline directory: the end offset and topic ID of a vanished log are recorded for the next start", () => {
+  for (const config of [{}, TIERED]) {
+    const { files, failures, log } = mounted("0 1", config);
+    files.remove("/a/t-0");
+    failures.logFailed(log, failure("ENOENT"));
+    assertEquals(readExpectedEnd(files, "/a/t-0"), 2);
+    assertEquals(readPartitionMetadata(files, "/a/t-0"), log.topicId);
+    assertEquals(files.exists(`/a/t-0/${UNVERIFIED_MARKER}`), config === TIERED);
+  }
+});
+
+Deno.test("offline directory: nothing is written unless records have vanished from a working disk", () => {
+  const cases: [name: string, layout: string, removed: string[], code: string][] = [
+    ["the log exists", "0", [], "ENOENT"],
+    ["the log was empty", "", ["t-0"], "ENOENT"],
+    ["the disk is unmounted", "0", ["t-0", "meta.properties"], "ENOENT"],
+    ["the disk has failed", "0", ["t-0"], "EIO"],
+  ];
+  for (const [name, layout, removed, code] of cases) {
+    const { files, failures, log, a } = mounted(layout);
+    for (const each of removed) files.remove(`/a/${each}`);
+    const { paths } = files;
+    failures.logFailed(log, failure(code));
+    assertEquals([files.paths, a.isOffline], [paths, true], name);
+  }
+});
+
+Deno.test("offline directory: it fails only once, runs no more operations, and is the only one reported", () => {
+  const { failures, logger, a, b } = mounted();
+  for (const code of ["EIO", "EROFS"]) failures.handleError(a, failure(code));
+  const used: string[] = [];
+  for (const directory of [a, b]) failures.within(directory, () => used.push(directory.path));
+  assertEquals([used, logger.lines.length], [["/b"], 1]);
+  failures.reportOffline();
+  assertEquals(logger.lines.map(({ fields }) => fields.directory), ["/a", "/a"]);
+});
+
+Deno.test("offline directory: exhausted resources and the failure of a log elsewhere are only logged", () => {
+  const { failures, logger, a } = mounted();
+  for (const code of ["ENOSPC", "EMFILE"]) failures.handleError(a, failure(code));
+  failures.logFailed(new TestLog().log, failure("EIO"));
+  assertEquals(logger.lines.map(({ level }) => level), ["warn", "error", "error"]);
+  assertEquals(a.isOffline, false);
+});
