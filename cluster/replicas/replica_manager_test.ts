@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStrictEquals } from "../../lib/testing/assert.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
@@ -36,7 +36,7 @@ Deno.test("ReplicaManager: opens new topics and partitions when they are committ
   const { log } = node.replicas.require("t", 0);
   node.commit(partition(1), topic("u", 2), partition(0, 2));
   assertEquals(node.partitionDirs(), ["t-0", "t-1", "u-0"]);
-  assertStrictEquals(node.replicas.require("t", 0).log, log);
+  assert(node.replicas.require("t", 0).log === log, "the replica is not reopened");
   const metadata = node.files.readText("/data/u-0/partition.metadata");
   assertEquals(metadata, `version: 0\ntopic_id: ${idOf(2)}`);
 });
@@ -47,7 +47,7 @@ Deno.test("ReplicaManager: applies leader changes", () => {
   let wakes = 0;
   replica.watch({ partitionChanged: () => wakes++ });
   node.commit(change({ leader: 2 }));
-  assertStrictEquals(node.replicas.require("t", 0), replica);
+  assert(node.replicas.require("t", 0) === replica, "the replica is not reopened");
   assertEquals([replica.isLeader, replica.leaderEpoch, wakes], [false, 1, 1]);
   node.commit(change({ leader: 1 }));
   assertEquals([replica.isLeader, replica.leaderEpoch, wakes], [true, 2, 2]);

@@ -24,6 +24,9 @@ export const NODE = 1;
 /** Maximum number of event loop iterations that `until` runs. */
 const ITERATIONS_MAX = 10_000;
 
+/** A broker that responded to each assignment with another would otherwise hang the test. */
+const ASSIGNMENT_REQUESTS_MAX = 100;
+
 export class TestReplicas {
   readonly logs: TestManager;
   readonly replicas: ReplicaManager;
@@ -60,7 +63,9 @@ export class TestReplicas {
   }
 
   private async assign(assignments: readonly DirectoryAssignment[]): Promise<void> {
-    this.assigned.push([...assignments]);
+    if (this.assigned.push([...assignments]) > ASSIGNMENT_REQUESTS_MAX) {
+      throw new Error(`more than ${ASSIGNMENT_REQUESTS_MAX} directory assignment requests`);
+    }
     // The controller responds asynchronously.
     await Promise.resolve();
     await this.beforeAssignment();
