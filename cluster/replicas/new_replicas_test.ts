@@ -3,6 +3,7 @@ import { STEP_MS_MAX } from "../../lib/async/scheduler.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
+import { errorOf, move } from "../testing/test_moves.ts";
 import { change, partition, removal, TestReplicas, topic } from "../testing/test_replicas.ts";
 
 const config = (key: string, value: string | null) =>
@@ -16,8 +17,8 @@ const config = (key: string, value: string | null) =>
 const MANY = Array.from({ length: 50 }, (_, i) => i);
 
 /** Returns a node on which creating a directory takes 1 ms. */
-function slowNode(): TestReplicas {
-  const node = new TestReplicas().start();
+function slowNode(paths?: string[]): TestReplicas {
+  const node = new TestReplicas(undefined, paths).start();
   node.files.failure = (operation) => {
     if (operation === "mkdir") node.logs.clock.advance(1);
     return null;
@@ -31,6 +32,7 @@ Deno.test("replicas: logs are created incrementally, and immediately if they are
   const created = node.partitionDirs().length;
   assert(created <= 3 * STEP_MS_MAX, `${created} directories`);
   assertEquals([0, 49, 50].map((i) => node.replicas.isPending("t", i)), [false, true, false]);
+  assertEquals(node.replicas.countReplicas(), { all: MANY.length, offline: 0 });
   node.replicas.require("t", 49).append(textBatch(["a"]), "client", 1);
   assertEquals([node.partitionDirs().length, node.count("t", 49)], [created + 1, 1]);
   await node.runIteration();
@@ -85,4 +87,44 @@ Deno.test("replicas: metadata that arrives during shutdown creates and deletes n
   node.replicas.close();
   node.commit(removal(), topic("u", 2), partition(0, 2));
   assertEquals(node.partitionDirs(), ["t-0"]);
+});
+
+Deno.test("replicas: a graceful shutdown completes the queued deletions", () => {
+  const node = new TestReplicas().start(topic("t"), ...MANY.slice(0, 8).map((i) => partition(i)));
+  node.files.failure = () => {
+    node.logs.clock.jump(STEP_MS_MAX);
+    return null;
+  };
+  const isDeleted = () => node.partitionDirs().every((name) => name.endsWith("-delete"));
+  node.commit(removal());
+  assertEquals(isDeleted(), false);
+  node.replicas.close();
+  assertEquals(isDeleted(), true);
+});
+
+Deno.test("replicas: a log that does not exist yet is created in the requested directory", () => {
+  const node = slowNode(["/data", "/other"]);
+  assertEquals(errorOf(() => move(node, "/other", 0)), "UNKNOWN_TOPIC_OR_PARTITION");
+  node.commit(topic("t"), ...MANY.map((i) => partition(i)));
+  move(node, "/other", 49);
+  assertEquals(node.partitionDirs("/other"), ["t-0", "t-49"]);
+});
+
+Deno.test("replicas: a log that did not fit on its disk is created later, if it is still needed", () => {
+  const cases: [(node: TestReplicas) => void, replicas: number, offline: number][] = [
+    [() => {}, 1, 0],
+    [(node) => node.commit(removal()), 0, 0],
+    [(node) => node.replicas.stop(), 1, 1],
+  ];
+  for (const [meanwhile, all, offline] of cases) {
+    const node = new TestReplicas().start();
+    node.logs.failOn("mkdir", "t-0", "ENOSPC");
+    node.commit(topic("t"), partition(0));
+    assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
+    node.files.failure = () => null;
+    meanwhile(node);
+    node.replicas.retryNewLogs();
+    assertEquals(node.replicas.countReplicas(), { all, offline });
+    assertEquals(node.partitionDirs().length, all - offline);
+  }
 });

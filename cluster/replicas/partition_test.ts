@@ -1,91 +1,14 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import type { LogConfig } from "../../storage/log/log_config.ts";
 import { batchOfSize, textBatch } from "../../storage/testing/batches.ts";
-import { TEST_TOPIC_ID, TestLog, valuesIn } from "../../storage/testing/test_log.ts";
-import type { PartitionImage } from "../image/metadata_image.ts";
+import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
 import { HIGH_WATERMARK } from "./delete_records.ts";
-import { Partition } from "./partition.ts";
-import type { Isolation, ReadOptions } from "./partition_reading.ts";
+import { ACKS_ALL, Partition } from "./partition.ts";
 import { TestHost } from "../testing/test_host.ts";
-
-const ACKS_ONE = 1;
-const ACKS_ALL = -1;
+import { ACKS_ONE, imageOf, notifies, TestPartition } from "../testing/test_partition.ts";
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
-
-/**
- * Returns partition state with broker 1 as the leader and only replica, with the given overrides.
- */
-function imageOf(fields: Partial<PartitionImage> = {}): PartitionImage {
-  return {
-    replicas: [1],
-    directories: [],
-    isr: [1],
-    removingReplicas: [],
-    addingReplicas: [],
-    leader: 1,
-    leaderRecoveryState: 0,
-    leaderEpoch: 0,
-    partitionEpoch: 0,
-    elr: [],
-    lastKnownElr: [],
-    ...fields,
-  };
-}
-
-/** A partition on broker 1 that counts watcher notifications. */
-class TestPartition {
-  readonly test: TestLog;
-  readonly partition: Partition;
-  readonly host: TestHost;
-  wakes = 0;
-
-  constructor(image: PartitionImage | null = imageOf(), config: Partial<LogConfig> = {}) {
-    this.test = new TestLog(config);
-    this.host = new TestHost(1, () => this.test.clock.monotonic());
-    this.partition = new Partition("topic", TEST_TOPIC_ID, 0, this.test.log, this.host);
-    if (image !== null) this.partition.applyImage(image);
-    this.partition.watch({ partitionChanged: () => this.wakes++ });
-  }
-
-  get log() {
-    return this.test.log;
-  }
-
-  /** Appends one batch without flushing it. */
-  append(...values: string[]) {
-    return this.partition.append(textBatch(values), "client", ACKS_ONE);
-  }
-
-  flush(): void {
-    this.log.flush();
-    this.partition.onFlushed(this.log.logEndOffset);
-  }
-
-  appendAndFlush(...values: string[]): void {
-    this.append(...values);
-    this.flush();
-  }
-
-  read(options: Partial<ReadOptions> = {}) {
-    return this.partition.read({
-      offset: 0,
-      bytesMax: 1 << 20,
-      minOneBatch: true,
-      isolation: "highWatermark",
-      currentLeaderEpoch: -1,
-      lastFetchedEpoch: -1,
-      leaderOnly: true,
-      ...options,
-    });
-  }
-
-  values(isolation: Isolation): string[] {
-    return valuesIn(this.read({ isolation }).slice);
-  }
-}
 
 Deno.test("Partition: has no leader before it receives state from the controller", () => {
   const { partition } = new TestPartition(null);
@@ -113,6 +36,7 @@ Deno.test("Partition: drops a pending ISR proposal when another broker becomes l
     assertEquals(host.proposed.map(({ isOpen }) => isOpen), [true]);
     partition.applyImage({ ...led, leader: 2, leaderEpoch: 1, partitionEpoch: 1 });
     assertEquals(host.proposed.map(({ isOpen }) => isOpen), [false]);
+    assertEquals(partition.leaderEpoch, failure === null ? 1 : 0, "an offline log ignores updates");
   }
 });
 
@@ -198,7 +122,7 @@ Deno.test("Partition: the high watermark does not advance below min ISR", () => 
   assertEquals(test.log.highWatermark, 0);
   assertEquals(test.partition.replicationResult(1), null);
   test.log.config = { ...test.log.config, minInsyncReplicas: 1 };
-  test.flush();
+  assertEquals(notifies(test.partition, () => test.flush()), true);
   assertEquals(test.log.highWatermark, 1);
 });
 
@@ -376,6 +300,8 @@ Deno.test("deleteRecords: rejects compact-only topics and followers", () => {
   assertEquals(errorOf(() => compacted.partition.deleteRecords(0)), "POLICY_VIOLATION");
   const both = new TestPartition(imageOf(), { compact: true, delete: true });
   assertEquals(both.partition.deleteRecords(0), 0);
+  const neither = new TestPartition(imageOf(), { compact: false, delete: false });
+  assertEquals(neither.partition.deleteRecords(0), 0);
   const follower = new TestPartition(imageOf({ leader: 2 }));
   assertEquals(errorOf(() => follower.partition.deleteRecords(0)), "NOT_LEADER_OR_FOLLOWER");
 });
@@ -390,6 +316,8 @@ Deno.test("Partition: rejects all requests after a disk failure", () => {
   assertEquals(errorOf(() => partition.requireServing(-1, true)), "KAFKA_STORAGE_ERROR");
   assertEquals(errorOf(() => test.read()), "KAFKA_STORAGE_ERROR");
   assertEquals(errorOf(() => test.append("c")), "KAFKA_STORAGE_ERROR");
+  partition.onFlushed(2);
+  assertEquals(errorName(partition.localResult(2)!), "KAFKA_STORAGE_ERROR");
   assertEquals(errorName(partition.replicationResult(2)!), "KAFKA_STORAGE_ERROR");
   assertEquals(test.log.highWatermark, 1);
 });
@@ -397,16 +325,14 @@ Deno.test("Partition: rejects all requests after a disk failure", () => {
 Deno.test("partition: a follower that stops just before it joins the ISR delays commits only briefly", () => {
   for (const keepsFetching of [true, false]) {
     const leader = new TestPartition(imageOf({ replicas: [1, 2], isr: [1] }));
-    const fetch = (offset: number): void =>
-      leader.partition.followerFetched(2, { offset, logStartOffset: 0, brokerEpoch: -1 });
     for (const offset of [0, 1]) {
       leader.appendAndFlush("a");
-      fetch(offset);
+      leader.fetch(2, offset);
     }
     leader.appendAndFlush("b");
     assertEquals(leader.log.highWatermark, 2);
     leader.test.clock.advance(2 * leader.host.failureTimeoutMs() + 1);
-    if (keepsFetching) fetch(1);
+    if (keepsFetching) leader.fetch(2, 1);
     else leader.partition.maybeShrinkIsr();
     assertEquals(leader.log.highWatermark, 3);
   }
@@ -438,24 +364,28 @@ Deno.test("a leader with two holds starts its epoch once, when the last is relea
 
 Deno.test("Partition: a follower's delay starts at the first write that it lacks", async () => {
   const led = new TestPartition(imageOf({ replicas: [1, 2, 3, 4], isr: [1, 2, 3] }));
-  const fetch = (id: number, offset: number) =>
-    led.partition.followerFetched(id, { offset, logStartOffset: 0, brokerEpoch: -1 });
   const delaysAfter = async (ms: number) => {
     await led.test.clock.advance(ms);
     const delays: Record<number, number> = {};
     led.partition.forEachFollowerDelay((id, delayMs) => delays[id] = delayMs);
     return delays;
   };
-  fetch(2, 0);
+  led.fetch(2, 0);
   assertEquals(await delaysAfter(5_000), { 2: 0, 3: 0 }, "the partition is idle");
   led.appendAndFlush("a");
   assertEquals(await delaysAfter(100), { 2: 100, 3: 100 });
-  fetch(2, 1);
+  led.fetch(2, 1);
   assertEquals(await delaysAfter(400), { 2: 0, 3: 500 });
   for (let offset = 1; offset <= 10; offset++) {
     led.appendAndFlush("b");
-    fetch(2, offset);
+    led.fetch(2, offset);
     await delaysAfter(10);
   }
   assertEquals(await delaysAfter(0), { 2: 20, 3: 600 }, "2 is always one fetch behind");
+  led.partition.hold("mirror");
+  assertEquals(await delaysAfter(0), {}, "the followers cannot fetch");
+  led.partition.release("mirror");
+  assertEquals(await delaysAfter(5), { 2: 5, 3: 5 });
+  led.log.takeOffline(new Error("disk failure"));
+  assertEquals(await delaysAfter(0), {});
 });

@@ -1,14 +1,18 @@
+import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
+import { encodeMirrorTopic } from "../../config/mirror/stored_values.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 import { change, partition, removal, TestReplicas, topic } from "../testing/test_replicas.ts";
+import { isMoved, logOf, move, nodeWith } from "../testing/test_moves.ts";
+import { mirrorIn, notifies } from "../testing/test_partition.ts";
 import { idOf } from "../testing/test_controller.ts";
 
-const config = (key: string, value: string | null) =>
+const config = (key: string, value: string | null, resourceName = "t") =>
   metadataRecord("ConfigRecord", 0, {
     resourceType: ConfigResourceType.TOPIC,
-    resourceName: "t",
+    resourceName,
     name: key,
     value,
   });
@@ -27,6 +31,7 @@ Deno.test("ReplicaManager: opens only the replicas assigned to this broker", () 
   assertEquals(node.replicas.find("t", 1), undefined);
   assertEquals(node.errorOf("t", 1), "NOT_LEADER_OR_FOLLOWER");
   assertEquals(node.errorOf("t", 3), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertEquals(node.replicas.countReplicas(), { all: 2, offline: 0 });
   assertEquals(node.errorOf("none"), "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
@@ -346,4 +351,94 @@ Deno.test("ReplicaManager: a move starts over if the future log is corrupt or ah
   node.append("t", "b");
   await node.until(() => node.replicas.require("t", 0).log.directory === "/b/t-0");
   assertEquals(node.values("t"), ["b"]);
+});
+
+Deno.test("ReplicaManager: deletes a topic without a local replica, and keeps the others", () => {
+  const node = new TestReplicas().start(
+    topic("t"),
+    partition(0, 1, { replicas: [2] }),
+    topic("u", 2),
+    partition(0, 2),
+  );
+  node.commit(removal());
+  assertEquals(node.partitionDirs(), ["u-0"]);
+});
+
+Deno.test("ReplicaManager: a failed write takes the replica offline and wakes its waiting requests", () => {
+  const node = new TestReplicas().start(topic("t"), partition(0));
+  const wakes = node.wakes("t");
+  node.logs.failOn("write", "t-0");
+  node.append("t", "a");
+  node.logs.endIteration();
+  assertEquals([wakes.count, node.count("t"), node.errorOf("t")], [
+    1,
+    undefined,
+    "KAFKA_STORAGE_ERROR",
+  ]);
+});
+
+Deno.test("ReplicaManager: a smaller ISR does not commit under the min.insync.replicas that it replaces", () => {
+  const node = new TestReplicas().start(topic("t"), partition(0, 1, { replicas: [1, 2] }));
+  node.append("t", "a");
+  node.commit(change({ isr: [1] }), config("min.insync.replicas", "2"));
+  assertEquals(logOf(node).highWatermark, 0);
+});
+
+Deno.test("ReplicaManager: all logs fsync commit markers once the transaction state is fsynced", () => {
+  const node = new TestReplicas().start(
+    topic("t"),
+    partition(0),
+    topic(TRANSACTION_STATE_TOPIC, 2),
+  );
+  assert(!logOf(node).config.syncsCommitMarkers);
+  node.commit(config("flush.messages", "1", TRANSACTION_STATE_TOPIC));
+  assert(logOf(node).config.syncsCommitMarkers);
+});
+
+Deno.test("ReplicaManager: a config change during a move applies to the moved log", async () => {
+  const node = nodeWith();
+  move(node, "/b");
+  node.commit(config("retention.ms", "42"));
+  assertEquals(node.logs.manager.futures.of(logOf(node).partition)!.log.config.retentionMs, 42);
+  await node.until(isMoved(node, "/b"));
+  node.append("t", "a");
+  assertEquals([logOf(node).config.retentionMs, logOf(node).highWatermark], [42, 1]);
+});
+
+Deno.test("ReplicaManager: a mirror's state applies at startup, and its changes wake waiting fetches", () => {
+  const stateOf = (state: "mirroring" | "promoted") =>
+    encodeMirrorTopic(mirrorIn(state)).map(([key, value]) => config(key, value));
+  const node = new TestReplicas().start(topic("t"), partition(0), ...stateOf("mirroring"));
+  const replica = node.replicas.require("t", 0);
+  assertEquals([replica.mirror?.state, replica.log.config.retentionMs], ["mirroring", -1]);
+  const defaults = new Map([["log.retention.ms", "42"]]);
+  assertEquals(notifies(replica, () => node.config.setDynamic(defaults, new Map())), false);
+  assertEquals(notifies(replica, () => node.commit(...stateOf("promoted"))), true);
+  assertEquals([replica.mirror?.state, replica.log.config.retentionMs], ["promoted", 42]);
+});
+
+Deno.test("ReplicaManager: reports each change of a partition to tiered storage", () => {
+  const node = killedWithLog();
+  const events: string[] = [];
+  const record = (event: string) => ({ index }: { index: number }) =>
+    events.push(`${event} ${index}`);
+  node.replicas.tiering = {
+    onCreated: record("created"),
+    prepare: record("prepare"),
+    update: record("update"),
+    remove: record("remove"),
+  };
+  node.start(topic("t"), partition(0, 1, A), partition(1, 1, A));
+  assertEquals(events.splice(0), ["created 1", "prepare 0", "update 0", "prepare 1", "update 1"]);
+  node.commit(change({ replicas: [2] }));
+  node.commit(config("retention.ms", "42"));
+  assertEquals(events, ["remove 0", "update 1"]);
+  assertEquals(Array.from(node.replicas.openPartitions, ({ index }) => index), [1]);
+});
+
+Deno.test("ReplicaManager: a move does not decide the directory of a later topic with the same name", () => {
+  const node = nodeWith();
+  move(node, "/b");
+  node.commit(removal(), topic("t", 2), partition(0, 2, A));
+  assertEquals(logOf(node).directory, "/a/t-0");
 });

@@ -3,6 +3,7 @@
  */
 import type { PartitionHost } from "../replicas/partition.ts";
 import type { IsrProposal } from "../replication/isr.ts";
+import type { IsrLog } from "../replication/isr_log.ts";
 
 /** The `replica.lag.time.max.ms` used in tests. */
 export const LAG_MS_MAX = 30_000;
@@ -13,9 +14,13 @@ export class TestHost implements PartitionHost {
   readonly fenced = new Set<number>();
   readonly offlineDirectories = new Set<string>();
   isOutOfSession = false;
+  /** Whether a local pause may explain `isOutOfSession`. */
+  wasPaused = false;
   get isSessionLossConfirmed(): boolean {
-    return this.isOutOfSession;
+    return this.isOutOfSession && !this.wasPaused;
   }
+  isStopped = false;
+  isrLog?: IsrLog;
   /** Broker epochs, for tests that set them. */
   readonly epochs = new Map<number, number>();
 

@@ -11,8 +11,8 @@ import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_rec
 import { textBatch } from "../../storage/testing/batches.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
-import { TestManager } from "../../storage/testing/test_manager.ts";
-import { applyRecords } from "../image/apply.ts";
+import { type TestEnvironment, TestManager } from "../../storage/testing/test_manager.ts";
+import { applyRecords, type ImageChanges } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import type { PartitionWatcher } from "../replicas/partition.ts";
 import type { DirectoryAssignment } from "../log_dirs/directory_reports.ts";
@@ -36,6 +36,12 @@ export class TestReplicas {
   readonly committed: MetadataRecord[] = [];
   /** Called before an assignment is committed. Throw to fail the request. */
   beforeAssignment: () => void | Promise<void> = () => {};
+  isInSession = true;
+  /** The API key of each request to another broker. All of them fail with `peerError`. */
+  readonly peerRequests: number[] = [];
+  peerError = new Error("no other brokers in this test");
+  /** The number of AlterPartition requests. All of them fail. */
+  isrRequests = 0;
   private image = EMPTY_IMAGE;
   private waiting: (() => void)[] = [];
 
@@ -43,8 +49,9 @@ export class TestReplicas {
     readonly files = new MemoryFiles(),
     private readonly paths: readonly string[] = ["/data"],
     readonly config = new BrokerConfig(new Map()),
+    environment: TestEnvironment = {},
   ) {
-    this.logs = new TestManager(files, paths);
+    this.logs = new TestManager(files, paths, undefined, environment);
     const logMessage = (message: string) => void this.logged.push(message);
     const defer = (run: () => void) => void this.waiting.push(run);
     this.replicas = new ReplicaManager({
@@ -56,9 +63,17 @@ export class TestReplicas {
       scheduler: new Scheduler(this.logs.clock, defer),
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
-      isInSession: () => true,
-      brokers: { request: () => Promise.reject(new Error("no other brokers in this test")) },
-      alterPartition: () => Promise.reject(new Error("no replicated partitions in this test")),
+      isInSession: () => this.isInSession,
+      brokers: {
+        request: (_, { key }) => {
+          this.peerRequests.push(key);
+          return Promise.reject(this.peerError);
+        },
+      },
+      alterPartition: () => {
+        this.isrRequests++;
+        return Promise.reject(new Error("no controller for ISR changes in this test"));
+      },
     });
   }
 
@@ -74,27 +89,39 @@ export class TestReplicas {
         metadataRecord("PartitionChangeRecord", 2, {
           topicId,
           partitionId,
-          directories: [directoryId],
+          directories: this.image.topicsById.get(topicId)?.partitions[partitionId].replicas
+            .map(() => directoryId),
         })
       ),
     );
   }
 
-  /** Starts with the image built from these records. */
+  /** Recovers the logs of the image built from these records, as a node does before `start`. */
+  async recover(...records: MetadataRecord[]): Promise<this> {
+    this.replay(records);
+    await this.replicas.recover(this.image);
+    return this;
+  }
+
+  /** Adds these records to the image, and starts. */
   start(...records: MetadataRecord[]): this {
-    this.committed.push(...records);
-    this.image = applyRecords(this.image, records, records.length - 1, 1).image;
+    this.replay(records);
     this.replicas.start(this.image);
     return this;
   }
 
   /** Commits one batch of records and applies the resulting image. */
   commit(...records: MetadataRecord[]): void {
+    const changes = this.replay(records);
+    this.replicas.applyImage(this.image, changes);
+  }
+
+  private replay(records: MetadataRecord[]): ImageChanges {
     this.committed.push(...records);
     const offset = this.image.offset + records.length;
     const { image, changes } = applyRecords(this.image, records, offset, 1);
     this.image = image;
-    this.replicas.applyImage(image, changes);
+    return changes;
   }
 
   /** The directory that the controller has recorded for t-0. */
@@ -110,6 +137,12 @@ export class TestReplicas {
     for (const run of waiting) run();
     await settle();
     this.logs.endIteration();
+  }
+
+  /** Advances the clock, and runs an event loop iteration. */
+  async runAfter(ms: number): Promise<void> {
+    this.logs.clock.advance(ms);
+    await this.runIteration();
   }
 
   /** Runs event loop iterations until `done` returns true. */
@@ -196,5 +229,13 @@ export const partition = (
   });
 
 export const change = (
-  fields: { partitionId?: number; leader?: number; replicas?: number[] },
+  fields: Parameters<typeof metadataRecord<"PartitionChangeRecord">>[2],
 ) => metadataRecord("PartitionChangeRecord", 2, { topicId: idOf(1), partitionId: 0, ...fields });
+
+export const registration = (brokerId: number, brokerEpoch: number, fenced = false) =>
+  metadataRecord("RegisterBrokerRecord", 4, {
+    brokerId,
+    brokerEpoch,
+    fenced,
+    logDirs: ["id-of-/data"],
+  });

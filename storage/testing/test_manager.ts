@@ -17,6 +17,7 @@ import { LogDirectory } from "../manager/log_directory.ts";
 import { LogManager, TAIL_BYTES_MAX } from "../manager/log_manager.ts";
 import { RecoveryInProcess } from "../recovery/recovery_in_process.ts";
 import type { RecoveryRunner } from "../recovery/recovery.ts";
+import type { Disks } from "../space/disks.ts";
 import { TEST_TIME_MS, textBatch } from "./batches.ts";
 import { TEST_CIPHER } from "./test_cipher.ts";
 import { TEST_TOPIC_ID } from "./test_log.ts";
@@ -40,6 +41,8 @@ export interface TestEnvironment {
   readonly runner?: (runner: CleaningRunner) => CleaningRunner;
   /** Creates a substitute for a recovery worker. */
   readonly startRecoveryWorker?: () => RecoveryRunner;
+  /** Reports which directories are full. */
+  readonly disks?: Disks;
 }
 
 export class TestManager {
@@ -76,6 +79,7 @@ export class TestManager {
       clock: this.clock,
       random: new SeededRandom(1),
       cipher: TEST_CIPHER,
+      disks: environment.disks,
       directories: paths.map((path) => this.directory(path)),
       logger: {
         debug: capture("debug"),
