@@ -8,6 +8,7 @@ import {
 } from "../../protocol/messages/56_alter_partition.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { settle } from "../../storage/testing/settle.ts";
+import { recordTimers } from "../testing/record_timers.ts";
 import { idOf, requestOf } from "../testing/test_controller.ts";
 import { IsrProposals } from "./isr_proposals.ts";
 import type { IsrProposal } from "./isr.ts";
@@ -64,6 +65,11 @@ class Fixture {
       })),
     }));
     this.response.resolve(requestOf(AlterPartitionResponse, { errorCode, topics }));
+    await settle();
+  }
+
+  async replyWithoutPartitions(): Promise<void> {
+    this.response.resolve(requestOf(AlterPartitionResponse, {}));
     await settle();
   }
 
@@ -164,4 +170,32 @@ Deno.test("IsrProposals: sends nothing after stop()", async () => {
   test.clock.advance(10_000);
   test.propose(1, [1]);
   assertEquals(test.requested, [[0]]);
+});
+
+Deno.test("IsrProposals: a proposal that the response omits is retried", async () => {
+  const test = new Fixture();
+  test.propose(0, [1]);
+  await test.replyWithoutPartitions();
+  test.clock.advance(1000);
+  assertEquals([test.requested, test.outcomes], [[[0], [0]], []]);
+});
+
+Deno.test("IsrProposals: a request has at most 1,000 partitions", async () => {
+  const test = new Fixture();
+  for (let partition = 0; partition < 1002; partition++) test.propose(partition, [1]);
+  await test.reply();
+  await test.reply();
+  assertEquals(test.requested.map(({ length }) => length), [1, 1000, 1]);
+});
+
+Deno.test("IsrProposals: a request that ends after stop() causes neither a timer nor another request", async () => {
+  for (const outcome of ["reply", "fail"] as const) {
+    const test = new Fixture();
+    const timers = recordTimers(test.clock);
+    test.propose(0, [1]);
+    test.proposals.stop();
+    await test[outcome]();
+    test.propose(1, [1]);
+    assertEquals([test.requested, timers], [[[0]], []]);
+  }
 });

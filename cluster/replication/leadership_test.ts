@@ -1,7 +1,7 @@
 /** Tests how a leader derives the ISR and the committed offset from follower fetches. */
 import { assertEquals } from "../../lib/testing/assert.ts";
-import type { PartitionImage } from "../image/metadata_image.ts";
 import { LAG_MS_MAX, TestHost } from "../testing/test_host.ts";
+import { imageOf } from "../testing/test_partition.ts";
 import { Leadership } from "./leadership.ts";
 
 const LEADER = 1;
@@ -18,13 +18,13 @@ class TestLeader {
 
   apply(isr: number[], epochStartOffset: number | null = null): void {
     const directories = ["dir-1", "dir-2", "dir-3"];
-    const image = { replicas: [1, 2, 3], directories, isr, elr: [] } as unknown as PartitionImage;
+    const image = imageOf({ replicas: [1, 2, 3], directories, isr });
     this.leadership.apply(image, epochStartOffset);
   }
 
-  fetch(id: number, offset: number, brokerEpoch = -1): void {
+  fetch(id: number, offset: number, brokerEpoch = -1, logStartOffset = 0): void {
     const follower = this.leadership.find(id)!;
-    const fetch = { offset, logStartOffset: 0, brokerEpoch };
+    const fetch = { offset, logStartOffset, brokerEpoch };
     this.leadership.onFetch(follower, fetch, this.endOffset);
   }
 
@@ -32,9 +32,9 @@ class TestLeader {
     return this.leadership.committedOffset(this.endOffset, this.endOffset);
   }
 
-  expandedIsr(id: number, highWatermark: number): readonly number[] | null {
+  expandedIsr(id: number, highWatermark: number, logStartOffset = 0): readonly number[] | null {
     return this.leadership.expandedIsr(this.leadership.find(id)!, {
-      logStartOffset: 0,
+      logStartOffset,
       highWatermark,
     });
   }
@@ -92,6 +92,7 @@ Deno.test("Leadership: a joining replica counts immediately and a leaving one un
   leader.fetch(2, 10);
   leader.fetch(3, 10);
   leader.leadership.isrState.propose([1, 2, 3]);
+  assertEquals(leader.leadership.isrState.maximal, [1, 2, 3]);
   leader.nowMs += LAG_MS_MAX + 1;
   leader.endOffset = 12;
   leader.fetch(2, 12);
@@ -209,7 +210,7 @@ Deno.test("Leadership: a late fetch from a replica in an offline directory is ig
 
 Deno.test("Leadership: only a live follower that is catching up delays purges", () => {
   const leader = new TestLeader([1, 2], 100);
-  const limits = () => [40, 60].map((purgedOffset) => leader.leadership.purgeLimit(purgedOffset));
+  const limits = () => [50, 51].map((purgedOffset) => leader.leadership.purgeLimit(purgedOffset));
   leader.fetch(2, 90);
   assertEquals(limits(), [Infinity, Infinity], "3 has never fetched");
   leader.fetch(3, 50);
@@ -217,7 +218,55 @@ Deno.test("Leadership: only a live follower that is catching up delays purges", 
   leader.host.fenced.add(3);
   assertEquals(limits(), [Infinity, Infinity], "3 is dead");
   leader.host.fenced.delete(3);
-  leader.nowMs += 2 * 60 * 60 * 1000;
+  leader.nowMs += 60 * 60 * 1000;
+  assertEquals(limits(), [50, 0], "3 may be throttled");
+  leader.nowMs += 1;
   leader.fetch(3, 50);
   assertEquals(limits(), [Infinity, Infinity], "3 is stuck");
+});
+
+Deno.test("Leadership: the low watermark is the smallest log start offset of the live replicas", () => {
+  const leader = new TestLeader([1, 2], 10);
+  leader.fetch(2, 10, -1, 4);
+  assertEquals(leader.leadership.lowWatermark(5), -1, "3 has not fetched");
+  leader.fetch(3, 10, -1, 6);
+  assertEquals(leader.leadership.lowWatermark(5), 4);
+  leader.host.fenced.add(2);
+  assertEquals(leader.leadership.lowWatermark(5), 5);
+});
+
+Deno.test("Leadership: a follower joins only after it has applied every acknowledged deletion", () => {
+  const leader = new TestLeader([1], 10);
+  const joins = (followerStart: number, leaderStart: number) => {
+    leader.fetch(2, 10, -1, followerStart);
+    return leader.expandedIsr(2, 10, leaderStart) !== null;
+  };
+  assertEquals(joins(-1, 0), true, "an unknown start counts as 0");
+  assertEquals(joins(0, 4), true, "retention acknowledges nothing");
+  leader.host.fenced.add(2).add(3);
+  assertEquals(leader.leadership.lowWatermark(4), 4);
+  leader.host.fenced.clear();
+  assertEquals(leader.leadership.lowWatermark(6), -1);
+  assertEquals([joins(3, 6), joins(4, 6)], [false, true]);
+  leader.apply([1], 10);
+  assertEquals([joins(5, 6), joins(6, 6)], [false, true], "another leader may have acknowledged 6");
+  assertEquals([joins(9, 10), joins(10, 10)], [false, true], "its records cannot be verified");
+});
+
+Deno.test("Leadership: only an ISR member that has an offset can serve it to consumers", () => {
+  const leader = new TestLeader([1, 2], 10);
+  for (const id of [2, 3]) leader.fetch(id, 8, -1, 4);
+  const serving = (offset: number) =>
+    leader.leadership.followersCaughtUpTo(offset).map(({ id }) => id);
+  assertEquals([3, 4, 8, 9].map(serving), [[], [2], [2], []]);
+});
+
+Deno.test("Leadership: an update in the same epoch keeps the progress of all followers", () => {
+  const leader = new TestLeader([1, 2], 10);
+  for (const id of [2, 3]) leader.fetch(id, 10);
+  leader.apply([1, 2]);
+  leader.endOffset = 11;
+  assertEquals(leader.shrunkIsr, null);
+  leader.fetch(2, 11);
+  assertEquals(leader.committed, 10, "3 is still about to join");
 });

@@ -1,0 +1,302 @@
+/** Tests when a follower fetches, and what its requests acknowledge. */
+import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
+import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { OVERSHOOT_BYTES_MIN } from "../../storage/writeback/directory_writeback.ts";
+import type { Partition } from "../replicas/partition.ts";
+import { recordTimers } from "../testing/record_timers.ts";
+import {
+  BACKOFF_MS,
+  following,
+  LEADER_EPOCH,
+  type ReplicaSetup,
+  TestFollower,
+} from "../testing/test_follower.ts";
+import { batchAt, batchesAt } from "../testing/test_partition.ts";
+
+const FIRST_BACKOFF_MS = 10;
+const WAIT_MS = 500;
+const RECORD = { records: batchAt(0) };
+const FSYNCED = { config: { flushMessages: 1 } };
+
+const lastRequest = ({ fetches }: TestFollower) => fetches.at(-1)!.request;
+const lastEntry = (node: TestFollower) => lastRequest(node).topics.at(0)?.partitions[0];
+
+/** Delays fsyncs until the returned function is called. */
+function stallDisk(node: TestFollower): () => Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  node.logs.files.diskDelay = promise;
+  return () => {
+    resolve();
+    return node.run();
+  };
+}
+
+Deno.test("ReplicaFetcher: appends the leader's records, and acknowledges them in the next request", async () => {
+  const { node, log } = await following({ epochs: [0] });
+  await node.respond({ records: batchAt(1, 3), highWatermark: 1 });
+  const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch } = lastEntry(node)!;
+  assertEquals([fetchOffset, lastFetchedEpoch, currentLeaderEpoch], [2, 3, LEADER_EPOCH]);
+  assertEquals([log.highWatermark, node.listOffsetsRequests, node.problems], [1, 0, []]);
+});
+
+Deno.test("ReplicaFetcher: only the first request returns immediately, even if the leader denies a session", async () => {
+  for (const sessionId of [0, 7]) {
+    const { node } = await following();
+    assertEquals(lastRequest(node).maxWaitMs, 0);
+    node.fetches.shift()!.respond([], { sessionId });
+    await node.run();
+    assertEquals([lastRequest(node).maxWaitMs, lastRequest(node).sessionId], [WAIT_MS, sessionId]);
+  }
+});
+
+Deno.test("ReplicaFetcher: a new partition causes a second request, but only in an established session", async () => {
+  const { node, partition } = await following();
+  const steps: [string, () => unknown, inFlight: number][] = [
+    ["no session yet", () => node.follow(), 1],
+    ["established", () => node.respond(), 1],
+    ["ISR change", () => node.apply(partition, { isr: [2] }), 1],
+    ["new partition", () => node.follow(), 2],
+    ["at the limit", () => node.follow(), 2],
+    ["a partition is waiting", () => node.fetches.shift()!.respond(), 2],
+    ["nothing to add", () => node.fetches.shift()!.respond(), 1],
+  ];
+  for (const [name, step, inFlight] of steps) {
+    await step();
+    await node.run();
+    assertEquals(node.fetches.length, inFlight, name);
+  }
+});
+
+Deno.test("ReplicaFetcher: ignores a response from before an election, a removal or a shutdown", async () => {
+  const changes: ((node: TestFollower, partition: Partition) => unknown)[] = [
+    (node, partition) => node.apply(partition, { leaderEpoch: LEADER_EPOCH + 1 }),
+    (node, partition) => node.fetchers.remove(partition),
+    (node) => node.fetchers.stop(),
+  ];
+  for (const change of changes) {
+    const { node, partition, log } = await following();
+    await node.respond();
+    await change(node, partition);
+    node.fetches.shift()!.respond([RECORD]);
+    await node.run();
+    assertEquals([log.logEndOffset, node.problems], [0, []], String(change));
+  }
+});
+
+Deno.test("ReplicaFetcher: a shutdown ends the response in progress, and cancels a scheduled request", async () => {
+  const { node, partition, log } = await following();
+  const other = await node.follow();
+  await node.respond();
+  partition.watch({ partitionChanged: () => node.fetchers.stop() });
+  node.fetches.shift()!.respond([{ ...RECORD, highWatermark: 1 }, {
+    ...RECORD,
+    partitionIndex: 1,
+  }]);
+  node.fetchers.update(node.open());
+  await node.run();
+  assertEquals([log.logEndOffset, other.log.logEndOffset, node.fetches.length], [1, 0, 0]);
+});
+
+Deno.test("ReplicaFetcher: after a session error it backs off once, and ignores the other request in flight", async () => {
+  const { node } = await following();
+  for (const fails of [false, true]) {
+    await node.respond();
+    await node.follow();
+    const [first, second] = node.fetches.splice(0);
+    first.respond([], { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND });
+    await node.run();
+    await node.run(FIRST_BACKOFF_MS);
+    if (fails) second.fail();
+    else second.respond([RECORD]);
+    await node.run();
+    assertEquals([lastRequest(node).sessionEpoch, node.fetchOffsets[0]], [0, 0]);
+  }
+  await node.failFetches();
+  assertEquals([node.fetchOffsets, node.problems], [{}, []]);
+});
+
+Deno.test("ReplicaFetcher: a failed partition backs off exponentially until a fetch succeeds", async () => {
+  const { node } = await following();
+  for (const backoffs of [[10, 20, 40], [10]]) {
+    for (const backoffMs of backoffs) {
+      await node.respond({ records: batchAt(0, LEADER_EPOCH + 1) });
+      await node.run(backoffMs - 1);
+      assertEquals(node.fetchOffsets, {});
+      await node.run(1);
+      assertEquals(node.fetchOffsets, { 0: 0 });
+    }
+    await node.respond({});
+  }
+  assertEquals(node.problems, [
+    "Received corrupt records from the leader of topic-0: invalid batch at offset 0",
+  ]);
+});
+
+Deno.test("ReplicaFetcher: schedules no retry after a shutdown", async () => {
+  const { node } = await following();
+  const timers = recordTimers(node.logs.clock);
+  node.fetchers.stop();
+  await node.failFetches();
+  assertEquals(timers, []);
+});
+
+Deno.test("ReplicaFetcher: does not retry a log that went offline during its backoff", async () => {
+  const { node, log } = await following();
+  await node.respond({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
+  log.takeOffline(new Error("disk failure"));
+  await node.run(BACKOFF_MS);
+  assertEquals(node.fetchOffsets, {});
+});
+
+Deno.test("ReplicaFetcher: an error that outdated metadata explains is logged only if it persists", async () => {
+  for (
+    const [error, attempts] of [["KAFKA_STORAGE_ERROR", 1], ["UNKNOWN_LEADER_EPOCH", 8]] as const
+  ) {
+    const { node } = await following();
+    for (let i = 0; i < attempts; i++) {
+      assertEquals(node.problems, []);
+      await node.respond({ errorCode: ErrorCode[error] });
+      await node.run(BACKOFF_MS);
+    }
+    assertEquals(node.problems, [error]);
+  }
+});
+
+Deno.test("ReplicaFetcher: records that require an fsync are not acknowledged before it, even to a new leader", async () => {
+  const { node, partition } = await following(FSYNCED);
+  const resumeDisk = stallDisk(node);
+  await node.respond(RECORD);
+  assertEquals(node.fetchOffsets, {});
+  await node.apply(partition, { leader: 3, leaderEpoch: LEADER_EPOCH + 1 });
+  assertEquals(node.fetchOffsets, {});
+  await resumeDisk();
+  assertEquals([node.fetchOffsets, node.problems], [{ 0: 1 }, []]);
+});
+
+Deno.test("ReplicaFetcher: other partitions wait for an fsync only while it is expected soon", async () => {
+  const changes: ((node: TestFollower, partition: Partition) => unknown)[] = [
+    (node, partition) => node.fetchers.remove(partition),
+    (node, partition) => {
+      node.disks.isStalled = () => true;
+      partition.notify();
+    },
+  ];
+  for (const change of changes) {
+    const { node, partition } = await following(FSYNCED);
+    await node.follow();
+    stallDisk(node);
+    await node.respond(RECORD);
+    assertEquals(node.fetchOffsets, {});
+    change(node, partition);
+    await node.run();
+    assertEquals(node.fetchOffsets, { 1: 0 });
+  }
+});
+
+Deno.test("ReplicaFetcher: a partition whose write is postponed leaves the session until it is written", async () => {
+  for (const fails of [false, true]) {
+    const { node } = await following();
+    await node.follow();
+    node.logs.failOn("write", "topic-0", "ENOSPC");
+    await node.respond(RECORD);
+    await node.respond({ ...RECORD, partitionIndex: 1 });
+    assertEquals(node.fetchOffsets, { 1: 1 });
+    if (fails) node.logs.failOn("write", "topic-0", "");
+    else node.logs.files.failure = () => null;
+    await node.run(BACKOFF_MS);
+    assertEquals(node.fetchOffsets, fails ? { 1: 1 } : { 0: 1, 1: 1 });
+  }
+});
+
+Deno.test("ReplicaFetcher: a forced fsync does not delay other partitions", async () => {
+  const { node } = await following();
+  const resumeDisk = stallDisk(node);
+  await node.follow({ epochs: [0], config: { isTransactionState: true } });
+  await node.respond();
+  assertEquals(node.fetchOffsets, { 0: 0 });
+  await resumeDisk();
+  assertEquals(node.fetchOffsets, { 0: 0, 1: 1 });
+});
+
+Deno.test("ReplicaFetcher: a new log start offset is reported once it is durable, and polled for until then", async () => {
+  const { node, log } = await following({ epochs: [0, 0] });
+  const resumeDisk = stallDisk(node);
+  const reported = () => [lastEntry(node)?.logStartOffset, lastRequest(node).maxWaitMs];
+  await node.respond({ highWatermark: 2, logStartOffset: 1 });
+  assertEquals([log.logStartOffset, reported()], [1, [undefined, 50]]);
+  await node.respond({ records: batchAt(2) });
+  assertEquals(reported(), [0, 50]);
+  await resumeDisk();
+  await node.respond();
+  assertEquals(reported(), [1, WAIT_MS]);
+});
+
+Deno.test("ReplicaFetcher: only the failed partition backs off, even if it has a new log start offset to report", async () => {
+  const { node } = await following({ epochs: [0, 0] });
+  await node.follow();
+  await node.respond({ highWatermark: 2, logStartOffset: 1 });
+  await node.respond({ errorCode: ErrorCode.KAFKA_STORAGE_ERROR });
+  assertEquals(node.fetchOffsets, { 1: 0 });
+});
+
+Deno.test("ReplicaFetcher: reports a new high watermark only if consumers may fetch from followers (KIP-1166)", async () => {
+  const selector = {
+    "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+  };
+  for (const settings of [selector, undefined]) {
+    const { node } = await following({ epochs: [0] }, settings);
+    await node.respond({ highWatermark: 1 });
+    assertEquals(lastEntry(node)?.highWatermark, settings && 1);
+    await node.respond({ highWatermark: 1 });
+    assertEquals(lastEntry(node), undefined);
+  }
+});
+
+Deno.test("ReplicaFetcher: on a full disk it appends what fits, applies deletions, and backs off", async () => {
+  const { node, log } = await following();
+  node.disks.admitFetched = (_, records) => records.subarray(0, RECORD.records.length);
+  await node.respond({ records: batchesAt(0, 1), highWatermark: 2, logStartOffset: 1 });
+  assertEquals([log.logStartOffset, node.fetchOffsets], [1, {}]);
+  await node.run(BACKOFF_MS);
+  assertEquals(node.fetchOffsets, { 0: 1 });
+});
+
+Deno.test("ReplicaFetcher: a throttled replica pauses while it is behind and above its rate", async () => {
+  const { node } = await following({ image: { addingReplicas: [1] } }, {
+    [REASSIGNMENT_RATE]: "50",
+  });
+  await node.respond({ ...RECORD, highWatermark: 1 });
+  assertEquals(node.fetchOffsets, { 0: 1 });
+  await node.respond({ records: batchAt(1), highWatermark: 3 });
+  await node.run(2000);
+  assertEquals(node.fetchOffsets, {});
+  await node.run(1000);
+  assertEquals(node.fetchOffsets, { 0: 2 });
+});
+
+Deno.test("ReplicaFetcher: a congested disk pauses a partition after its append, and an overloaded one before", async () => {
+  const [congested, overloaded] = [OVERSHOOT_BYTES_MIN / 2, OVERSHOOT_BYTES_MIN * 2];
+  const cases: [ReplicaSetup, dirtyBytes: number, endOffset: number, pauses: boolean][] = [
+    [{}, congested, 1, true],
+    [{}, overloaded, 0, true],
+    [{ topic: TRANSACTION_STATE_TOPIC }, overloaded, 1, false],
+  ];
+  for (const [setup, dirtyBytes, endOffset, pauses] of cases) {
+    const { node, log } = await following(setup);
+    const written = Promise.withResolvers<boolean>();
+    node.logs.files.dirtyBytesMax = 0;
+    node.logs.manager.writebackOf(log)!.recordWrite(
+      { writeBack: () => written.promise },
+      0,
+      dirtyBytes,
+    );
+    await node.respond({});
+    await node.respond(RECORD);
+    assertEquals(node.fetchOffsets, pauses ? {} : { 0: endOffset });
+    written.resolve(true);
+    await node.run();
+    assertEquals(node.fetchOffsets, { 0: endOffset });
+  }
+});
