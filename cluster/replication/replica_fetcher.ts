@@ -202,7 +202,9 @@ export class ReplicaFetcher implements PartitionWatcher {
   private isAwaitingFlush(): boolean {
     let isAwaiting = false;
     for (const partition of this.unflushed) {
-      if (partition.isFlushed || partition.log.isOffline) this.unflushed.delete(partition);
+      // The end offset of a failed log includes the records that it could not write.
+      if (partition.log.isOffline) this.remove(partition);
+      else if (partition.isFlushed) this.unflushed.delete(partition);
       else {
         partition.watch(this);
         const isStalled = this.options.followerDisks?.isStalled(partition);

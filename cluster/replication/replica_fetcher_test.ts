@@ -210,6 +210,16 @@ Deno.test("ReplicaFetcher: a partition whose write is postponed leaves the sessi
   }
 });
 
+Deno.test("ReplicaFetcher: a log that goes offline acknowledges nothing that it failed to write or fsync", async () => {
+  for (const operation of ["write", "sync"] as const) {
+    const { node, log } = await following(FSYNCED);
+    await node.follow();
+    node.logs.failOn(operation, "topic-0", "");
+    await node.respond(RECORD);
+    assertEquals([log.isOffline, node.fetchOffsets], [true, { 1: 0 }], operation);
+  }
+});
+
 Deno.test("ReplicaFetcher: a forced fsync does not delay other partitions", async () => {
   const { node } = await following();
   const resumeDisk = stallDisk(node);
