@@ -21,7 +21,7 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
-import { Backoff } from "./backoff.ts";
+import { Backoff, Backoffs } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStartOffset, hasUnverifiableRecords, truncationOffset } from "./follower_log.ts";
 import type { FollowerChecks } from "./follower_checks.ts";
@@ -91,8 +91,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   /** Delays the next request after a request fails. */
   private readonly leaderBackoff: Backoff;
   /** Partitions that are backing off after an error. */
-  private readonly delayed = new Set<FollowedPartition>();
-  private readonly partitionBackoff: Backoff;
+  private readonly delayed: Backoffs<FollowedPartition>;
   /** Partitions that wait because they are throttled, or their disk cannot keep up. */
   private readonly paused = new Map<FollowedPartition, Timer>();
   /** Partitions that wait for the next request for the leader's log start offsets. */
@@ -105,7 +104,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     const { clock, logger, config } = options;
     const msMax = () => config.number("replica.fetch.backoff.ms");
     this.leaderBackoff = new Backoff(clock, msMax, () => this.schedule());
-    this.partitionBackoff = new Backoff(clock, msMax, () => this.retryDelayed());
+    this.delayed = new Backoffs(clock, msMax, (followed) => this.fetch(followed));
     this.warning = new RateLimitedWarning(
       "failed to fetch partitions from the leader",
       logger,
@@ -142,7 +141,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   stop(): void {
     this.isStopped = true;
     this.leaderBackoff.stop();
-    this.partitionBackoff.stop();
+    this.delayed.stop();
     for (const wait of this.paused.values()) wait.cancel();
   }
 
@@ -322,11 +321,13 @@ export class ReplicaFetcher implements PartitionWatcher {
         followed.leaderHighWatermark = data.highWatermark;
         if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(followed);
         else if (data.errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(followed);
-        else this.processPartition(followed, data);
+        else {
+          this.processPartition(followed, data);
+          if (!this.delayed.has(followed)) followed.retries = 0;
+        }
         yield;
       }
     }
-    if (this.delayed.size === 0) this.partitionBackoff.succeed();
   }
 
   private processPartition(followed: FollowedPartition, data: PartitionData): void {
@@ -568,7 +569,7 @@ export class ReplicaFetcher implements PartitionWatcher {
 
   private fail(followed: FollowedPartition, error: unknown): void {
     // The leader may learn of a metadata change later than this broker.
-    const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.partitionBackoff.isAtMax;
+    const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.delayed.isAtMax(followed);
     const { leaderId, logger } = this.options;
     if (error instanceof InvariantError) {
       logger.error("failed to replicate partition", {
@@ -587,13 +588,5 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.session.remove(followed);
     if (!this.isFollowing(followed) || this.isStopped) return;
     this.delayed.add(followed);
-    this.partitionBackoff.fail();
-  }
-
-  private retryDelayed(): void {
-    const { delayed } = this;
-    const all = [...delayed];
-    delayed.clear();
-    for (const followed of all) this.fetch(followed);
   }
 }

@@ -134,6 +134,22 @@ Deno.test("ReplicaFetcher: a failed partition backs off exponentially until a fe
   ]);
 });
 
+Deno.test("ReplicaFetcher: other partitions neither reset nor share the backoff of a failed partition", async () => {
+  const { node } = await following();
+  await node.follow();
+  await node.follow();
+  const errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+  for (const backoffMs of [10, 20, 40]) {
+    await node.respond({ errorCode });
+    await node.run(backoffMs - 1);
+    assertEquals(node.fetchOffsets, { 1: 0, 2: 0 });
+    await node.run(1);
+  }
+  await node.respond({ errorCode }, { partitionIndex: 1, errorCode });
+  await node.run(FIRST_BACKOFF_MS);
+  assertEquals(node.fetchOffsets, { 1: 0, 2: 0 });
+});
+
 Deno.test("ReplicaFetcher: schedules no retry after a shutdown", async () => {
   const { node } = await following();
   const timers = recordTimers(node.logs.clock);
