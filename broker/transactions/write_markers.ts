@@ -19,7 +19,7 @@ import type { Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { waitForAcks } from "../produce/acknowledgment.ts";
+import { waitForAcks, type Write } from "../produce/acknowledgment.ts";
 
 export interface MarkerWriterOptions {
   readonly replicas: ReplicaManager;
@@ -99,10 +99,8 @@ function isInvalid(
   return producerId < 0 || producerEpoch < 0 || transactionVersion < 0;
 }
 
-interface Appended {
-  readonly partition: Partition;
-  readonly endOffset: number;
-}
+/** The appends yield, so a marker may be truncated before the wait starts. Its epoch reveals that. */
+type Appended = Required<Write>;
 
 function append(
   partition: Partition,
@@ -114,7 +112,7 @@ function append(
   const transaction = { guard: null, markerVersion: transactionVersion };
   try {
     const info = partition.append(batch, "coordinator", ACKS_ALL, transaction);
-    return { partition, endOffset: info.lastOffset + 1 };
+    return { partition, endOffset: info.lastOffset + 1, leaderEpoch: partition.leaderEpoch };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return { topic: partition.topic, partition: partition.index, errorCode: error.code };
