@@ -1,9 +1,11 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
+import { NODE } from "../../cluster/testing/test_replicas.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { waitForAcks } from "./acknowledgment.ts";
+import { isAcknowledged, waitForAcks } from "./acknowledgment.ts";
+import { ProduceNode } from "./testing/produce_node.ts";
 
 /** A fake replicated partition with only the members that `waitForAcks` uses. */
 class FakePartition {
@@ -155,4 +157,40 @@ Deno.test("acknowledgment: a change of one partition checks only that partition"
   for (const partition of partitions) partition.advance(1);
   assertEquals(await waiting.codes(), partitions.map(() => ErrorCode.NONE));
   assertEquals(checks, 2 * partitions.length);
+});
+
+Deno.test("acknowledgment: isAcknowledged() requires the durability that acks specifies", () => {
+  const fake = new FakePartition();
+  const results = () =>
+    [1, ACKS_ALL].map((acks) => isAcknowledged({ partition: fake.partition, endOffset: 5 }, acks));
+  assertEquals(results(), [false, false]);
+  fake.onFlushed(5);
+  assertEquals(results(), [true, false]);
+  fake.advance(5);
+  assertEquals(results(), [true, true]);
+  fake.fail(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+  assertEquals(results(), [true, false]);
+});
+
+Deno.test("acknowledgment: a write survives a new leader epoch, but not an interrupted leadership", async () => {
+  for (
+    const [leaders, error] of [[[NODE], "NONE"], [[-1, NODE], "NOT_LEADER_OR_FOLLOWER"]] as const
+  ) {
+    const node = new ProduceNode();
+    const sent = node.send([{}]);
+    for (const leader of leaders) node.elect(leader);
+    assertEquals(await node.errors(sent), [error]);
+  }
+});
+
+Deno.test("acknowledgment: a former leader fails an unwritten write, and reports a disk failure first", async () => {
+  const node = new ProduceNode();
+  const writes = [{ partition: node.partition(), endOffset: 1, leaderEpoch: 0 }];
+  const wait = (acks: number) =>
+    node.outcome(waitForAcks(writes, acks, 1000, node.logs, node.clock));
+  node.elect(-1);
+  node.elect(NODE);
+  assertEquals(await wait(1), [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
+  node.failDisk();
+  assertEquals(await wait(ACKS_ALL), [ErrorCode.KAFKA_STORAGE_ERROR]);
 });

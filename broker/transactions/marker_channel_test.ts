@@ -21,17 +21,21 @@ class Fixture {
   transactionVersion = 2;
   readonly peers = new FakeBrokers(WriteTxnMarkers);
   readonly localWrites: AddressedMarker[] = [];
-  readonly channel = new MarkerChannel({
-    nodeId: 0,
-    image: () => this.image,
-    brokers: this.peers,
-    writeLocally: (marker) => {
-      this.localWrites.push(marker);
-      return Promise.resolve(results(marker));
-    },
-    defer: inNextIteration,
-    logger: silentLog,
-  });
+  readonly channel: MarkerChannel;
+
+  constructor(nodeId = 0) {
+    this.channel = new MarkerChannel({
+      nodeId,
+      image: () => this.image,
+      brokers: this.peers,
+      writeLocally: (marker) => {
+        this.localWrites.push(marker);
+        return Promise.resolve(results(marker));
+      },
+      defer: inNextIteration,
+      logger: silentLog,
+    });
+  }
 
   /** Writes a marker of this producer to partitions of the topic. */
   write(producerId: number, ...partitions: number[]): Promise<readonly MarkerResult[]> {
@@ -169,4 +173,11 @@ Deno.test("MarkerChannel: never retries a marker early if it could end the produ
   test.respond(0);
   test.respond(1);
   await Promise.all(written);
+});
+
+Deno.test("MarkerChannel: broker 0 is a valid remote leader", async () => {
+  const test = new Fixture(1);
+  void test.write(1000, 0);
+  await nextIteration();
+  assertEquals(test.sent, ["0: 1000@0"]);
 });
