@@ -5,9 +5,11 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
-import { load, loaded, watched } from "./testing/loaded_runtime.ts";
+import { PartitionRuntime } from "./partition_runtime.ts";
+import { StateBudget } from "./state_budget.ts";
+import { load, loaded, type Runtime, watched } from "./testing/loaded_runtime.ts";
 import { MemoryLog } from "./testing/memory_log.ts";
-import { type Entry, type RegisterShard, set } from "./testing/register_shard.ts";
+import { type Entry, type RegisterShard, set, TestEnvironment } from "./testing/register_shard.ts";
 
 /** The byte position of lastOffsetDelta in a batch. */
 const LAST_OFFSET_DELTA = 23;
@@ -369,4 +371,193 @@ Deno.test("runtime: a violated invariant is logged, and fails only its operation
   await Promise.all([other, rejected, background]);
   assertEquals(environment.lines, Array(2).fill("coordinator operation failed"));
   assertEquals([log.endOffset, failed], [1, []]);
+});
+
+const PRODUCER = { producerId: 7, producerEpoch: 0 };
+const MARKER = { ...PRODUCER, committed: true, coordinatorEpoch: 0, transactionVersion: 0 };
+const NOTHING = { records: [], response: undefined };
+const UNLOADED = new KafkaError("NOT_COORDINATOR");
+
+const OPERATIONS: Record<string, (runtime: Runtime) => Promise<unknown>> = {
+  "a read": (runtime) => runtime.read(() => 1),
+  "a write without records": (runtime) => runtime.write(() => NOTHING),
+  "an ephemeral write": (runtime) =>
+    runtime.write((shard) => ({ ...set("b", 1)(shard), ephemeral: true })),
+  "a transactional write": (runtime) => runtime.writeTransactional(PRODUCER, null, set("b", 1)),
+  "a marker": (runtime) => runtime.completeTransaction(MARKER),
+};
+
+Deno.test("runtime: every operation waits for the commit, and fails if the leader is isolated first", async () => {
+  for (const [name, start] of Object.entries(OPERATIONS)) {
+    for (const error of [undefined, "NOT_COORDINATOR"]) {
+      const { runtime, environment, log, shard } = await loaded();
+      log.autoCommit = false;
+      watched(runtime.write(set("a", 1)));
+      const result = watched(start(runtime).then(() => "done"));
+      log.commit(0);
+      await environment.settle();
+      assertEquals(result, { value: undefined, error: undefined }, name);
+      log.isIsolated = error !== undefined;
+      log.commit(log.isIsolated ? 0 : log.endOffset);
+      await environment.settle();
+      assertEquals(result, { value: error ? undefined : "done", error }, name);
+      assertEquals([shard.isolatedWith?.errorName, runtime.isActive], [error, true]);
+    }
+  }
+});
+
+Deno.test("runtime: transactional records and their marker are replayed after the pending records", async () => {
+  const { runtime, shard } = await loaded();
+  watched(runtime.write(set("a", 1)));
+  await runtime.writeTransactional(PRODUCER, null, set("b", 1));
+  await runtime.completeTransaction(MARKER);
+  assertEquals([shard.replayed, shard.transactions], [[["a", 0, -1], ["b", 1, 7]], [[7, true]]]);
+});
+
+Deno.test("runtime: a callback that is added during a commit does not overtake earlier ones", async () => {
+  const { runtime, environment, shard: { context } } = await loaded();
+  const order: number[] = [];
+  watched(runtime.write(set("a", 1)));
+  context.whenCommitted(() => context.whenCommitted(() => order.push(2)));
+  context.whenCommitted(() => order.push(1));
+  await environment.settle();
+  assertEquals(order, [1, 2]);
+});
+
+Deno.test("runtime: only an idle, replicated and writable shard appends a record to confirm its leadership", async () => {
+  for (
+    const [isReplicated, isWritable, isIdle, expected] of [
+      [true, true, true, "no-op"],
+      [false, true, true, ""],
+      [true, false, true, ""],
+      [true, true, false, "a"],
+    ] as const
+  ) {
+    const { runtime, environment, shard } = await loaded(
+      Object.assign(new MemoryLog(), { isReplicated, isWritable }),
+    );
+    if (!isIdle) watched(runtime.write(set("a", 1)));
+    await Promise.all([
+      runtime.confirmLeadership({ name: "no-op", value: null }),
+      environment.settle(),
+    ]);
+    assertEquals(shard.replayed.map(([name]) => name).join(), expected);
+    assertEquals(runtime.writableShard, isWritable ? shard : null);
+  }
+});
+
+Deno.test("runtime: a loading shard is not writable, and does not continue in the next epoch", async () => {
+  const { runtime, environment } = load();
+  const next = Object.assign(new MemoryLog(), { leaderEpoch: 1 });
+  assertEquals([runtime.writableShard, runtime.tryContinueWith(next)], [null, false]);
+  await environment.settle();
+  assertEquals(runtime.tryContinueWith(next), true);
+});
+
+function logOf(...names: string[]): MemoryLog {
+  const log = new MemoryLog();
+  for (const name of names) {
+    log.append(buildBatch([{ timestamp: 0, key: bytes(name), value: bytes("1") }]));
+  }
+  return log;
+}
+
+Deno.test("runtime: a shard is loaded once and unloaded once", async () => {
+  const { runtime, environment, shard } = await loaded(logOf("a"));
+  await Promise.all([runtime.load(), environment.settle()]);
+  runtime.unload(UNLOADED);
+  runtime.stop();
+  runtime.unload(new KafkaError("KAFKA_STORAGE_ERROR"));
+  assertEquals([shard.replayed.length, shard.unloadedWith?.code, environment.lines], [
+    1,
+    UNLOADED.code,
+    ["coordinator loaded"],
+  ]);
+});
+
+Deno.test("runtime: an unload ends a load early, and its read errors are not logged", async () => {
+  for (const isReadable of [true, false]) {
+    const log = logOf(..."abcdefgh");
+    const read = log.read.bind(log);
+    const disk = Promise.withResolvers<void>();
+    Object.assign(log, { read: (offset: number) => disk.promise.then(() => read(offset, 1)) });
+    const { runtime, environment, shard } = load(log);
+    await environment.settle();
+    runtime.unload(UNLOADED);
+    if (isReadable) disk.resolve();
+    else disk.reject(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+    for (const _ of log.batches) await environment.settle();
+    assertEquals([shard.replayed.length <= 1, environment.lines], [true, []]);
+  }
+});
+
+Deno.test("runtime: a load that fails during a repair is repeated after it, unless the node has stopped", async () => {
+  for (const isStopped of [false, true]) {
+    const { runtime, log, failed } = await loaded(
+      Object.assign(logOf("broken"), { isUnderRepair: true }),
+    );
+    log.commit();
+    assertEquals(failed.length, 0);
+    if (isStopped) runtime.stop();
+    log.isUnderRepair = false;
+    log.commit();
+    assertEquals(failed.length, isStopped ? 0 : 1);
+  }
+});
+
+Deno.test("runtime: the budget counts a loaded shard with a usage, and limits its clients but not its timers", async () => {
+  for (const usage of [{ bytes: 10, growthOf: () => 1, createsId: () => false }, undefined]) {
+    const environment = new TestEnvironment();
+    const { logger, clock, shards } = environment;
+    const budget = new StateBudget<Entry>(
+      "t",
+      { name: "", remedy: "", bytesMax: () => 0 },
+      logger,
+      clock,
+    );
+    const runtime = new PartitionRuntime(0, new MemoryLog(), environment, () => {}, budget);
+    const shard = Object.assign(shards[0], { usage });
+    await Promise.all([runtime.load(), environment.settle()]);
+    const writes = [
+      runtime.write(set("a", 1)),
+      runtime.writeTransactional(PRODUCER, null, set("b", 1)),
+    ].map(watched);
+    shard.context.timers.schedule(
+      "timer",
+      0,
+      () => ({ ...set("c", 1)(shard), response: undefined }),
+    );
+    clock.advance(0);
+    await environment.settle();
+    assertEquals(writes.map(({ error }) => error), Array(2).fill(usage && "POLICY_VIOLATION"));
+    assertEquals([shard.values.get("c"), budget.bytes], [1, usage?.bytes ?? 0]);
+    runtime.unload(UNLOADED);
+    assertEquals(budget.bytes, 0);
+  }
+});
+
+Deno.test("runtime: a rejected background write is logged, but a timer that an unload interrupts is not", async () => {
+  const { runtime, environment, log, shard } = await loaded();
+  log.autoCommit = false;
+  shard.context.timers.schedule("timer", 0, () => ({ ...set("a", 1)(shard), response: undefined }));
+  environment.clock.advance(0);
+  log.isWritable = false;
+  const count = runtime.writeInBackground([[{ name: "b", value: 1 }]]);
+  await environment.settle();
+  runtime.unload(UNLOADED);
+  await environment.settle();
+  assertEquals([await count, environment.lines], [0, ["coordinator background write failed"]]);
+});
+
+Deno.test("runtime: an incremental read starts immediately, unless it is one of many", async () => {
+  const { runtime, environment } = await loaded();
+  const started: boolean[] = [];
+  const reads = [true, false].map((isOneOfMany) =>
+    runtime.readInSteps(function* () {
+      started.push(isOneOfMany);
+      yield;
+    }, isOneOfMany)
+  );
+  assertEquals(started, [false]);
+  await Promise.all([...reads, environment.settle()]);
 });

@@ -3,6 +3,7 @@ import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
 import { loaded, watched } from "./testing/loaded_runtime.ts";
 import { type Entry, set } from "./testing/register_shard.ts";
 
@@ -100,4 +101,37 @@ Deno.test("runtime: non-atomic records are split across batches", async () => {
   await environment.settle();
   assertEquals(await result, "done");
   assertEquals(log.batches.map((batch) => new BatchView(batch).recordCount), [9, 9, 2]);
+});
+
+Deno.test("runtime: a command without records succeeds below the minimum ISR", async () => {
+  const { runtime, log } = await loaded();
+  log.isWritable = false;
+  const command = () => ({ records: [], response: 1 });
+  assertEquals(await runtime.write(command), 1);
+  assertEquals(
+    await runtime.writeTransactional({ producerId: 7, producerEpoch: 0 }, null, command),
+    1,
+  );
+});
+
+Deno.test("runtime: the linger time starts with the first record of a batch, and 0 disables it", async () => {
+  const { runtime, environment, log } = await loaded();
+  environment.lingerMs = 0;
+  watched(runtime.write(set("a", 1)));
+  await environment.settle();
+  environment.lingerMs = 10;
+  for (const endOffset of [1, 3, 3, 5]) {
+    watched(runtime.write(set("a", 1)));
+    environment.clock.advance(5);
+    assertEquals(log.endOffset, endOffset);
+  }
+});
+
+Deno.test("runtime: the state is discarded if the log has records that it has not replayed", async () => {
+  const { runtime, environment, log, failed } = await loaded();
+  log.autoCommit = false;
+  log.append(buildBatch([{ timestamp: 0 }]));
+  const result = watched(runtime.write(set("a", 1)));
+  await environment.settle();
+  assertEquals([result.error, failed.length], ["UNKNOWN_SERVER_ERROR", 1]);
 });

@@ -2,10 +2,17 @@ import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
+import { runToCompletion } from "../../../lib/async/steps.ts";
+import { StateBudget } from "../../runtime/state_budget.ts";
+import { ClassicGroup } from "../classic/classic_group.ts";
+import { prepareCommit } from "./commit.ts";
+import { offsetRecord } from "./committed_offset.ts";
 import {
   type CommitOptions,
+  commitRequest,
   GROUP,
   METADATA_BYTES_MAX,
+  originOf,
   TestOffsets,
 } from "./testing/test_offsets.ts";
 
@@ -199,4 +206,54 @@ Deno.test("offset commit: the commit timestamp comes from the coordinator's cloc
   test.commit({ topics: { a: { 0: 5 } } });
   const [record] = test.runtime.records;
   assertEquals(record.type === "OffsetCommit" && record.value?.commitTimestamp, NOW);
+});
+
+Deno.test("offset commit: records are prepared only up to a total size, and not with long metadata", () => {
+  const preparedCount = (metadataLength: number) => {
+    const topics = { a: { ...Array(600).fill(1) } };
+    const request = commitRequest({ topics, metadata: "x".repeat(metadataLength) });
+    return runToCompletion(prepareCommit(request, NOW)).get(ZERO_UUID)!.size;
+  };
+  assertEquals([preparedCount(0), preparedCount(4097)], [600, 0]);
+  assertEquals(Math.round(preparedCount(4096) * 4096 / 2 ** 20), 2);
+});
+
+Deno.test("offset commit: a prepared record is used, unless it would lose a mirror's last copy", () => {
+  const test = new TestOffsets();
+  const find = (topic: string) => test.offsets.find(GROUP, topic, 0)!;
+  test.setMirror("mirrored", "promoted");
+  test.commit({ topics: { a: { 0: 3 } } });
+  const copy = offsetRecord(GROUP, "mirrored", 0, {
+    ...find("a"),
+    origin: { isCopy: true, copiedOffset: 3 },
+  });
+  test.runtime.run({ records: [copy], response: undefined });
+  const request = commitRequest({ topics: { a: { 0: 5 }, mirrored: { 0: 5 } } });
+  test.runtime.run(
+    test.offsets.commit(originOf(), request, runToCompletion(prepareCommit(request, NOW - 1))),
+  );
+  assertEquals([find("a").commitTimeMs, find("mirrored").origin], [NOW - 1, {
+    isCopy: false,
+    copiedOffset: 3,
+  }]);
+});
+
+Deno.test("offset commit: at the state limit, only a new group is rejected", () => {
+  const test = new TestOffsets();
+  const { context, clock } = test.runtime;
+  const options = { name: "groups", remedy: "", bytesMax: () => 0 };
+  Object.assign(context, { budget: new StateBudget("offsets", options, context.logger, clock) });
+  const topics = { a: { 0: 5 } };
+  assertEquals(commitError(test, { topics }), "POLICY_VIOLATION");
+  test.group();
+  test.commit({ topics });
+  assertEquals(test.committed(), ["a-0: 5"]);
+});
+
+Deno.test("offset commit: a commit without offsets does not replace its group", () => {
+  const test = new TestOffsets();
+  const group = new ClassicGroup(GROUP, { stateSinceMs: NOW });
+  test.groups.set(group);
+  test.commit({ topics: {} });
+  assertEquals(test.groups.find(GROUP), group);
 });

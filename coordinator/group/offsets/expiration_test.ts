@@ -170,3 +170,18 @@ Deno.test("expiration: a group with only pending offsets is not deleted", () => 
   test.end(7, false);
   assertEquals(expire(test), [GROUP]);
 });
+
+Deno.test("offset expiration: an empty group without offsets is deleted, unless it is a share group", () => {
+  const test = new TestOffsets();
+  test.group("share").kind = "share";
+  test.group().expiry = null;
+  assertEquals(expire(test), [GROUP]);
+});
+
+Deno.test("offset expiration: the retention of a mirror topic's offsets starts at its promotion", () => {
+  const test = empty({});
+  test.setMirror("a", "mirroring");
+  assertEquals([expire(test, RETENTION_MS), test.committed()], [[], ["a-0: 5"]]);
+  test.setMirror("a", "promoted");
+  assertEquals([0, RETENTION_MS - 1, 1].map((ms) => expire(test, ms)), [[], [], [GROUP]]);
+});

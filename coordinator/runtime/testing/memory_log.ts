@@ -17,6 +17,7 @@ export class MemoryLog implements CoordinatorLog {
   isReplicated = false;
   mayBeStale = false;
   isIsolated = false;
+  isUnderRepair = false;
   /** If set, the next append fails with this error. */
   failure: KafkaError | null = null;
   batches: Uint8Array[] = [];

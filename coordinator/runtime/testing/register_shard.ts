@@ -14,6 +14,7 @@ import {
 } from "../../../protocol/records/compression/compression.ts";
 import type { RecordFormat, RuntimeEnvironment } from "../runtime_environment.ts";
 import type { CoordinatorResult, CoordinatorShard, ShardContext } from "../shard.ts";
+import type { StateUsage } from "../state_budget.ts";
 
 /** A null `value` is a tombstone. */
 export interface Entry {
@@ -42,7 +43,9 @@ export class RegisterShard implements CoordinatorShard<Entry> {
   readonly replayed: (readonly [name: string, offset: number, producerId: number])[] = [];
   readonly transactions: (readonly [producerId: number, committed: boolean])[] = [];
   readonly images: MetadataImage[] = [];
+  usage?: StateUsage<Entry>;
   loaded = false;
+  isolatedWith: KafkaError | null = null;
   unloadedWith: KafkaError | null = null;
 
   constructor(readonly context: ShardContext<Entry>) {}
@@ -64,6 +67,10 @@ export class RegisterShard implements CoordinatorShard<Entry> {
 
   onUnloaded(error: KafkaError): void {
     this.unloadedWith = error;
+  }
+
+  onIsolated(error: KafkaError): void {
+    this.isolatedWith = error;
   }
 
   onImage(image: MetadataImage, _changes: ImageChanges): void {

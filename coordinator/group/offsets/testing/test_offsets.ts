@@ -1,10 +1,16 @@
 /** A test harness for the offsets of one shard, with fake groups and an in-memory log. */
+import { applyRecords } from "../../../../cluster/image/apply.ts";
+import { mirrorTopicRecords, newMirrorTopic } from "../../../../cluster/mirror/state_records.ts";
+import type { MirrorState } from "../../../../config/mirror/model.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../../../config/broker_config.ts";
 import { runToCompletion } from "../../../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../../protocol/group_records/mod.ts";
-import type { OffsetCommitResponse } from "../../../../protocol/messages/08_offset_commit.ts";
+import type {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from "../../../../protocol/messages/08_offset_commit.ts";
 import { NO_PRODUCER_ID } from "../../../runtime/shard.ts";
 import { TestRuntime } from "../../../testing/test_runtime.ts";
 import type {
@@ -14,6 +20,7 @@ import type {
   GroupKind,
   ListedGroup,
   OffsetExpiry,
+  RequestOrigin,
 } from "../../group.ts";
 import { GroupSettings } from "../../group_settings.ts";
 import { GroupStore } from "../../group_store.ts";
@@ -128,6 +135,31 @@ export interface CommitOptions {
   readonly topics: Topics;
 }
 
+export function originOf({ version = VERSION }: Partial<CommitOptions> = {}): RequestOrigin {
+  return { clientId: "client", clientHost: "/127.0.0.1", version };
+}
+
+export function commitRequest(options: CommitOptions): OffsetCommitRequest {
+  const { metadata = "", leaderEpoch = -1, topicIds = {} } = options;
+  return {
+    groupId: options.groupId ?? GROUP,
+    memberId: options.memberId ?? "",
+    groupInstanceId: options.instanceId ?? null,
+    generationIdOrMemberEpoch: options.generation ?? -1,
+    retentionTimeMs: options.retentionTimeMs ?? -1,
+    topics: Object.entries(options.topics).map(([name, partitions]) => ({
+      name,
+      topicId: topicIds[name] ?? ZERO_UUID,
+      partitions: Object.entries(partitions).map(([partition, offset]) => ({
+        partitionIndex: Number(partition),
+        committedOffset: offset,
+        committedLeaderEpoch: leaderEpoch,
+        committedMetadata: metadata,
+      })),
+    })),
+  };
+}
+
 export class TestOffsets {
   readonly runtime = new TestRuntime<GroupRecord>();
   readonly groups = new GroupStore();
@@ -220,27 +252,19 @@ export class TestOffsets {
   }
 
   commit(options: CommitOptions): OffsetCommitResponse {
-    const { metadata = "", leaderEpoch = -1, topicIds = {} } = options;
-    return this.runtime.run(this.offsets.commit(
-      { clientId: "client", clientHost: "/127.0.0.1", version: options.version ?? VERSION },
-      {
-        groupId: options.groupId ?? GROUP,
-        memberId: options.memberId ?? "",
-        groupInstanceId: options.instanceId ?? null,
-        generationIdOrMemberEpoch: options.generation ?? -1,
-        retentionTimeMs: options.retentionTimeMs ?? -1,
-        topics: Object.entries(options.topics).map(([name, partitions]) => ({
-          name,
-          topicId: topicIds[name] ?? ZERO_UUID,
-          partitions: Object.entries(partitions).map(([partition, offset]) => ({
-            partitionIndex: Number(partition),
-            committedOffset: offset,
-            committedLeaderEpoch: leaderEpoch,
-            committedMetadata: metadata,
-          })),
-        })),
-      },
-    ));
+    return this.runtime.run(this.offsets.commit(originOf(options), commitRequest(options)));
+  }
+
+  /** Marks a topic as one that a mirror has created. */
+  setMirror(topic: string, state: MirrorState): void {
+    const { image } = this.runtime;
+    const origin = { sourceClusterId: "source", sourceTopicId: null, baseEpoch: 0 };
+    const records = mirrorTopicRecords(image, topic, {
+      ...newMirrorTopic(image, origin),
+      state,
+      revision: 0,
+    });
+    this.runtime.image = applyRecords(image, records, image.offset + records.length, 1).image;
   }
 
   /** Fetches the given partitions, or all offsets if null. */
