@@ -26,6 +26,9 @@ const AGE_MS_MAX = 100_000_000;
 /** Shards with IDs of random state, age and size. */
 class Fixture {
   readonly runtime = new TestRuntime<TransactionRecord>();
+  readonly logger = new LogRecorder();
+  bytesMax: number;
+  passes = 0;
   readonly live = new Map<string, TransactionMetadata>();
   readonly expired: TransactionMetadata[] = [];
   readonly budget: StateBudget<TransactionRecord>;
@@ -33,10 +36,11 @@ class Fixture {
   private readonly shards: TransactionShard[];
   /** Runs between two steps of the expiration. */
   onStep = (): void => {};
+  onScanned = (): void => {};
 
   constructor(random: SeededRandom, ids: number, usedShare: number, minIdleMs: number) {
     const { context, clock } = this.runtime;
-    const logger = new LogRecorder();
+    const { logger } = this;
     const settings = new TransactionSettings(
       new BrokerConfig(checkBrokerConfigs([])),
       () => EMPTY_IMAGE,
@@ -51,7 +55,7 @@ class Fixture {
       {
         name: "",
         remedy: "",
-        bytesMax: () => bytesMax,
+        bytesMax: () => this.bytesMax,
       },
       logger,
       clock,
@@ -66,16 +70,21 @@ class Fixture {
         status,
       });
     }
-    const bytesMax: number = budget.bytes / usedShare / 0.75;
+    this.bytesMax = budget.bytes / usedShare / 0.75;
     this.expiration = new EarlyExpiration({
       runtime: {
         budget,
-        writableShards: () => Promise.resolve(this.shards),
+        writableShards: () => {
+          this.passes++;
+          return Promise.resolve(this.shards);
+        },
         writeAll: (partsOf) =>
           Promise.resolve(this.shards.reduce((sum, shard) => sum + this.write(partsOf(shard)), 0)),
       },
       minIdleMs: () => minIdleMs,
-      scheduler: { run: runToCompletion },
+      scheduler: {
+        run: (steps) => Promise.resolve(runToCompletion(steps)).finally(this.onScanned),
+      },
       clock,
       logger,
     });
@@ -140,4 +149,62 @@ Deno.test("early expiration ignores a clock step, and backs off until IDs are ol
   assertEquals(expiration.check(), null);
   runtime.clock.advance(AGE_MS_MAX);
   assert(await expiredAtWrite() > 0);
+});
+
+/** A budget for 20 IDs of equal size. Expiration starts above 12, and its target is 11. */
+function withIds(idle: number, open = 0) {
+  const test = new Fixture(new SeededRandom(1), 0, 1, 0);
+  let next = 0;
+  const add = (status: TransactionStatus = EMPTY) =>
+    test.put(`${++next}`.padEnd(235), { ...newTransaction(next, 1, next), status });
+  for (let i = 0; i < idle + open; i++) add(i < idle ? EMPTY : ONGOING);
+  test.bytesMax = test.budget.bytes / (idle + open) * 20 / 0.75;
+  return Object.assign(test, { add });
+}
+
+Deno.test("early expiration stops at its target, and backs off only if it misses that", async () => {
+  for (
+    const [idle, open, expired, backsOff] of [[13, 0, 2, false], [2, 11, 2, false], [
+      1,
+      12,
+      1,
+      true,
+    ], [0, 13, 0, true]] as const
+  ) {
+    const test = withIds(idle, open);
+    await test.expiration.check();
+    assertEquals([test.expired.length, test.logger.lines.length], [expired, Math.sign(expired)]);
+    while (test.live.size < 13) test.add();
+    assertEquals(test.expiration.check() === null, backsOff);
+  }
+});
+
+Deno.test("early expiration removes nothing at its threshold, or if the limit is raised during the pass", async () => {
+  assertEquals(withIds(12).expiration.check(), null);
+  const test = withIds(13);
+  const pass = test.expiration.check();
+  test.bytesMax *= 2;
+  await pass;
+  assertEquals(test.expired, []);
+});
+
+Deno.test("early expiration backs off if the IDs change between its scan and its write", async () => {
+  for (const [idle, status] of [[13, ONGOING], [0, EMPTY]] as const) {
+    const test = withIds(idle, 13 - idle);
+    test.onScanned = () => test.live.forEach((each, id) => test.put(id, { ...each, status }));
+    await test.expiration.check();
+    assertEquals([test.expired, test.expiration.check()], [[], null]);
+  }
+});
+
+Deno.test("early expiration delays a new ID only while the budget is full, and for at most 10 passes", async () => {
+  for (const [ids, expected] of [[19, 19], [20, 11]]) {
+    const { expiration, live } = withIds(ids);
+    assertEquals(await expiration.withRoom(() => Promise.resolve(live.size)), expected);
+  }
+  const test = withIds(20);
+  test.onStep = () => {
+    while (test.live.size < 20) test.add();
+  };
+  assertEquals(await test.expiration.withRoom(() => Promise.resolve(test.passes)), 10);
 });

@@ -143,20 +143,21 @@ Deno.test("markers: a partition with a newer producer epoch is skipped, and the 
   assertEquals(test.rounds, ["a:0,1 b:0", "a:1"]);
 });
 
-Deno.test("markers: a canceled or closed send is not retried", async () => {
-  const test = new Fixture();
-  test.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
-  const sent = test.send();
-  await settle();
-  test.shouldContinue = false;
-  test.clock.advance(100);
-  assertEquals(await sent, false);
-  assertEquals(test.rounds.length, 1);
-  const closed = new Fixture();
-  closed.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
-  const inFlight = closed.send();
-  await settle();
-  closed.sender.close();
-  closed.clock.advance(100);
-  assertEquals(await inFlight, false);
+Deno.test("markers: a send that is stopped during a write or a backoff neither succeeds nor writes again", async () => {
+  for (
+    const stop of [
+      (test: Fixture) => test.sender.close(),
+      (test: Fixture) => test.shouldContinue = false,
+    ]
+  ) {
+    for (const isInBackoff of [false, true]) {
+      const test = new Fixture();
+      if (isInBackoff) test.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
+      const sent = test.send();
+      if (isInBackoff) await settle();
+      stop(test);
+      test.clock.advance(100);
+      assertEquals([await sent, test.rounds.length], [false, 1]);
+    }
+  }
 });

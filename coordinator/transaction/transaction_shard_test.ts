@@ -9,6 +9,7 @@ import { TestRuntime } from "../testing/test_runtime.ts";
 import {
   newTransaction,
   partitionsByTopic,
+  PRODUCER_EPOCH_MAX,
   statusName,
   type TransactionMetadata,
   TransactionStatus,
@@ -99,6 +100,17 @@ class Fixture {
     for (const [id, prepared] of this.prepared.splice(0)) {
       this.runtime.run(this.shard.complete(id, prepared));
     }
+  }
+
+  /** Replays a record of the id "app", as a load does. */
+  replay(fields: Partial<TransactionMetadata>): TransactionMetadata {
+    const metadata = {
+      ...newTransaction(1, 60_000, this.runtime.context.now()),
+      producerEpoch: 0,
+      ...fields,
+    };
+    this.shard.replay({ transactionalId: "app", metadata, valueVersion: 1 });
+    return metadata;
   }
 
   state(id = "app"): string {
@@ -392,4 +404,133 @@ Deno.test("assertTransition() accepts only the changes of Kafka's state machine"
   for (const change of [{ producerId: 2 }, { producerEpoch: 0 }, { partitions: new Map() }]) {
     assertThrows(() => assertTransition(ongoing, { ...ongoing, ...change }), InvariantError);
   }
+});
+
+Deno.test("transactions: a retry writes nothing, and only version 2 bumps the epoch", () => {
+  for (const [version, responseEpoch, storedEpoch] of [[1, -1, 0], [2, 1, 1]]) {
+    const test = new Fixture(version);
+    const producer = test.begin("app", version);
+    test.runtime.run(test.shard.addPartitions("app", producer, ORDERS, version));
+    for (let attempt = 0; attempt < 2; attempt++) {
+      assertEquals(test.end(producer, true, "app", version).producerEpoch, responseEpoch);
+      test.complete();
+    }
+    assertEquals(test.shard.describe("app").producerEpoch, storedEpoch);
+    assertEquals(test.runtime.records.map(({ valueVersion }) => valueVersion), [1, 1, 1, 1]);
+  }
+});
+
+Deno.test("transactions: a prepared transaction verifies no write, and is completed only once", () => {
+  const test = new Fixture();
+  const { shard, runtime } = test;
+  const next = test.end(test.begin());
+  assertEquals(errorOf(() => shard.verifyPartitions("app", next)), "CONCURRENT_TRANSACTIONS");
+  const [prepared] = test.prepared;
+  for (const isFirst of [true, false]) {
+    assertEquals(shard.isCurrent(...prepared), isFirst);
+    assertEquals(runtime.run(shard.completeWithNewId(...prepared, 2000)), isFirst);
+  }
+  const { producerId, producerEpoch } = shard.describe("app");
+  assertEquals([test.state(), producerId, producerEpoch], ["CompleteCommit", 2000, 0]);
+});
+
+Deno.test("transactions: no markers are sent if the prepared state is obsolete by the time of its commit", () => {
+  for (
+    const supersede of [
+      ({ shard }) => shard.onUnloaded(),
+      (test) => test.replay({ status: TransactionStatus.ONGOING }),
+      ({ shard }) => shard.replay({ transactionalId: "app", metadata: null, valueVersion: 1 }),
+    ] satisfies ((test: Fixture) => void)[]
+  ) {
+    const test = new Fixture();
+    test.runtime.holdCommits = true;
+    test.end(test.begin());
+    supersede(test);
+    test.runtime.commit();
+    assertEquals(test.prepared, []);
+    assertEquals(test.shard.isCurrent("app", test.runtime.records.at(-1)!.metadata!), false);
+  }
+});
+
+Deno.test("transactions: a transaction that ends right after a load sends its markers once", () => {
+  const test = new Fixture();
+  const producer = test.begin();
+  test.runtime.holdCommits = true;
+  test.restart();
+  test.end(producer);
+  test.runtime.commit();
+  assertEquals(test.prepared.length, 1);
+});
+
+Deno.test("transactions: fencing the last epoch writes nothing until a new producer id is allocated", () => {
+  const test = new Fixture();
+  const ongoing = test.replay({
+    status: TransactionStatus.ONGOING,
+    producerEpoch: PRODUCER_EPOCH_MAX - 1,
+  });
+  for (
+    const { records, response } of [
+      test.shard.abortTimedOut("app", ongoing, null),
+      test.shard.initProducer("app", { timeoutMs: 1, expected: null }, null),
+    ]
+  ) assertEquals([records, response], [[], NEEDS_PRODUCER_ID]);
+});
+
+Deno.test("transactions: without a mirror, InitProducerId keeps the producer id and fences its predecessor", () => {
+  const test = new Fixture();
+  test.replay({ previousProducerId: 0, lastProducerEpoch: 3 });
+  assertEquals(
+    errorOf(() => test.init("app", 1, { producerId: 0, producerEpoch: 3 })),
+    "PRODUCER_FENCED",
+  );
+  assertEquals(test.init().producerId, 1);
+});
+
+Deno.test("transactions: the timeout runs from the start of the transaction, whichever record precedes it", () => {
+  const { ONGOING, COMPLETE_COMMIT } = TransactionStatus;
+  for (
+    const [status, earlierAgeMs, ageMs, clockStepMs, isTimedOut] of [
+      [COMPLETE_COMMIT, HOUR_MS, HOUR_MS, 0, true],
+      // Compaction has removed the end of the earlier transaction.
+      [ONGOING, HOUR_MS, 0, 0, false],
+      // A partition is added after a clock step.
+      [ONGOING, 0, 0, HOUR_MS, false],
+    ] as const
+  ) {
+    const test = new Fixture();
+    const nowMs = test.runtime.clock.now();
+    test.replay({ status, startMs: nowMs - earlierAgeMs });
+    test.runtime.clockStepMs = clockStepMs;
+    test.replay({ status: ONGOING, startMs: nowMs - ageMs });
+    test.runtime.clock.advance(10_000);
+    assertEquals(test.timedOut.length > 0, isTimedOut);
+  }
+});
+
+Deno.test("transactions: an id is idle from its last update on, by both clocks and the cutoff", () => {
+  const test = new Fixture();
+  const { runtime, shard } = test;
+  const isIdle = (idleMs: number, cutoffMs?: number) =>
+    [...shard.idleIds(idleMs, cutoffMs)].flat().length > 0;
+  test.replay({ lastUpdateMs: 0 });
+  const { lastUpdateMs } = test.replay({});
+  runtime.clock.advance(10);
+  assertEquals([isIdle(10), isIdle(0, lastUpdateMs), isIdle(0, lastUpdateMs - 1)], [
+    true,
+    true,
+    false,
+  ]);
+  runtime.clockStepMs = HOUR_MS;
+  assertEquals(isIdle(11), false);
+  runtime.clockStepMs = -1;
+  assertEquals(isIdle(10), false);
+  test.replay({ status: TransactionStatus.PREPARE_COMMIT });
+  assertEquals(isIdle(0), false);
+});
+
+Deno.test("transactions: only a negative duration lists a transaction that starts in the future", () => {
+  const test = new Fixture();
+  test.begin();
+  test.runtime.clockStepMs = -HOUR_MS;
+  assertEquals([test.list({ durationMs: -1 }), test.list({ durationMs: 0 })], [["app"], []]);
 });

@@ -15,6 +15,7 @@ import {
   endTransactionWithBump,
   fence,
   initProducer,
+  isReplacementRetry,
   NEEDS_PRODUCER_ID,
   requireExpected,
 } from "./transitions.ts";
@@ -250,4 +251,76 @@ Deno.test("complete: the prepared state determines the final state", () => {
   const of = (status: TransactionStatus) =>
     complete(metadata({ status, startMs: NOW }), LATER).status;
   assertEquals([of(PREPARE_COMMIT), of(PREPARE_ABORT)], [COMPLETE_COMMIT, COMPLETE_ABORT]);
+});
+
+const producerOf = (producerId: number, producerEpoch: number) => ({ producerId, producerEpoch });
+
+Deno.test("init: an expired id accepts any expected epoch, and an exhausted one only its own", () => {
+  const options = { ...init, expected: producerOf(PRODUCER, 3), newProducerId: NEXT_PRODUCER };
+  const outcomes = [-1, LAST_EPOCH].map((producerEpoch) =>
+    outcomeOf(() => initProducer(metadata({ producerEpoch }), options))
+  );
+  assertEquals(outcomes, [`status ${EMPTY}`, "UNKNOWN_SERVER_ERROR"]);
+  assertEquals(
+    errorOf(() => requireExpected(metadata(), producerOf(1, LAST_EPOCH))),
+    "PRODUCER_FENCED",
+  );
+});
+
+Deno.test("init: only the replaced producer can retry a replacement, and only before the next transaction", () => {
+  const isRetry = (fields: Partial<TransactionMetadata>) =>
+    isReplacementRetry(
+      metadata({ previousProducerId: 1, lastProducerEpoch: 3, ...fields }),
+      producerOf(1, 3),
+    );
+  assertEquals(isRetry({}), true);
+  assertEquals(
+    [{ status: ONGOING }, { producerId: 1 }, { previousProducerId: 2 }, { lastProducerEpoch: 2 }]
+      .filter(isRetry),
+    [],
+  );
+});
+
+Deno.test("add partitions: an empty list starts a transaction too", () => {
+  assertEquals(addPartitions(metadata(), metadata(), new Map(), 0, LATER)?.status, ONGOING);
+});
+
+Deno.test("end: a completed transaction accepts a retry only from the producer and epoch that ended it", () => {
+  const rotated = metadata({ status: COMPLETE_COMMIT, previousProducerId: 1, producerEpoch: 0 });
+  for (
+    const [producerEpoch, sender, expected] of [
+      [0, producerOf(1, LAST_EPOCH), "ended"],
+      [0, producerOf(2, LAST_EPOCH), "INVALID_PRODUCER_ID_MAPPING"],
+      [0, producerOf(1, LAST_EPOCH - 1), "INVALID_PRODUCER_ID_MAPPING"],
+      [1, producerOf(1, LAST_EPOCH), "INVALID_PRODUCER_ID_MAPPING"],
+      [5, producerOf(PRODUCER, 4), "ended"],
+      [5, producerOf(PRODUCER, 3), "PRODUCER_FENCED"],
+    ] as const
+  ) {
+    const options = { ...init, ...sender, committed: true };
+    assertEquals(
+      outcomeOf(() => endTransactionWithBump({ ...rotated, producerEpoch }, options)),
+      expected,
+    );
+  }
+});
+
+Deno.test("end: an invalid state names the requested outcome", () => {
+  for (const committed of [true, false]) {
+    const end = () =>
+      endTransaction(metadata(), { ...init, ...producerOf(PRODUCER, 5), committed });
+    assertThrows(end, KafkaError, `Empty cannot be ${committed ? "committed" : "aborted"}`);
+  }
+});
+
+Deno.test("complete: only a client with epoch bumps moves to the next producer id", () => {
+  for (
+    const [clientVersion, ...expected] of [[1, PRODUCER, 5], [EPOCH_BUMP_VERSION, NEXT_PRODUCER, 0]]
+  ) {
+    const { producerId, producerEpoch } = complete(
+      metadata({ status: PREPARE_COMMIT, nextProducerId: NEXT_PRODUCER, clientVersion }),
+      LATER,
+    );
+    assertEquals([producerId, producerEpoch], expected);
+  }
 });

@@ -215,7 +215,7 @@ Deno.test("offset commit: records are prepared only up to a total size, and not 
     return runToCompletion(prepareCommit(request, NOW)).get(ZERO_UUID)!.size;
   };
   assertEquals([preparedCount(0), preparedCount(4097)], [600, 0]);
-  assertEquals(Math.round(preparedCount(4096) * 4096 / 2 ** 20), 2);
+  assertEquals((preparedCount(4096) * 4096 / 2 ** 20).toFixed(1), "2.0", "MiB");
 });
 
 Deno.test("offset commit: a prepared record is used, unless it would lose a mirror's last copy", () => {

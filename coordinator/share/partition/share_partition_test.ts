@@ -264,3 +264,12 @@ Deno.test("SharePartition: lost records are logged at most once a minute, and at
   partition.close();
   assertEquals(logged(), [3]);
 });
+
+Deno.test("SharePartition: a last delivery that times out becomes a dead letter once that is stored", async () => {
+  const host = new Host([range(0, DeliveryState.AVAILABLE)]).acquire();
+  host.clock.advance(host.settings.lockDurationMs);
+  await settle();
+  assertEquals([host.letters.count, host.notifications], [0, 0]);
+  await host.writes.end();
+  assertEquals(host.letters.count, 1);
+});

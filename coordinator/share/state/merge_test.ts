@@ -55,13 +55,30 @@ Deno.test("share state merge: any writes in any order give each offset its highe
   fc.assert(property, { numRuns: scaled(1000) });
 });
 
+const range = (firstOffset: number, lastOffset: number, deliveryCount: number) => ({
+  firstOffset,
+  lastOffset,
+  deliveryState: 0,
+  deliveryCount,
+});
+
 Deno.test("share state merge: terminates for offsets at the limits of int64", () => {
-  const range = (firstOffset: number, lastOffset: number, deliveryCount: number) => ({
-    firstOffset,
-    lastOffset,
-    deliveryState: 0,
-    deliveryCount,
-  });
   const added = [range(0, 2 ** 63, 1), range(-(2 ** 63), 4, 2), range(-(2 ** 63), -(2 ** 62), 3)];
   assertEquals(mergeBatches([], added, 0), [range(0, 4, 2), range(5, 2 ** 63, 1)]);
+});
+
+Deno.test("share state merge: a write joins its neighbors, splits lower ranges, and drops those below the start", () => {
+  const MAX = Number.MAX_SAFE_INTEGER;
+  const cases: [stored: StateBatch[], added: StateBatch[], start: number, merged: StateBatch[]][] =
+    [
+      [[range(0, 1, 1), range(3, 4, 1)], [range(2, 2, 1)], 0, [range(0, 4, 1)]],
+      [[range(0, 1, 1), range(3, 4, 1)], [range(9, 9, 1)], 4, [range(4, 4, 1), range(9, 9, 1)]],
+      [[range(0, 2, 1)], [range(1, 1, 2)], 0, [range(0, 0, 1), range(1, 1, 2), range(2, 2, 1)]],
+      [[range(0, 2, 2)], [range(1, 1, 1)], 0, [range(0, 2, 2)]],
+      [[], [range(0, 1, 1), range(1, 2, 2)], 0, [range(0, 0, 1), range(1, 2, 2)]],
+      [[], [range(MAX, MAX, 1)], MAX, [range(MAX, MAX, 1)]],
+    ];
+  for (const [stored, added, start, merged] of cases) {
+    assertEquals(mergeBatches(stored, added, start), merged);
+  }
 });

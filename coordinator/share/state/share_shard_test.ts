@@ -1,13 +1,13 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { ErrorName } from "../../../protocol/errors.ts";
-import type { ShareRecord } from "../../../protocol/share_records/mod.ts";
+import { type ShareRecord, shareRecords } from "../../../protocol/share_records/mod.ts";
 import { imageOf, topicImage } from "../../testing/images.ts";
 import { TestRuntime } from "../../testing/test_runtime.ts";
 import type { StateUpdate } from "../persister.ts";
 import { coordinatorKey, parseCoordinatorKey } from "./keys.ts";
 import { ShareShard } from "./share_shard.ts";
-import { StateRequestError } from "./share_states.ts";
+import { STATE_BATCHES_MAX, StateRequestError } from "./share_states.ts";
 
 const TOPIC = topicImage("t", "SBPLDKBhRv-bnLLGkySCcg", [[0], [0]]);
 const KEY = { groupId: "a:b", topicId: TOPIC.id, partition: 0 };
@@ -172,4 +172,74 @@ Deno.test("share coordinator: the summary does not depend on the order of two wr
   for (const a of writes) {
     for (const b of writes) assertEquals(summaryAfter(a, b), summaryAfter(b, a));
   }
+});
+
+Deno.test("share coordinator: a later write advances the summary, and initializing resets it but not the fence", () => {
+  const { runtime, states } = load();
+  const summary = () => states.readSummary(KEY).response;
+  runtime.run(states.initialize(KEY, 1, -1));
+  assertEquals(summary().deliveryCompleteCount, -1);
+  runtime.run(states.read(KEY, 4));
+  for (const [startOffset, deliveryCompleteCount] of [[3, 5], [3, 6], [4, 0]]) {
+    const fields = { stateEpoch: 1, leaderEpoch: 4, startOffset, deliveryCompleteCount };
+    runtime.run(states.write(KEY, ack(9, fields)));
+    runtime.run(states.write(KEY, ack(9, { ...fields, startOffset: 3, deliveryCompleteCount: 4 })));
+    assertEquals(summary(), fields);
+  }
+  const { snapshotEpoch } = runtime.records.at(-1)!.value!;
+  runtime.run(states.initialize(KEY, 2, 1));
+  assertEquals(summary(), {
+    stateEpoch: 2,
+    leaderEpoch: 0,
+    startOffset: 1,
+    deliveryCompleteCount: 0,
+  });
+  assertEquals(runtime.records.at(-1)!.value!.snapshotEpoch, snapshotEpoch + 1);
+  assertRejected(() => states.read(KEY, 3), "FENCED_LEADER_EPOCH");
+});
+
+Deno.test("share coordinator: an update from Kafka keeps the fields that it omits, and its tombstone deletes nothing", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 7));
+  runtime.run(states.read(KEY, 4));
+  const value = {
+    snapshotEpoch: 0,
+    leaderEpoch: -1,
+    startOffset: -1,
+    deliveryCompleteCount: 0,
+    stateBatches: [],
+  };
+  const later = load([
+    ...runtime.records,
+    { type: "ShareUpdate", key: KEY, value, valueVersion: 0 },
+    shareRecords.tombstone("ShareUpdate", KEY),
+  ]);
+  assertEquals(later.states.readSummary(KEY), states.readSummary(KEY));
+});
+
+Deno.test("share coordinator: only a new share-partition counts as growth", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  const records = [
+    ...states.initialize(OTHER, 1, 0).records,
+    ...states.write(KEY, ack(0)).records,
+    shareRecords.tombstone("ShareSnapshot", OTHER),
+  ];
+  assertEquals(records.map((record) => states.growthOf(record) > 0), [true, false, false]);
+  runtime.run(states.delete(KEY));
+  assertEquals(states.bytes, 0);
+});
+
+Deno.test("share coordinator: the number of ranges in a write is limited", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  const stateBatches = Array.from(
+    { length: STATE_BATCHES_MAX + 1 },
+    (_, i) => ack(i).stateBatches[0],
+  );
+  assertRejected(() => states.write(KEY, ack(0, { stateBatches })), "INVALID_REQUEST");
+  assertEquals(
+    states.write(KEY, ack(0, { stateBatches: stateBatches.slice(1) })).records.length,
+    1,
+  );
 });
