@@ -208,3 +208,14 @@ Deno.test("produce: a request for many idle logs writes them itself, and others 
   node.isBusy = true;
   assertEquals(await unwritten(0, 16) < 16, true);
 });
+
+Deno.test("produce: the search for repeated partitions yields only in a very large request", async () => {
+  for (const [length, count] of [[1000, 1], [1001, 0]]) {
+    const node = new ProduceNode();
+    node.isBusy = true;
+    const sent = node.send(Array(length).fill(plain("a")));
+    assertEquals(node.storage.count("t"), count);
+    node.isBusy = false;
+    assertEquals(await node.errors(sent), ["NONE"]);
+  }
+});

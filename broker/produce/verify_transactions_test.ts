@@ -145,3 +145,23 @@ Deno.test("verification: a partition that rejects the write is not added to the 
   assert(promoted.errorMessage?.includes("Restart the producer"));
   assertEquals(node.verifications, ["add t:0"]);
 });
+
+Deno.test("verification: a former leader redirects the producer without contacting the coordinator", async () => {
+  const node = new ProduceNode();
+  node.elect(-1);
+  const [{ errorCode, errorMessage }] = await node.responses(node.send([transactional()]));
+  assertEquals([errorName(errorCode!), errorMessage, node.verifications], [
+    "NOT_LEADER_OR_FOLLOWER",
+    null,
+    [],
+  ]);
+});
+
+Deno.test("verification: other batches in a transaction's request are not verified", async () => {
+  const node = new ProduceNode(3);
+  const idempotent = () => transactional({ producerId: 8, transactional: false });
+  await node.produce([idempotent()]);
+  node.elect(NODE);
+  await node.produce([idempotent(), transactional({}, 1), transactional({ producerId: -1 }, 2)]);
+  assertEquals([node.verifications, node.storage.count("t")], [["add t:1"], 1]);
+});

@@ -1,10 +1,7 @@
 import { idOf } from "../../../cluster/testing/test_controller.ts";
-import {
-  type AcknowledgementBatch,
-  AcknowledgeType,
-} from "../../../coordinator/share/partition/acknowledgements.ts";
+import { AcknowledgeType } from "../../../coordinator/share/partition/acknowledgements.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { errorName, KafkaError } from "../../../protocol/errors.ts";
+import { type ErrorName, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { TOPIC_ID } from "../../testing/leader_node.ts";
 import { ack, KEY, ShareNode } from "../testing/share_node.ts";
 import { acknowledge } from "./acknowledge.ts";
@@ -13,7 +10,7 @@ import { FINAL_EPOCH } from "./sessions.ts";
 
 const { ACCEPT, RENEW } = AcknowledgeType;
 
-type Entry = [batches: AcknowledgementBatch[], index?: number, topicId?: string];
+type Entry = [batches: ReturnType<typeof ack>, index?: number, topicId?: string];
 
 /** A session that holds the offsets 0 and 1 of t-0. */
 async function holding() {
@@ -54,7 +51,7 @@ Deno.test("share acknowledge: the response and the counters wait for the state w
 
 Deno.test("share acknowledge: rejected acknowledgements and renewals store nothing", async () => {
   const { node, source, send, stats } = await holding();
-  const cases: [Entry, string][] = [
+  const cases: [Entry, ErrorName][] = [
     [[ack(0, RENEW)], "INVALID_REQUEST"],
     [[ack(0, 9), 5], "INVALID_REQUEST"],
     [[ack(0, 9), 0, idOf(9)], "UNKNOWN_TOPIC_ID"],

@@ -2,6 +2,7 @@ import type { ImportedRange } from "../../../cluster/replicas/imported_log.ts";
 import { RemotePendingError } from "../../../cluster/replicas/partition_tier.ts";
 import { NODE } from "../../../cluster/testing/test_replicas.ts";
 import { AcknowledgeType } from "../../../coordinator/share/partition/acknowledgements.ts";
+import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { TRACKED_MAX } from "../../../protocol/share_report.ts";
@@ -122,8 +123,10 @@ Deno.test("share leader: a loading partition serves nothing, and keeps its error
   }
 });
 
-Deno.test("share leader: an unexpected error of a load is logged, and hidden from clients", async () => {
+Deno.test("share leader: a failed lookup of the start offset is reported, and is logged if it is unexpected", async () => {
   const node = new ShareNode({ startOffset: -1 });
+  importLog(node, fail(new KafkaError("KAFKA_STORAGE_ERROR")));
+  assertEquals((await node.open()).failure?.errorName, "KAFKA_STORAGE_ERROR");
   importLog(node, fail(new RangeError("a bug")));
   assertEquals((await node.open()).failure?.errorName, "UNKNOWN_SERVER_ERROR");
   assertEquals(node.warnings, ["share-partition operation failed"]);
@@ -394,4 +397,48 @@ Deno.test("share leader: an offset reset unloads a dormant state, unless a sessi
     await node.settle();
     assertEquals(node.acquire(source), hasSession ? 0 : "unavailable");
   }
+});
+
+Deno.test("share leader: without a waiting fetch, appends and other changes queue no work", async () => {
+  const { node, source } = await opened();
+  source.attach();
+  for (
+    const change of [
+      () => node.storage.append("t", "a"),
+      () => source.wake(),
+      () => source.detach(),
+      () => source.close(),
+    ]
+  ) {
+    change();
+    assertEquals(node.shareLeader.environment.queue.has(source), false);
+  }
+});
+
+Deno.test("share leader: a fetch that arrives during a round waits for the other partitions' work", async () => {
+  const { node, source } = await opened({ records: 1 });
+  let late: unknown[] = [];
+  let servedBefore = -1;
+  source.addWaiting({
+    onVerified() {},
+    *serve() {
+      source.removeWaiting(this, 0);
+      node.shareLeader.environment.queue.add({
+        run: () => forEachInSteps([late], ({ length }) => servedBefore = length),
+      });
+      late = node.wait(source);
+      yield;
+    },
+  });
+  await node.settle();
+  assertEquals([servedBefore, late], [0, [0]]);
+});
+
+Deno.test("share leader: uncached records are loaded in the background, and then delivered", async () => {
+  const { node, source } = await opened({ records: 1 });
+  node.partition().log.flush(false);
+  node.storage.files.evict("t-0");
+  node.storage.files.onBlockingRead = fail(new Error("the read blocks the event loop"));
+  const events = await node.outcome(node.wait(source));
+  assertEquals([events[0], events.at(-1)], ["unavailable", 0]);
 });
