@@ -3,7 +3,8 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { TOPIC_ID } from "../testing/leader_node.ts";
+import { throwing, TOPIC_ID } from "../testing/leader_node.ts";
+import type { RequestThrottle } from "../quotas/request_throttle.ts";
 import { plain, ProduceNode, transactional } from "./testing/produce_node.ts";
 
 const UNKNOWN = plain("x".repeat(100_000), 9);
@@ -58,7 +59,7 @@ Deno.test("append order: with acks=0, only an error closes the connection, and n
 
 Deno.test("append order: an unexpected error fails only its own request", async () => {
   const node = new ProduceNode();
-  node.txnPartitions.addOrVerify = () => Promise.reject(new RangeError("a bug"));
+  node.partition().beginVerification = throwing(new RangeError("a bug"));
   await assertRejects(() => node.produce([transactional()]), RangeError);
   assertEquals(await node.produce([plain("later")]), ["NONE"]);
 });
@@ -98,4 +99,20 @@ Deno.test("append order: a waiting request does not reach a re-created topic", a
   node.commit(removal());
   node.createTopic("t", 2);
   assertEquals([await node.errors(sent), node.storage.count("t")], [["UNKNOWN_TOPIC_ID"], 0]);
+});
+
+Deno.test("append order: an append that has waited counts toward the request quota", async () => {
+  const node = new ProduceNode();
+  const counts: unknown[] = [];
+  const throttle: Partial<RequestThrottle> = {
+    recordProducedBytes: () => 0,
+    measure(work) {
+      counts.push(node.storage.count("t"));
+      const result = work();
+      counts.push(node.storage.count("t"));
+      return result;
+    },
+  };
+  await node.produce([transactional()], { throttle: throttle as RequestThrottle });
+  assertEquals(counts, [0, 1]);
 });

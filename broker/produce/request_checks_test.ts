@@ -16,7 +16,7 @@ import type { Authorizer } from "../../security/authorizer.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { TOPIC_ID } from "../testing/leader_node.ts";
+import { throwing, TOPIC_ID } from "../testing/leader_node.ts";
 import {
   type Entry,
   plain,
@@ -33,11 +33,7 @@ const withByte = ({ records }: Entry, at: number, value: number): Entry => ({
 });
 
 function failAppends(node: ProduceNode, error: Error): void {
-  node.diskPressure = {
-    admitProduced() {
-      throw error;
-    },
-  };
+  node.diskPressure = { admitProduced: throwing(error) };
 }
 
 Deno.test("produce checks: a partition is appended exactly if it passes every check", async () => {

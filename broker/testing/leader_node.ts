@@ -149,3 +149,8 @@ export class LeaderNode {
     return Promise.race([result, idle.then(() => "pending" as const)]).finally(() => idle);
   }
 }
+
+/** Returns a replacement for a collaborator's method, which always throws. */
+export const throwing = (error: Error) => (): never => {
+  throw error;
+};

@@ -4,7 +4,7 @@ import type { GroupCoordinator } from "../../coordinator/group/group_coordinator
 import type { AddressedMarker } from "../../coordinator/transaction/transaction_markers.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../protocol/errors.ts";
-import { LeaderNode } from "../testing/leader_node.ts";
+import { LeaderNode, throwing } from "../testing/leader_node.ts";
 import { markerWriter } from "./write_markers.ts";
 
 const TIMEOUT_MS = 1000;
@@ -109,6 +109,13 @@ Deno.test("marker writer: the group coordinator writes the markers of the offset
     assertEquals(await node.outcome(node.write(GROUP_METADATA_TOPIC, [1])), [error]);
     assertEquals(node.events.splice(0), ["before 0", "offsets 1", "after 0"]);
   }
+});
+
+Deno.test("marker writer: an unexpected error is not converted to a result", async () => {
+  const node = new Fixture();
+  node.createTopic(GROUP_METADATA_TOPIC, 2, 2);
   node.groupError = new RangeError("a bug");
+  node.partition().append = throwing(node.groupError);
+  await assertRejects(() => node.write("t", [0]), RangeError);
   await assertRejects(() => node.write(GROUP_METADATA_TOPIC, [1]), RangeError);
 });

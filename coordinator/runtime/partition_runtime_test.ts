@@ -530,7 +530,10 @@ Deno.test("runtime: the budget counts a loaded shard with a usage, and limits it
     clock.advance(0);
     await environment.settle();
     assertEquals(writes.map(({ error }) => error), Array(2).fill(usage && "POLICY_VIOLATION"));
-    assertEquals([shard.values.get("c"), budget.bytes], [1, usage?.bytes ?? 0]);
+    assertEquals(
+      [[...shard.values.keys()].join(), budget.bytes],
+      usage ? ["c", usage.bytes] : ["a,b,c", 0],
+    );
     runtime.unload(UNLOADED);
     assertEquals(budget.bytes, 0);
   }

@@ -112,7 +112,7 @@ export class ProduceNode extends LeaderNode {
     ) => ({ name, topicId, partitionData: [{ index, records }] }));
     const request = { acks, transactionalId, timeoutMs: 1000, topicData };
     const response = await produce.handle(request, this.context(context)) as ProduceResponse | null;
-    return response?.responses!.flatMap((topic) => topic.partitionResponses!) ?? [];
+    return response?.responses?.flatMap((topic) => topic.partitionResponses!) ?? [];
   }
 
   async responses(sent: Promise<PartitionResponse[]>): Promise<PartitionResponse[]> {

@@ -1,8 +1,8 @@
 import { idOf } from "../../../cluster/testing/test_controller.ts";
 import { AcknowledgeType } from "../../../coordinator/share/partition/acknowledgements.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../../protocol/errors.ts";
-import { TOPIC_ID } from "../../testing/leader_node.ts";
+import { throwing, TOPIC_ID } from "../../testing/leader_node.ts";
 import { ack, KEY, ShareNode } from "../testing/share_node.ts";
 import { acknowledge } from "./acknowledge.ts";
 import { PartitionChecks } from "./request_checks.ts";
@@ -87,4 +87,10 @@ Deno.test("share acknowledge: the final epoch closes the session after all its a
   });
   assertEquals(session.isClosed, false);
   assertEquals([await node.outcome(sent), session.isClosed], [Array(9).fill("NONE"), true]);
+});
+
+Deno.test("share acknowledge: an unexpected error fails the request", async () => {
+  const { source, send } = await holding();
+  source.loaded!.acknowledge = throwing(new RangeError("a bug"));
+  await assertRejects(() => send([[ack(0, ACCEPT)]]), RangeError);
 });

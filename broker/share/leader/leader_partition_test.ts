@@ -7,6 +7,7 @@ import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.
 import { KafkaError } from "../../../protocol/errors.ts";
 import { TRACKED_MAX } from "../../../protocol/share_report.ts";
 import { textBatch } from "../../../storage/testing/batches.ts";
+import { throwing } from "../../testing/leader_node.ts";
 import { ack, BYTES, KEY, LIMITS, MEMBER, ShareNode } from "../testing/share_node.ts";
 import { LEASE_MS, TAKEOVER_DELAY_MS } from "./lease.ts";
 
@@ -34,10 +35,6 @@ async function dormant() {
   return { node, source };
 }
 
-const fail = (error: Error) => (): never => {
-  throw error;
-};
-
 /** Replaces t-0 with an imported log whose reads fail. */
 function importLog(
   node: ShareNode,
@@ -45,7 +42,12 @@ function importLog(
   error = new KafkaError("OFFSET_OUT_OF_RANGE"),
 ): void {
   const range = () => ({ startOffset: startOffset() }) as ImportedRange;
-  node.partition().imported = { endOffset: 0, range, read: fail(error), epochEnd: fail(error) };
+  node.partition().imported = {
+    endOffset: 0,
+    range,
+    read: throwing(error),
+    epochEnd: throwing(error),
+  };
 }
 
 Deno.test("share leader: the stored start offset overrides the reset strategy, and skipped records are logged", async () => {
@@ -125,9 +127,9 @@ Deno.test("share leader: a loading partition serves nothing, and keeps its error
 
 Deno.test("share leader: a failed lookup of the start offset is reported, and is logged if it is unexpected", async () => {
   const node = new ShareNode({ startOffset: -1 });
-  importLog(node, fail(new KafkaError("KAFKA_STORAGE_ERROR")));
+  importLog(node, throwing(new KafkaError("KAFKA_STORAGE_ERROR")));
   assertEquals((await node.open()).failure?.errorName, "KAFKA_STORAGE_ERROR");
-  importLog(node, fail(new RangeError("a bug")));
+  importLog(node, throwing(new RangeError("a bug")));
   assertEquals((await node.open()).failure?.errorName, "UNKNOWN_SERVER_ERROR");
   assertEquals(node.warnings, ["share-partition operation failed"]);
 });
@@ -307,7 +309,7 @@ Deno.test("share leader: deleted records are skipped, with or without a fetch", 
 Deno.test("share leader: only the range of an imported log moves the start offset, not the local log", async () => {
   const node = new ShareNode({ records: 2 });
   node.partition().deleteRecords(2);
-  importLog(node, fail(new RemotePendingError(Promise.resolve())));
+  importLog(node, throwing(new RemotePendingError(Promise.resolve())));
   const source = await node.open();
   assertEquals([node.acquire(source), source.countBytes(), source.loaded!.fetchOffset], [
     "unavailable",
@@ -316,7 +318,7 @@ Deno.test("share leader: only the range of an imported log moves the start offse
   ]);
   importLog(node, () => 5, UNAVAILABLE);
   assertThrows(() => source.countBytes(), KafkaError);
-  importLog(node, fail(UNAVAILABLE));
+  importLog(node, throwing(UNAVAILABLE));
   assertThrows(() => node.acquire(source), KafkaError);
   importLog(node, () => 5);
   assertEquals([node.acquire(source), node.acquire(source)], ["skipped", "unavailable"]);
@@ -438,7 +440,15 @@ Deno.test("share leader: uncached records are loaded in the background, and then
   const { node, source } = await opened({ records: 1 });
   node.partition().log.flush(false);
   node.storage.files.evict("t-0");
-  node.storage.files.onBlockingRead = fail(new Error("the read blocks the event loop"));
+  node.storage.files.onBlockingRead = throwing(new Error("the read blocks the event loop"));
   const events = await node.outcome(node.wait(source));
   assertEquals([events[0], events.at(-1)], ["unavailable", 0]);
+});
+
+Deno.test("share leader: checks of a dormant state do not pile up behind a slow coordinator", async () => {
+  const { node } = await dormant();
+  let reads = 0;
+  node.persister.readSummary = () => new Promise(() => reads++);
+  await node.advance(3 * CHECK_MS);
+  assertEquals(reads, 1);
 });
