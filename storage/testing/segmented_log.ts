@@ -2,10 +2,13 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { PartitionLog } from "../log/log.ts";
 import { type LoadOptions, tryLoadLog } from "../log/log_loader.ts";
+import type { LogConfig } from "../log/log_config.ts";
+import type { LogEnvironment } from "../log/log_environment.ts";
 import { CorruptLogError, lastOffsetOf, type LogCorruption } from "../recovery/corruption.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
+import { offsetFileName } from "../segment/file_names.ts";
 import { batchOfSize, TEST_TIME_MS } from "./batches.ts";
-import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "./test_log.ts";
+import { logIn, TEST_DIRECTORY, TEST_TOPIC_ID, type TestLog } from "./test_log.ts";
 import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 /** The size of each record's batch, in bytes. */
@@ -13,10 +16,25 @@ export const BATCH = 100;
 
 export const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
+/** Returns the path of a segment's file with this extension. */
+export const segmentFile = (offset: number, extension: string) =>
+  `${TEST_DIRECTORY}/${offsetFileName(offset, `.${extension}`)}`;
+
 /** Creates a log of 100-byte batches, three per segment: offsets 0 to 2, 3 to 5, and so on. */
-export function segmented(records: number): TestLog {
-  const test = new TestLog({ segmentBytes: 3 * BATCH, indexIntervalBytes: 50 });
+export function segmented(
+  records: number,
+  config: Partial<LogConfig> = {},
+  environment: Partial<LogEnvironment> = {},
+): TestLog {
+  const test = logIn(environment, { segmentBytes: 3 * BATCH, indexIntervalBytes: 50, ...config });
   for (let i = 0; i < records; i++) test.appendBatch(batchOfSize(BATCH, TEST_TIME_MS + i));
+  return test;
+}
+
+/** Returns a closed log of eight records, with segments at offsets 0, 3 and 6. */
+export async function closedLog(environment?: Partial<LogEnvironment>): Promise<TestLog> {
+  const test = segmented(8, {}, environment);
+  await test.log.close();
   return test;
 }
 
@@ -41,9 +59,13 @@ export const upTo = (end: number) => Array.from({ length: end }, (_, i) => i);
 export const contents = ({ files }: TestLog) =>
   files.paths.map((path) => [path, files.readFile(path).toBase64()]);
 
-/** Returns the recovery job that loading the log requires. */
-export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob {
-  const loaded = tryLoadLog(test.environment, {
+/** Loads the log's files again, unless they need recovery. */
+export function tryLoad(
+  test: TestLog,
+  options: Partial<LoadOptions>,
+  onRepaired?: () => void,
+): PartitionLog | RecoveryJob {
+  return tryLoadLog(test.environment, {
     ...ONLY_REPLICA,
     partition: { topic: "topic", partition: 0 },
     directory: TEST_DIRECTORY,
@@ -55,7 +77,18 @@ export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob
     highWatermark: 0,
     report() {},
     ...options,
-  });
+  }, onRepaired);
+}
+
+/** Returns the base offsets of the segments that recovery must scan, or null if it need not run. */
+export function scannedBy(test: TestLog, options: Partial<LoadOptions>): readonly number[] | null {
+  const loaded = tryLoad(test, options);
+  return loaded instanceof PartitionLog ? null : loaded.scanned;
+}
+
+/** Returns the recovery job that loading the log requires. */
+export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob {
+  const loaded = tryLoad(test, options);
   assert(!(loaded instanceof PartitionLog), "expected the log to need recovery");
   return loaded;
 }

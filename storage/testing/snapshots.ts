@@ -14,8 +14,9 @@ import {
   type SourceTopic,
 } from "../backup/create.ts";
 import type { SnapshotGroup, SnapshotPartition } from "../backup/manifest.ts";
+import { PinnedPartition } from "../backup/pinned_partition.ts";
 import { TEST_TIME_MS } from "./batches.ts";
-import { TEST_TOPIC_ID } from "./test_log.ts";
+import { TEST_TOPIC_ID, type TestLog } from "./test_log.ts";
 
 export const SNAPSHOT_DIRECTORY = "/snapshot";
 
@@ -106,4 +107,21 @@ export function snapshotRecords(files: FileSystem, partition: SnapshotPartition)
     }
     return records;
   }).filter(({ offset }) => offset >= partition.startOffset);
+}
+
+/** Pins a log's files directly in the snapshot directory. */
+export async function pinLog(
+  { files, log: { partition, topicId } }: TestLog,
+): Promise<PinnedPartition> {
+  files.createDirectory(SNAPSHOT_DIRECTORY);
+  const pinned = new PinnedPartition({
+    files,
+    logDirs: ["/data"],
+    partition,
+    topicId,
+    directory: SNAPSHOT_DIRECTORY,
+    backoff: () => Promise.resolve(),
+  });
+  await pinned.pin();
+  return pinned;
 }

@@ -20,6 +20,11 @@ import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 export const TEST_DIRECTORY = "/data/topic-0";
 export const TEST_TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
 
+/** With this environment, a log keeps an inventory and checks its reads. Its leader epoch is 5. */
+export const WITH_REPAIRS: Partial<LogEnvironment> = {
+  repairs: { check() {}, leaderEpochOf: () => 5 },
+};
+
 const OPEN_FILES_MAX = 100;
 
 const decoder = new TextDecoder();
@@ -58,6 +63,7 @@ export class TestLog {
     private readonly tailBytesMax = 1 << 20,
     /** Required only for an encrypted log. */
     readonly cipher?: BatchCipher,
+    private readonly overrides: Partial<LogEnvironment> = {},
   ) {
     this.config = { ...DEFAULT_LOG_CONFIG, ...config };
     this.log = this.load({ clean: true, ...options });
@@ -74,6 +80,7 @@ export class TestLog {
       onDirty: () => this.dirtied++,
       onFailure: (_, error) => this.failures.push(error),
       report: (message) => void this.reports.push(message),
+      ...this.overrides,
     };
   }
 
@@ -178,4 +185,9 @@ export class TestLog {
   get names(): string[] {
     return this.files.list(TEST_DIRECTORY).map(({ name }) => name).sort();
   }
+}
+
+/** Creates a log with parts of its environment replaced. */
+export function logIn(environment: Partial<LogEnvironment>, config?: Partial<LogConfig>): TestLog {
+  return new TestLog(config, {}, undefined, undefined, environment.cipher, environment);
 }
