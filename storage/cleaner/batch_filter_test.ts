@@ -208,3 +208,53 @@ Deno.test("BatchFilter: retains the last batch of the cleaned range, even if emp
   assertEquals([empty.recordCount, empty.nextOffset], [0, 12]);
   assertEquals(filtered(createFilter({ a: 50 }, { endOffset: 13 }), batch), null);
 });
+
+Deno.test("BatchFilter: an empty value is not a tombstone", () => {
+  assertEquals(filtered(createFilter({}), keyedBatch(["a="]))!.hasDeleteHorizon, false);
+  const marked = filtered(createFilter({}), keyedBatch(["a=", "b!"]))!;
+  const filter = createFilter({}, { nowMs: marked.baseTimestamp });
+  assertEquals(textsOf(filtered(filter, marked)), ["0 a="]);
+  assertEquals([filter.takePurgedOffset(), filter.takePurgedOffset()], [2, 0]);
+});
+
+Deno.test("BatchFilter: setting the delete horizon does not restore superseded records", () => {
+  const batch = keyedBatch(["a!", "x=1", "b=1", "c=1", "x=2"]);
+  assertEquals(textsOf(filtered(createFilter({ x: 50 }), batch)), ["0 a!", "2 b=1", "3 c=1"]);
+});
+
+Deno.test("BatchFilter: timestamps are preserved at any distance from the delete horizon", () => {
+  // The deltas are on both sides of the limits of one-byte and two-byte varints.
+  const times = [0, 63, 64, 8191, 8192, -64, -65, -8192, -8193].map((ms) =>
+    NOW_MS + RETENTION_MS + ms
+  );
+  const records = times.map((timestamp, i) => ({ timestamp, key: Uint8Array.of(i), value: null }));
+  const result = filtered(createFilter({}), new View(buildBatch(records)))!;
+  assertEquals(readRecords(result).map(({ timestamp }) => timestamp), times);
+  assertEquals([result.hasDeleteHorizon, result.maxTimestamp], [true, Math.max(...times)]);
+});
+
+Deno.test("BatchFilter: with LogAppendTime, the producer's timestamps do not affect the result", () => {
+  const [early, late] = [0, TEST_TIME_MS + 500].map((timestamp) => {
+    const batch = keyedBatch(["a!"], { logAppendTime: TEST_TIME_MS });
+    setInt64(batch.view, 27, timestamp); // The base timestamp.
+    return filtered(createFilter({}), batch)!;
+  });
+  assertEquals([late.maxTimestamp, late.bytes], [TEST_TIME_MS, early.bytes]);
+});
+
+Deno.test("BatchFilter: discards the emptied data batch of a producer that has nothing to retry", () => {
+  const producer = { producerId: 9, producerEpoch: 2 };
+  const producers = new Map([[9, { ...producer, lastOffsets: [] }]]);
+  const batch = keyedBatch(["a=1"], { ...producer, baseSequence: 0 });
+  assertEquals(createFilter({ a: 50 }, { producers }).filter(batch), null);
+});
+
+Deno.test("BatchFilter: the result for a batch does not depend on earlier batches", () => {
+  const inexact = keyedBatch(["a!"]);
+  setInt64(inexact.view, 27, Infinity); // The base timestamp.
+  const shared = createFilter({ x: 50 });
+  const [tombstone, earlier] = [keyedBatch(["b!"]), keyedBatch(["c=1", "x=1"], { timestamp: 5 })];
+  for (const batch of [tombstone, earlier, inexact, tombstone]) {
+    assertEquals(shared.filter(batch), createFilter({ x: 50 }).filter(batch));
+  }
+});

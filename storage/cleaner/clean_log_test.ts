@@ -3,12 +3,15 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { CompactedLog, keyedBatch, markerBatch } from "../testing/cleaning.ts";
 import { bytesOf } from "../testing/test_log.ts";
+import { segmentFile } from "../testing/segmented_log.ts";
 import { cleanLog } from "./clean_log.ts";
 import { ENTRY_BYTES } from "./offset_map.ts";
+import { DamagedSourceError } from "./damaged_source.ts";
 
 Deno.test("cleanLog: keeps the latest record per key in closed segments, and skips the active one", () => {
   const log = new CompactedLog().segment("a=1 b=1", "a=2").segment("c=1 a=3").segment("c=2 c=3");
@@ -291,4 +294,113 @@ Deno.test("cleanLog: purges expired tombstones only below the limit, and reports
   assertEquals([log.texts[0], log.log.purges.endOffset], ["1 b!", 1]);
   log.segment("-=3").clean();
   assertEquals(log.log.purges.endOffset, 2);
+});
+
+/** Appends a transaction of producer 7 with one record. */
+function transact(log: CompactedLog, text: string, end: "commit" | "abort", producerEpoch = 0) {
+  const producer = { producerId: 7, producerEpoch, baseSequence: 0, transactional: true };
+  log.append(keyedBatch([text], { ...producer, ...log.now }));
+  log.append(markerBatch(end, 7, 0, producerEpoch));
+}
+
+/** Creates a log with an aborted record at offset 2 and a committed one at 4, in the next segment. */
+function abortedThenCommitted(): CompactedLog {
+  const log = new CompactedLog().segment("a=old b=old");
+  transact(log, "a=aborted", "abort");
+  log.log.roll();
+  transact(log, "b=committed", "commit");
+  return log.segment("-=1");
+}
+
+Deno.test("cleanLog: only committed records supersede others, wherever the dirty section starts", () => {
+  for (const firstDirtyOffset of [0, 2, 3, 4]) {
+    const log = abortedThenCommitted();
+    log.clean({ firstDirtyOffset });
+    const texts = log.texts.filter((text) => !text.includes("\0"));
+    assertEquals(texts, ["0 a=old", "4 b=committed", "6 -=1"], `from ${firstDirtyOffset}`);
+  }
+});
+
+Deno.test("cleanLog: an aborted transaction stays indexed until the log start passes its marker", () => {
+  for (const [logStartOffset, count] of [[3, 1], [4, 0]]) {
+    const log = abortedThenCommitted();
+    log.clean({ logStartOffset, firstDirtyOffset: logStartOffset });
+    assertEquals(log.log.segments.abortedBetween(0, 7).length, count);
+  }
+});
+
+Deno.test("cleanLog: rejects a transaction index that has changed, but not one that has grown", () => {
+  const log = abortedThenCommitted();
+  const { files } = log.test;
+  const path = segmentFile(0, "txnindex");
+  const index = files.readFile(path);
+  const transactionIndexes = new Map([[0, [index.length, crc32c(index) | 0] as const]]);
+  for (const changed of [new Uint8Array(0), index.with(9, 8)]) {
+    files.put(path, changed);
+    assertThrows(() => log.clean({ transactionIndexes }), DamagedSourceError, "checksum mismatch");
+  }
+  files.put(path, Uint8Array.of(...index, ...index));
+  assertEquals(log.clean({ transactionIndexes }).endOffset, 6);
+});
+
+Deno.test("cleanLog: retains the last five data batches of the epoch of a producer from a snapshot", () => {
+  const cases = [
+    { epochs: [0, 0, 0, 0, 0, 0], retained: [3, 5, 7, 9, 11] },
+    { epochs: [0, 0, 0, 0, 1, 1], retained: [9, 11] },
+  ];
+  for (const { epochs, retained } of cases) {
+    const log = new CompactedLog().segment("a=0");
+    for (const epoch of epochs) transact(log, "a=1", "commit", epoch);
+    const producer = { producerId: 7, producerEpoch: epochs[5], lastOffsets: [11] };
+    log.segment("a=2").segment("-=1").clean({ producers: [{ ...producer, isIncomplete: true }] });
+    const empty = [...batchesOf(bytesOf(log.test.read(0)))].filter((it) => it.recordCount === 0);
+    assertEquals(empty.map(({ lastOffset }) => lastOffset), retained);
+  }
+});
+
+Deno.test("cleanLog: maps the dirty section from its first position, and later segments entirely", () => {
+  const { size } = keyedBatch(["a=1"]);
+  for (const [firstDirtyOffset, firstDirtyPosition] of [[1, size], [2, 0]]) {
+    const log = new CompactedLog().segment("a=1", "b=1").segment("a=2", "c=1").segment("-=1");
+    const { bytesMapped } = log.clean({ firstDirtyOffset, firstDirtyPosition });
+    assertEquals(bytesMapped, (4 - firstDirtyOffset) * size);
+    assertEquals(log.texts, ["1 b=1", "2 a=2", "3 c=1", "4 -=1"]);
+  }
+});
+
+Deno.test("cleanLog: does not rewrite the segments after the point where the map fills up", () => {
+  const log = new CompactedLog().segment("a=1 b=1").segment("c=1").segment("-=1");
+  log.settings = { ...log.settings, dedupeBufferSize: 2 * ENTRY_BYTES };
+  const { endOffset, recordsRead } = log.clean();
+  assertEquals([endOffset, recordsRead, log.log.segments.count], [2, 2, 3]);
+});
+
+Deno.test("cleanLog: aborted records and markers count as cleaned, although the map is full", () => {
+  const log = new CompactedLog().segment("a=1 b=1");
+  log.settings = { ...log.settings, dedupeBufferSize: 2 * ENTRY_BYTES };
+  transact(log, "c=1", "abort");
+  log.append(keyedBatch(["d=1"], log.now));
+  assertEquals(log.segment("-=1").clean().endOffset, 4);
+});
+
+Deno.test("cleanLog: records without a key take no space in the map", () => {
+  const log = new CompactedLog({ compact: false }).segment("=1 a=1 b=1").segment("-=1");
+  log.log.config = { ...log.log.config, compact: true };
+  log.settings = { ...log.settings, dedupeBufferSize: 2 * ENTRY_BYTES };
+  const { endOffset, recordsWithoutKey } = log.clean();
+  assertEquals([endOffset, recordsWithoutKey], [3, 1]);
+});
+
+Deno.test("cleanLog: each new segment indexes only its own aborts, and the totals cover them all", () => {
+  const log = abortedThenCommitted();
+  const { recordsRead, bytesWritten } = log.clean({ segmentBytes: 1 });
+  const { closed } = log.log.segments;
+  assertEquals(closed.map(({ transactionIndex }) => transactionIndex.count), [1, 0]);
+  assertEquals([recordsRead, bytesWritten], [6, closed[0].size + closed[1].size]);
+});
+
+Deno.test("cleanLog: a gap at the end of the dirty section counts as cleaned", () => {
+  const log = new CompactedLog().segment("a=1");
+  log.log.skipTo(10);
+  assertEquals(log.clean().endOffset, 10);
 });

@@ -114,3 +114,24 @@ Deno.test("needsCleaning: records without a timestamp are never overdue", () => 
   assertEquals(log.segments.closed[0].firstBatchTimestamp, -1);
   assertEquals(needsCleaning(rangeOf(log), config), false);
 });
+
+Deno.test("cleanableRange: the dirty ratio of a log without closed segments is 0", () => {
+  assertEquals(rangeOf(logOf(0)).dirtyRatio, 0);
+});
+
+Deno.test("cleanableRange: as in Kafka, only a positive timestamp can be overdue", () => {
+  const config = { ...CONFIG, maxCompactionLagMs: 1 };
+  const isOverdue = (timestamp: number) =>
+    rangeOf(logOf(1, { config }, [NOW_MS - 5 - timestamp])).isOverdue;
+  assertEquals([0, 1].map(isOverdue), [false, true]);
+});
+
+Deno.test("cleanableRange: without max.compaction.lag.ms, no segment is read", () => {
+  const segment = {
+    ...logOf(1).segments.closed[0],
+    get firstBatchTimestamp(): number {
+      throw new Error("unexpected read");
+    },
+  };
+  assertEquals(rangeOf(logOf(1, { segments: { closed: [segment] } })).isOverdue, false);
+});

@@ -28,6 +28,7 @@ interface Cleaned {
   readonly texts: readonly string[];
   /** The entries of the new transaction index. */
   readonly index: readonly AbortedTransaction[];
+  readonly purgedOffset: number;
 }
 
 function cleaned(
@@ -52,7 +53,8 @@ function cleaned(
   const texts = retained.flatMap((batch) =>
     batch.isControl && batch.recordCount > 0 ? [`${batch.baseOffset} marker`] : textsIn(batch.bytes)
   );
-  return { batches: retained, texts, index: filter.takeAbortedTransactions() };
+  const purgedOffset = filter.takePurgedOffset();
+  return { batches: retained, texts, index: filter.takeAbortedTransactions(), purgedOffset };
 }
 
 Deno.test("CleanedTransactions: aborted data is discarded, and committed data is retained", () => {
@@ -138,4 +140,34 @@ Deno.test("CleanedTransactions: control batches other than markers are retained 
     buildBatch([{ timestamp: TEST_TIME_MS, key, value: new Uint8Array(4) }], options),
   );
   assertEquals(cleaned([batch]).batches[0].bytes, batch.bytes);
+});
+
+Deno.test("CleanedTransactions: a control record whose key is too short is not an abort marker", () => {
+  const record = { timestamp: TEST_TIME_MS, key: new Uint8Array(3), value: new Uint8Array(6) };
+  const batch = new BatchView(buildBatch([record], { control: true }));
+  assertEquals(cleaned([batch]).batches[0].bytes, batch.bytes);
+});
+
+Deno.test("CleanedTransactions: a record with the same key as a marker does not supersede it", () => {
+  const log = [data(1, 10, "a=1"), markerBatch("commit", 1, 11)];
+  const map = offsetMapOf({ "\0\0\0\x01": 50 }, 1000);
+  assertEquals(cleaned(log, [], { map }).texts, ["10 a=1", "11 marker"]);
+});
+
+Deno.test("CleanedTransactions: removing a marker is a purge, unlike removing aborted data or an empty batch", () => {
+  const nowMs = TEST_TIME_MS + RETENTION_MS;
+  const marked = cleaned([data(2, 10, "a=1"), markerBatch("commit", 1, 11)], [aborted(2, 10, 20)]);
+  const emptied = cleaned(marked.batches, [], { nowMs, endOffset: 12 });
+  const removed = cleaned(emptied.batches, [], { nowMs });
+  assertEquals([marked, emptied, removed].map(({ purgedOffset }) => purgedOffset), [0, 12, 0]);
+});
+
+Deno.test("CleanedTransactions: of two overlapping index entries of a producer, the earlier applies", () => {
+  const log = [data(1, 10, "a=1"), data(1, 11, "b=1"), markerBatch("abort", 1, 12)];
+  assertEquals(cleaned(log, [aborted(1, 10, 12), aborted(1, 11, 12)]).index, [aborted(1, 10, 12)]);
+});
+
+Deno.test("CleanedTransactions: an abort whose data is already removed does not affect the next transaction", () => {
+  const log = [markerBatch("abort", 1, 11), data(1, 12, "a=1"), markerBatch("commit", 1, 13)];
+  assertEquals(cleaned(log, [aborted(1, 10, 11)]).texts, ["11 marker", "12 a=1", "13 marker"]);
 });
