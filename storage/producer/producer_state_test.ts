@@ -1,12 +1,14 @@
-import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { controlRecordKey, ControlType } from "../../protocol/control_records/mod.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { BatchView } from "../../protocol/records/batch.ts";
+import { BatchView, NO_PRODUCER_EPOCH } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { ProducerState } from "./producer_state.ts";
 import { readProducerSnapshot } from "./producer_snapshot.ts";
 import { producerBatch, TEST_TIME_MS, textRecord } from "../testing/batches.ts";
+import { markerBatch } from "../testing/cleaning.ts";
+import { failWith } from "../testing/disk_hooks.ts";
 
 const DIRECTORY = "/data/demo-0";
 const PRODUCER = 1000;
@@ -345,4 +347,184 @@ Deno.test("producers: an error names the producer, partition and sequence number
   const error = assertThrows(() => log.state.check(batch, "client", null), KafkaError);
   assertEquals(error.message.includes("producer 1000 in partition demo-0"), true);
   assertEquals(error.message.includes("7 "), true);
+});
+
+const TRANSACTIONAL = { transactional: true };
+
+Deno.test("producers: producer ID 0 and a transaction at offset 0 survive a reload", () => {
+  const log = new Fixture();
+  log.produce(0, 0, { producerId: 0, transactional: true });
+  log.state.takeSnapshot();
+  const { state } = log.reloaded(0, 1);
+  assertEquals([state.openProducerIds, state.firstOpenOffset], [[0], 0]);
+});
+
+Deno.test("producers: a producer that had no epoch may continue at any sequence number", () => {
+  const log = new Fixture();
+  log.endTransaction(ControlType.ABORT, NO_PRODUCER_EPOCH);
+  assertEquals(log.produce(0, 17), null);
+});
+
+Deno.test("producers: a control batch other than a marker is never fenced", () => {
+  const log = new Fixture();
+  log.produce(3, 0);
+  const key = controlRecordKey(ControlType.LEADER_CHANGE);
+  const options = { producerId: PRODUCER, producerEpoch: 0, control: true };
+  const check = (batch: BatchView) => log.state.check(batch, "coordinator", null);
+  check(new BatchView(buildBatch([{ ...textRecord("value!"), key }], options)));
+  assertThrows(() => check(markerBatch("commit", PRODUCER, 1)), KafkaError, "last seen epoch 3");
+});
+
+Deno.test("producers: a transaction is undecided until the high watermark passes its marker", () => {
+  const log = new Fixture();
+  log.endTransaction(ControlType.COMMIT, 0); // It has no records.
+  log.produce(0, 0, TRANSACTIONAL);
+  log.endTransaction(ControlType.COMMIT, 0);
+  assertEquals([0, 2, 3].map((offset) => log.state.firstUndecidedOffset(offset)), [
+    1,
+    1,
+    undefined,
+  ]);
+});
+
+Deno.test("producers: an abort is indexed with the start of the oldest other open transaction", () => {
+  const log = new Fixture();
+  for (const producerId of [1, 2]) log.produce(0, 0, { producerId, transactional: true });
+  assertEquals([1, 2, 3].map((id) => log.state.transactionAbortedBy(markerBatch("abort", id, 2))), [
+    { producerId: 1, firstOffset: 0, lastOffset: 2, lastStableOffset: 1 },
+    { producerId: 2, firstOffset: 1, lastOffset: 2, lastStableOffset: 0 },
+    null,
+  ]);
+});
+
+Deno.test("producers: the batches that a snapshot omits are restored only in the same epoch", () => {
+  const log = new Fixture();
+  log.produce(0, 0);
+  log.produce(0, 1);
+  log.produce(0, 0, { producerId: 7 });
+  log.state.takeSnapshot();
+  const { recentBatches } = log.state;
+  assertEquals(recentBatches.map(({ producerId }) => producerId), [PRODUCER]);
+  const restored = log.reloaded(0, 3);
+  restored.state.restoreRecentBatches([{ ...recentBatches[0], epoch: 1 }]);
+  assertEquals(restored.duplicateOf(0, 0), null);
+  restored.state.restoreRecentBatches(recentBatches);
+  assertEquals(restored.duplicateOf(0, 0), [0, 0]);
+});
+
+Deno.test("rewindTo() undoes the markers and snapshots after the new end", () => {
+  for (const offset of [0, 1, 2]) {
+    const log = new Fixture();
+    log.state.enableJournal();
+    log.produce(0, 0, TRANSACTIONAL);
+    log.state.takeSnapshot();
+    log.endTransaction(ControlType.COMMIT, 0);
+    log.state.takeSnapshot();
+    assert(log.state.rewindTo(offset));
+    assertEquals([log.state.endOffset, log.snapshots], [offset, SNAPSHOTS.slice(0, offset)]);
+    assertEquals(log.state.firstOpenOffset, offset === 1 ? 0 : undefined);
+    assertEquals(log.state.firstUndecidedOffset(0), offset === 0 ? undefined : 0);
+  }
+});
+
+Deno.test("rewindTo() needs the journal, and cannot go back before the state was replaced", () => {
+  const replacements: ((state: ProducerState) => void)[] = [
+    (state) => state.restartAt(2),
+    (state) => state.loadBefore(2, 0),
+    (state) => state.restore({ offset: 2, entries: [] }),
+  ];
+  for (const replace of replacements) {
+    for (const hasJournal of [false, true]) {
+      const { state } = withThreeSnapshots();
+      if (hasJournal) state.enableJournal();
+      replace(state);
+      assertEquals([state.rewindTo(1), state.rewindTo(2)], [false, hasJournal]);
+    }
+  }
+});
+
+Deno.test("copyFrom() replaces the producers, their transactions and the snapshot at the end", () => {
+  const original = new Fixture();
+  for (const producerId of [1, 2]) original.produce(0, 0, { producerId, transactional: true });
+  original.endTransaction(ControlType.COMMIT, 0, 5, 1);
+  const copy = withThreeSnapshots();
+  copy.state.copyFrom(original.state);
+  assertEquals([copy.state.firstUndecidedOffset(0), copy.state.firstOpenOffset], [0, 1]);
+  assertEquals(copy.snapshots, SNAPSHOTS);
+  assertEquals([...copy.reloaded(0, 3).state.entries.keys()].sort(), [1, 2]);
+});
+
+Deno.test("adoptSnapshot() takes over only a snapshot at exactly that offset", () => {
+  const { state: original } = withThreeSnapshots();
+  const copy = new Fixture();
+  copy.produce(0, 0, { producerId: 7 });
+  copy.state.takeSnapshot();
+  copy.state.adoptSnapshot(original, 4);
+  assertEquals([copy.snapshots, [...copy.state.entries.keys()]], [[SNAPSHOTS[0]], [7]]);
+  copy.state.adoptSnapshot(original, 2);
+  assertEquals([copy.snapshots, [...copy.state.entries.keys()]], [[SNAPSHOTS[1]], [PRODUCER]]);
+});
+
+Deno.test("producers: beyond 8,192 idle producers, half are packed, and keep their state", () => {
+  const log = new Fixture();
+  const batch = producerBatch(0, 0, 0);
+  const unpackedCounts = Array.from({ length: 8194 }, (_, producerId) => {
+    batch.baseOffset = producerId;
+    batch.view.setBigInt64(43, BigInt(producerId));
+    log.state.update(batch);
+    return log.state.producers.unpacked.size;
+  });
+  assertEquals(unpackedCounts[8192], 8193);
+  assert(unpackedCounts[8193] < 4100);
+  assertEquals(log.duplicateOf(0, 0), [PRODUCER, PRODUCER]);
+});
+
+Deno.test("rewindTo() undoes an open transaction, but no committed batch", () => {
+  const log = new Fixture();
+  log.state.enableJournal();
+  log.produce(0, 0);
+  log.produce(0, 1, TRANSACTIONAL);
+  log.state.commit(1);
+  assertEquals([log.state.rewindTo(0), log.state.rewindTo(1)], [false, true]);
+  assertEquals([log.state.openProducerIds, log.duplicateOf(0, 1)], [[], null]);
+});
+
+Deno.test("verifications: the first batch must have the lowest sequence seen in the latest epoch", () => {
+  // The second request follows one for sequence 5 in epoch 1.
+  for (
+    const [producerEpoch, baseSequence, lowest] of [[1, 3, 3], [1, 7, 5], [0, 3, 5], [2, 7, 7]]
+  ) {
+    const log = new Fixture();
+    log.state.beginVerification(producerBatch(PRODUCER, 1, 5), false, 0);
+    log.state.beginVerification(producerBatch(PRODUCER, producerEpoch, baseSequence), false, 0);
+    const epoch = Math.max(1, producerEpoch);
+    const produce = (sequence: number) => log.produce(epoch, sequence, TRANSACTIONAL);
+    assertEquals([lowest + 1, lowest].map(produce), [OUT_OF_ORDER, null]);
+  }
+});
+
+Deno.test("verifications: a guard that is never used expires like an idle producer", () => {
+  const { state } = new Fixture();
+  const guardAt = (nowMs: number) => {
+    state.removeExpired(nowMs, DAY_MS);
+    return state.beginVerification(producerBatch(PRODUCER, 0, 0), true, nowMs);
+  };
+  const [first, ...later] = [0, DAY_MS - 1, DAY_MS].map(guardAt);
+  assertEquals(later.map((guard) => guard === first), [true, false]);
+});
+
+Deno.test("snapshots: a transient read error does not discard a snapshot", () => {
+  const log = withThreeSnapshots();
+  failWith(log.files, "EMFILE", "read", ".snapshot");
+  assertThrows(() => log.reloaded(0, 3), FileSystemError);
+  assertEquals(log.snapshots, SNAPSHOTS);
+});
+
+Deno.test("snapshots: removeSnapshotsBefore() deletes only earlier ones, and skips missing files", () => {
+  for (const [offset, retained] of [[1, [1, 3]], [3, [3]], [4, []]] as const) {
+    const log = withThreeSnapshots();
+    log.files.remove(`${DIRECTORY}/${SNAPSHOTS[1]}`);
+    log.state.removeSnapshotsBefore(offset, reportError);
+    assertEquals(log.snapshots, retained.map((at) => SNAPSHOTS[at - 1]));
+  }
 });
