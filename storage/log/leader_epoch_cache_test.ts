@@ -1,7 +1,10 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
-import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { LeaderEpochCache } from "./leader_epoch_cache.ts";
+import { MissingDirectoryError } from "../../lib/fs/replace_file.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { epochAt, LeaderEpochCache } from "./leader_epoch_cache.ts";
+import { failWith, isPending, stallDisk, traceOf } from "../testing/disk_hooks.ts";
+import { upTo } from "../testing/segmented_log.ts";
 
 const PATH = "/data/demo-0/leader-epoch-checkpoint";
 
@@ -91,6 +94,7 @@ Deno.test("leader epochs: a new entry removes conflicting entries", () => {
   assertEquals(after(6, 15), [[1, 0], [3, 10], [6, 15]]);
   assertEquals(after(4, 30), [[1, 0], [3, 10], [4, 30]]);
   assertEquals(after(5, 12), [[1, 0], [3, 10], [5, 12]]);
+  assertEquals(after(3, 30), [[1, 0], [3, 30]]);
   assertEquals(after(9, 0), [[9, 0]]);
 });
 
@@ -182,4 +186,144 @@ Deno.test("leader epochs: the file retains deleted epochs until the log start is
   assertEquals(files.readText(PATH), "0\n4\n1 0\n2 7\n3 10\n4 12\n");
   await epochs.persistStart();
   assertEquals(files.readText(PATH), "0\n1\n4 13\n");
+});
+
+/** Parses entries that are written as `epoch@startOffset`. */
+const parse = (text: string) =>
+  Array.from(
+    text.matchAll(/(\d+)@(\d+)/g),
+    ([, epoch, at]) => ({ epoch: +epoch, startOffset: +at }),
+  );
+
+Deno.test("leader epochs: epochAt() returns the epoch that contains the offset", () => {
+  assertEquals([4, 5, 9, 10, 99].map((at) => epochAt(parse("1@5 3@10"), at)), [-1, 1, 1, 3, 3]);
+});
+
+Deno.test("leader epochs: prepend() adds only entries that precede the earliest one", () => {
+  const cases = [
+    ["1@0 2@5", "1@0 2@5 3@10 5@20"],
+    ["1@0 3@5 5@20", "1@0 3@5 5@20"],
+    ["4@5", "3@10 5@20"],
+    ["2@10", "3@10 5@20"],
+  ];
+  for (const [added, expected] of cases) {
+    const { epochs } = cacheOf([3, 10], [5, 20]);
+    epochs.prepend(parse(added));
+    assertEquals(epochs.all, parse(expected), added);
+  }
+});
+
+Deno.test("leader epochs: insert() adds an epoch or moves its start back, and keeps later epochs", () => {
+  const before = "1@0 3@10 5@20";
+  const cases = [
+    ["2@5", "1@0 2@5 3@10 5@20"],
+    ["3@5", "1@0 3@5 5@20"],
+    ["4@10", "1@0 4@10 5@20"],
+    ["3@15", before],
+    ["2@15", before],
+  ];
+  for (const [added, expected] of cases) {
+    const { epochs } = cacheOf();
+    epochs.prepend(parse(before));
+    const [{ epoch, startOffset }] = parse(added);
+    assertEquals(epochs.insert(epoch, startOffset), expected !== before, added);
+    assertEquals(epochs.all, parse(expected), added);
+  }
+});
+
+Deno.test("leader epochs: the file is rewritten only if an epoch or a start offset has changed", async () => {
+  for (const [epoch, startOffset, writes] of [[3, 10, 0], [4, 10, 1], [3, 9, 1]]) {
+    const { files, epochs } = cacheOf([3, 10]);
+    const written = traceOf(files, "write");
+    epochs.truncateFromStart(10);
+    await epochs.persistStart();
+    epochs.assign(epoch, startOffset);
+    await epochs.persistInBackground();
+    assertEquals([files.readText(PATH), written.length], [
+      `0\n1\n${epoch} ${startOffset}\n`,
+      writes,
+    ]);
+  }
+});
+
+Deno.test("leader epochs: the file retains deleted epochs unless all others are truncated", () => {
+  for (const [endOffset, text] of [[10, "0\n2\n1 0\n2 7\n"], [8, "0\n0\n"]] as const) {
+    const { files, epochs } = cacheOf([1, 0], [2, 7], [3, 10]);
+    epochs.truncateFromStart(8);
+    epochs.truncateFromEnd(endOffset);
+    epochs.persist();
+    assertEquals(files.readText(PATH), text);
+  }
+});
+
+Deno.test("leader epochs: the file retains the last 64 deleted epochs", () => {
+  const { files, epochs } = cacheOf(...upTo(100).map((n): [number, number] => [n, n]));
+  epochs.truncateFromStart(90);
+  epochs.persist();
+  assertEquals(new LeaderEpochCache(files, "/data/demo-0").earliest?.epoch, 90 - 64);
+});
+
+Deno.test("leader epochs: nothing is written, and closing fails, until every hold is released", async () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  const written = traceOf(files, "write");
+  epochs.hold();
+  epochs.hold();
+  const released = epochs.whenReleased()!;
+  epochs.release();
+  epochs.assign(2, 7);
+  epochs.persist();
+  await epochs.persistInBackground();
+  epochs.beginClosing(9);
+  assertThrows(() => epochs.endClosing(), Error, "still being truncated");
+  assertEquals([written, epochs.isHeld, await isPending(released)], [[], true, true]);
+  epochs.release();
+  assertEquals([epochs.whenReleased(), epochs.isHeld, await isPending(released)], [
+    null,
+    false,
+    false,
+  ]);
+});
+
+Deno.test("leader epochs: an abandoned cache writes nothing and closes without an error", async () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  epochs.assign(2, 7);
+  epochs.abandon();
+  await epochs.persistInBackground();
+  epochs.endClosing();
+  assertEquals(files.readText(PATH), "0\n1\n1 0\n");
+});
+
+Deno.test("leader epochs: a write fails if the directory vanishes, unless the log was moved or deleted", async () => {
+  const writeDuringRename = async (notify: (epochs: LeaderEpochCache) => void) => {
+    const { files, epochs } = cacheOf([1, 0]);
+    const resumeDisk = stallDisk(files);
+    epochs.assign(2, 7);
+    const persisted = epochs.persistInBackground();
+    files.rename("/data/demo-0", "/data/renamed");
+    notify(epochs);
+    resumeDisk();
+    await persisted;
+    return new LeaderEpochCache(files, "/data/renamed").latestEpoch;
+  };
+  assertEquals(await writeDuringRename((epochs) => epochs.movedTo("/data/renamed")), 2);
+  assertEquals(await writeDuringRename((epochs) => epochs.abandon()), 1);
+  await assertRejects(() => writeDuringRename(() => {}), MissingDirectoryError);
+});
+
+Deno.test("leader epochs: a file that was found corrupt is written again", () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  files.putText(PATH, "corrupt");
+  epochs.markUnwritten();
+  epochs.persist();
+  assertEquals(files.readText(PATH), "0\n1\n1 0\n");
+});
+
+Deno.test("leader epochs: a raised start stays pending until its write succeeds", async () => {
+  const { files, epochs } = cacheOf([1, 0]);
+  epochs.truncateFromStart(5);
+  failWith(files, "ENOSPC", "write");
+  await assertRejects(() => epochs.persistStart(), FileSystemError);
+  files.failure = () => null;
+  await epochs.persistStart();
+  assertEquals([files.readText(PATH), epochs.isStartRaised], ["0\n1\n1 5\n", false]);
 });

@@ -3,9 +3,13 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
+import { PAGE_ENTRIES } from "../segment/index_entries.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS, textBatch } from "../testing/batches.ts";
 import { settle } from "../testing/settle.ts";
-import { bytesOf, TestLog } from "../testing/test_log.ts";
+import { bytesOf, logIn, TestLog } from "../testing/test_log.ts";
+import { failWith } from "../testing/disk_hooks.ts";
+import { TEST_CIPHER } from "../testing/test_cipher.ts";
+import { validateRecords } from "./record_validator.ts";
 
 /** Returns the name of the Kafka error that `run` throws. */
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
@@ -103,7 +107,8 @@ Deno.test("append: an unknown compression codec is rejected", () => {
   const batch = textBatch(["a"]);
   batch[22] = 5;
   new BatchView(batch).updateCrc();
-  assertEquals(errorOf(() => new TestLog().appendBatch(batch)), "UNKNOWN_SERVER_ERROR");
+  const error = assertThrows(() => new TestLog().appendBatch(batch), KafkaError, "type id: 5");
+  assertEquals(error.errorName, "UNKNOWN_SERVER_ERROR");
 });
 
 Deno.test("append: a batch of max.message.bytes is accepted and a larger one is rejected", () => {
@@ -369,4 +374,68 @@ Deno.test("producers expire after being idle for producer.id.expiration.ms", () 
   test.clock.advance(1);
   test.log.expireProducers();
   assertEquals(test.log.producerState.entries.size, 0);
+});
+
+Deno.test("append: a duplicate does not mark the log dirty", () => {
+  const test = new TestLog();
+  for (let i = 0; i < 2; i++) test.appendBatch(producerBatch(1, 0, 0).bytes);
+  assertEquals(test.dirtied, 1);
+});
+
+Deno.test("append: the error of an earlier validation rejects the batch", () => {
+  const { log } = new TestLog();
+  const prepared = { records: new KafkaError("INVALID_TIMESTAMP"), sealed: null };
+  const append = () => log.appendAsLeader(textBatch(["a"]), 0, "client", undefined, prepared);
+  assertEquals([errorOf(append), log.logEndOffset], ["INVALID_TIMESTAMP", 0]);
+});
+
+Deno.test("append: a batch that was encrypted in advance is stored only if its header was predicted", () => {
+  for (const error of [null, { baseOffset: 1 }, { leaderEpoch: 2 }, { timestamp: 1 }]) {
+    const test = logIn({ cipher: TEST_CIPHER }, { encrypted: true });
+    const predicted = new BatchView(textBatch(["a"], { leaderEpoch: 3, ...error }));
+    const sealed = new BatchView(TEST_CIPHER.seal(predicted).bytes.slice());
+    const batch = new BatchView(textBatch(["a"]));
+    const records = validateRecords(batch, {
+      config: test.config,
+      origin: "client",
+      nowMs: TEST_TIME_MS,
+    });
+    test.log.appendAsLeader(batch.bytes, 3, "client", undefined, { records, sealed });
+    const [{ baseOffset, leaderEpoch, maxTimestamp, crc }] = batchesIn(test);
+    assertEquals([baseOffset, leaderEpoch, maxTimestamp], [0, 3, TEST_TIME_MS]);
+    assertEquals([test.values(), crc === sealed.crc], [["a"], error === null]);
+  }
+});
+
+Deno.test("append: on a full disk, appends fail once more than 8 MiB are buffered", () => {
+  const { log, files } = new TestLog();
+  failWith(files, "ENOSPC", "write");
+  const batch = batchOfSize(128 * 1024);
+  const append = () => log.appendAsLeader(batch, 0, "coordinator");
+  for (let i = 0; i < 65; i++) append();
+  assertEquals([errorOf(append), log.logEndOffset, log.isOffline], [
+    "KAFKA_STORAGE_ERROR",
+    65,
+    false,
+  ]);
+});
+
+Deno.test("append: a failed index write fails the append, unless resources are only exhausted", () => {
+  const fillIndexPage = (code: string) => {
+    const test = new TestLog({ indexIntervalBytes: 0 });
+    failWith(test.files, code, "write", ".index");
+    const batch = textBatch(["a"]);
+    for (let i = 0; i < PAGE_ENTRIES + 2; i++) test.log.appendAsLeader(batch, 0, "coordinator");
+    return test.values(PAGE_ENTRIES);
+  };
+  assertEquals(fillIndexPage("ENOSPC"), ["a", "a"]);
+  assertThrows(() => fillIndexPage("EROFS"), KafkaError, "is offline");
+});
+
+Deno.test("roll: an empty segment is closed only for an offset that its indexes cannot hold", () => {
+  const { log } = new TestLog();
+  log.roll();
+  assertEquals(log.segments.count, 1);
+  log.appendAssigned(textBatch(["a"], { baseOffset: 2 ** 31 }));
+  assertEquals([log.segments.count, log.activeSegmentOffset], [2, 2 ** 31]);
 });

@@ -57,3 +57,32 @@ Deno.test("log offsets: an adopted high watermark may be lower, but stays inside
   };
   assertEquals([15, 5, 99].map(adopt), [15, 10, 30]);
 });
+
+Deno.test("log offsets: changes other than appends and commits are reported, and the lowest start is tracked", () => {
+  const cases = [
+    // The change and its offset, whether it is reported, the start and the lowest start.
+    ["raiseStart", 10, false, 10, 10],
+    ["raiseStart", 11, true, 11, 10],
+    ["extendStart", 5, true, 5, 5],
+    ["extendStart", 15, true, 10, 10],
+    ["raiseHighWatermark", 25, false, 10, 10],
+    ["adoptHighWatermark", 15, true, 10, 10],
+    ["setEnd", 31, false, 10, 10],
+    ["setEnd", 30, false, 10, 10],
+    ["setEnd", 29, true, 10, 10],
+    ["setEnd", 5, true, 5, 5],
+    ["resetTo", 50, true, 50, 10],
+    ["resetTo", 5, true, 5, 5],
+  ] as const;
+  for (const [change, offset, ...expected] of cases) {
+    const offsets = load(10, 20, 30);
+    let isReported = false;
+    offsets.onBoundsMoved = () => isReported = true;
+    offsets[change](offset);
+    assertEquals(
+      [isReported, offsets.logStartOffset, offsets.lowestStart],
+      expected,
+      `${change}(${offset})`,
+    );
+  }
+});

@@ -7,6 +7,7 @@ import type { LogConfig } from "./log_config.ts";
 import { batchOfSize, textBatch } from "../testing/batches.ts";
 import { settle } from "../testing/settle.ts";
 import { FLUSH_CHECK_MS, TestManager } from "../testing/test_manager.ts";
+import { stallDisk } from "../testing/disk_hooks.ts";
 
 /** A log manager that records its notifications and counts the fsyncs of log files. */
 class Node {
@@ -37,16 +38,6 @@ class Node {
     log.appendAsLeader(textBatch(values), 0, "client");
   }
 
-  /** Stalls fsyncs until the returned function is called. */
-  slowDown(): () => void {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.test.files.diskDelay = promise;
-    return () => {
-      this.test.files.diskDelay = null;
-      resolve();
-    };
-  }
-
   /** Waits for fsyncs in progress to complete. */
   settle = settle;
 }
@@ -72,7 +63,7 @@ Deno.test("sync: with flush.messages=1, records are acknowledged only after an f
 Deno.test("sync: records appended during an fsync share the next fsync", async () => {
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
-  const resumeDisk = node.slowDown();
+  const resumeDisk = stallDisk(node.test.files);
   node.append(log);
   node.test.endIteration();
   await node.settle();
@@ -99,7 +90,7 @@ Deno.test("sync: with flush.messages=3, every third record waits for an fsync", 
 Deno.test("sync: segments rolled while the disk is busy are fsynced once each", async () => {
   const node = new Node();
   const log = node.open({ segmentBytes: 100 });
-  const resumeDisk = node.slowDown();
+  const resumeDisk = stallDisk(node.test.files);
   for (let i = 0; i < 100; i++) {
     log.appendAsLeader(batchOfSize(100), 0, "client");
     await settle();
@@ -112,7 +103,7 @@ Deno.test("sync: segments rolled while the disk is busy are fsynced once each", 
 Deno.test("sync: segments deleted while queued are not fsynced", async () => {
   const node = new Node();
   const log = node.open({ segmentBytes: 100 });
-  const resumeDisk = node.slowDown();
+  const resumeDisk = stallDisk(node.test.files);
   for (let i = 0; i < 100; i++) log.appendAsLeader(batchOfSize(100), 0, "client");
   node.test.endIteration();
   await settle();

@@ -1,13 +1,18 @@
 /** Tests truncation of a log's tail, as followers do it. */
-import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertLess, assertRejects } from "../../lib/testing/assert.ts";
 import { NO_TIMESTAMP } from "../../protocol/records/batch.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { producerBatch, TEST_TIME_MS, textBatch } from "../testing/batches.ts";
 import { keyedBatch } from "../testing/cleaning.ts";
 import { settle } from "../testing/settle.ts";
 import { TestLog } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
+import { failWith, isPending, stallDisk, traceOf } from "../testing/disk_hooks.ts";
+import { segmentFile } from "../testing/segmented_log.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
+import { LEADER_EPOCH_CHECKPOINT } from "../text_formats.ts";
 
 /** Each two-record batch starts a new segment. */
 const SMALL = { segmentBytes: 100, indexIntervalBytes: 0 };
@@ -364,4 +369,84 @@ Deno.test("truncation: a log that is closed while its truncation waits for the d
   assertEquals(test.failures, []);
   assertEquals(test.values(), valuesTo(4));
   assertEquals(test.log.leaderEpochs.all, [{ epoch: 0, startOffset: 0 }]);
+});
+
+Deno.test("truncation: an epoch without records is removed from the file, and nothing else is written", async () => {
+  const { log, files } = logOf(2);
+  log.leaderEpochs.assign(9, 4);
+  await log.syncs.leaderEpochs();
+  const written = traceOf(files, "write");
+  await log.truncateTo(4);
+  assertEquals([written, log.leaderEpochs.isWritten], [[LEADER_EPOCH_CHECKPOINT], true]);
+});
+
+Deno.test("truncation: it waits for a busy disk only if it changes something and must be durable", async () => {
+  const cases = [[2, true, true], [2, false, false], [4, true, false]] as const;
+  for (const [offset, waitsForSync, waits] of cases) {
+    const test = logOf(2);
+    const log = await test.reopen();
+    const resumeDisk = stallDisk(test.files);
+    const work = [log.sync(), log.truncateTo(offset, waitsForSync)];
+    assertEquals(await isPending(work[1]), waits);
+    resumeDisk();
+    await Promise.all(work);
+  }
+});
+
+Deno.test("truncation: the fsync is skipped only if an empty log moves forward and no caller waits", async () => {
+  const cases = [
+    // What the log at offset 5 contains, the target, whether the caller waits, whether it is fsynced.
+    ["nothing", 9, false, false],
+    ["nothing", 9, true, true],
+    ["nothing", 5, false, true],
+    ["nothing", 4, false, true],
+    ["a record", 9, false, true],
+    ["an epoch", 9, false, true],
+  ] as const;
+  for (const [content, offset, waitsForSync, isSynced] of cases) {
+    const test = new TestLog({}, { logStartOffset: 5 });
+    if (content === "a record") test.append("a");
+    if (content === "an epoch") {
+      test.log.leaderEpochs.assign(1, 5);
+      await test.log.syncs.leaderEpochs();
+    }
+    const synced = traceOf(test.files, "sync");
+    await test.log.truncateFullyAndStartAt(offset, waitsForSync);
+    await settle();
+    assertEquals(synced.includes("topic-0"), isSynced, `${content}, to ${offset}`);
+  }
+});
+
+Deno.test("truncation: a disk error takes the log offline, even during the replay of producers", async () => {
+  for (const [operation, baseOffset] of [["rename", 6], ["read", 2]] as const) {
+    const test = logOf(4, SMALL);
+    const log = await test.reopen();
+    test.files.remove(segmentFile(4, "snapshot"));
+    failWith(test.files, "EIO", operation, segmentFile(baseOffset, "log"));
+    await assertRejects(() => isPending(log.truncateTo(4)), KafkaError, "is offline");
+    assertEquals([test.failures.length, log.leaderEpochs.isHeld], [1, false]);
+  }
+});
+
+Deno.test("truncation: a retry for lack of file descriptors follows a backoff", async () => {
+  const { log, files, clock } = logOf(2);
+  failWith(files, "EMFILE", "open");
+  const truncation = log.truncateFullyAndStartAt(20);
+  files.failure = () => null;
+  clock.advance(DESCRIPTOR_BACKOFF_MS - 1);
+  await settle();
+  assertEquals(log.logEndOffset, 4);
+  clock.advance(1);
+  await truncation;
+  assertEquals(log.logEndOffset, 20);
+});
+
+Deno.test("truncation: a long replay of producers resumes where it has yielded", async () => {
+  const { log, clock } = logOf(80);
+  let nowMs = 0;
+  clock.monotonic = () => nowMs += 5;
+  const truncation = log.truncateTo(158, false);
+  let yields = 0;
+  for (; await isPending(truncation); clock.advance(0)) assertLess(++yields, 80);
+  assertEquals([yields > 0, log.producerState.endOffset], [true, 158]);
 });

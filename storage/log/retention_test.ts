@@ -231,3 +231,29 @@ Deno.test("log manager: a disk failure during retention of one log does not affe
   assertEquals(logs.map(({ isOffline }) => isOffline), [true, false]);
   assertEquals(logs[1].logStartOffset, 1);
 });
+
+Deno.test("retention: an empty closed segment expires by its own age or with the next segment", () => {
+  for (const [ageMs, nextAgeMs, count] of [[0, 0, 0], [900, 0, 1], [0, 900, 2]]) {
+    const [empty, next] = segments([0, ageMs], [100, nextAgeMs]);
+    const found = expired([{ ...empty, readableTimeMs: -1 }, next], { retentionMs: 500 });
+    assertEquals(found["retention.ms"] ?? 0, count);
+  }
+});
+
+Deno.test("log retention: a follower deletes only the segments below its log start offset", async () => {
+  const test = filled(8, { retentionBytes: 0 });
+  const log = await test.reopen({ logStartOffset: 4, highWatermark: 8 });
+  log.isFollower = true;
+  assertEquals(counts(log.enforceRetention()), { "log start offset": 1 });
+  assertEquals([log.logStartOffset, log.segments.first.baseOffset], [4, 3]);
+});
+
+Deno.test("log: further requests do not speed up an incremental deletion, and closing stops it", () => {
+  const { log, clock } = manySegments(12);
+  log.raiseLogStart(10);
+  const { count } = log.segments;
+  log.raiseLogStart(11);
+  log.beginClosing();
+  clock.advance(0);
+  assertEquals(log.segments.count, count);
+});

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { cleanLog } from "../cleaner/clean_log.ts";
-import { completeSwaps } from "./swap_recovery.ts";
+import { completeSwaps, isLeftover } from "./swap_recovery.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { CompactedLog } from "../testing/cleaning.ts";
 import { TEST_DIRECTORY, TestLog } from "../testing/test_log.ts";
@@ -141,4 +141,29 @@ Deno.test("swaps: a crash before any file operation leaves either the old log or
     if (killed === null) break;
   }
   assertEquals(outcomes.size, 2);
+});
+
+Deno.test("swaps: several .swap segments replace the files in their combined range", () => {
+  const files = directoryWith([0, "log.swap"], [2, "log"], [5, "log.swap"], [7, "log"], [9, "log"]);
+  assertEquals(completed(files, { 0: 5, 5: 9 }), {
+    "0.log": "0.log.swap",
+    "5.log": "5.log.swap",
+    "9.log": "9.log",
+  });
+});
+
+Deno.test("swaps: the inventory and files that belong to no segment are retained", () => {
+  const files = directoryWith([0, "log.swap"]);
+  const names = ["2024", "segments-0000000001.takhin.deleted"];
+  for (const name of names) files.putText(`${TEST_DIRECTORY}/${name}`, "");
+  assertEquals(names.filter(isLeftover), []);
+  completed(files, { 0: 5000 });
+  assertEquals(names.filter((name) => files.exists(`${TEST_DIRECTORY}/${name}`)), names);
+});
+
+Deno.test("swaps: a discarded swap is not reported as completed", () => {
+  const files = directoryWith([0, "log.swap"], [0, "index.cleaned"]);
+  const reports: string[] = [];
+  completeSwaps(files, TEST_DIRECTORY, () => 5, (message) => reports.push(message));
+  assertEquals(reports, []);
 });

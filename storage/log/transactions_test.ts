@@ -226,3 +226,46 @@ Deno.test("markers: a new producer epoch resets the sequence", () => {
     log.log.beginVerification({ producerId: A, producerEpoch: 0, baseSequence: 1 }, true);
   assertEquals(errorOf(zombie), "INVALID_PRODUCER_EPOCH");
 });
+
+Deno.test("markers: with transaction version 2, the maximum epoch needs no bump", () => {
+  const log = new Transactions();
+  log.write(A, 0x7fff);
+  log.test.endTransaction(A, 0x7fff, true, { markerVersion: 2 });
+  assertEquals(log.log.producerState.openProducerIds, []);
+});
+
+Deno.test("markers: a late marker is rejected even if verification is disabled", () => {
+  const log = new Transactions({ transactionPartitionVerification: false });
+  log.write(A, 4);
+  const late = () => log.test.endTransaction(A, 4, false, { markerVersion: 2 });
+  assertEquals(errorOf(late), "INVALID_PRODUCER_EPOCH");
+});
+
+Deno.test("transactions: an open transaction does not spare a later epoch its verification", () => {
+  const log = new Transactions();
+  log.write(A, 0);
+  const { bytes } = producerBatch(A, 1, 0, { transactional: true });
+  assertEquals(errorOf(() => log.log.appendAsLeader(bytes, 0, "client")), "INVALID_TXN_STATE");
+});
+
+Deno.test("transactions: before transaction version 2, a new producer may start at any sequence", () => {
+  const { log } = new TestLog();
+  const batch = producerBatch(A, 0, 3, { transactional: true });
+  const transaction = { guard: log.beginVerification(batch, false), markerVersion: 0 };
+  assertEquals(log.appendAsLeader(batch.bytes, 0, "client", transaction).firstOffset, 0);
+});
+
+Deno.test("transactions: a producer that is known only from a marker counts as new", () => {
+  const test = new TestLog();
+  test.endTransaction(A, 0, false);
+  const { bytes } = producerBatch(A, 0, 3, { transactional: true });
+  assertThrows(() => test.appendBatch(bytes), KafkaError, "expected 0 for a new producer");
+});
+
+Deno.test("transactions: a non-transactional batch does not cancel a pending verification", () => {
+  const { log } = new TestLog();
+  const batch = producerBatch(A, 0, 1, { transactional: true });
+  const transaction = { guard: log.beginVerification(batch, false), markerVersion: 0 };
+  log.appendAsLeader(producerBatch(A, 0, 0).bytes, 0, "client");
+  assertEquals(log.appendAsLeader(batch.bytes, 0, "client", transaction).firstOffset, 1);
+});

@@ -1,0 +1,311 @@
+/** Tests how a log that keeps an inventory loads, reads and appends (ADR 37). */
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import {
+  ANY_GAPS,
+  inventoriesAmong,
+  type Inventory,
+  readInventories,
+  removeInventory,
+  replaceInventory,
+} from "../integrity/inventory.ts";
+import { producerBatch, textBatch } from "../testing/batches.ts";
+import { failWith } from "../testing/disk_hooks.ts";
+import {
+  BATCH,
+  closedLog,
+  flip,
+  jobOf,
+  offsets,
+  rewrite,
+  scannedBy,
+  segmented,
+  segmentFile,
+  tryLoad,
+} from "../testing/segmented_log.ts";
+import { logIn, TEST_DIRECTORY, TestLog, WITH_REPAIRS } from "../testing/test_log.ts";
+import { settle } from "../testing/settle.ts";
+import type { PartitionLog } from "./log.ts";
+import { savedRangeName } from "../recovery/corruption.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
+import type { SegmentIntegrity } from "../segment/segment_integrity.ts";
+
+const CLEAN = { clean: true };
+
+const inventoryOf = ({ files }: TestLog) => readInventories(files, TEST_DIRECTORY)[0];
+
+/** Stores a changed inventory next to the current one. */
+function addInventory(test: TestLog, changes: Partial<Inventory>): void {
+  replaceInventory(test.files, TEST_DIRECTORY, { ...inventoryOf(test), ...changes }, []);
+}
+
+Deno.test("inventory: loading removes one that is torn, of another topic, or would not be updated", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const inventory = inventoryOf(test);
+  assertEquals(inventoriesAmong(new TestLog({}, {}, test.files.copy()).names), []);
+  test.files.putText(test.path(test.log.integrity!.fileName!), "{");
+  test.crash(CLEAN);
+  assertEquals(inventoriesAmong(test.names), []);
+  replaceInventory(test.files, TEST_DIRECTORY, { ...inventory, topicId: "A".repeat(22) });
+  test.crash(CLEAN);
+  assertEquals([inventoriesAmong(test.names), test.reports], [[], []]);
+});
+
+Deno.test("inventory: of two, loading keeps the one that matches, and reports if it is the earlier", async () => {
+  for (const [generation, reports] of [[0, 0], [100, 1]]) {
+    const test = await closedLog(WITH_REPAIRS);
+    const { fileName } = test.log.integrity!;
+    addInventory(test, { generation, segments: [{ baseOffset: 50 }] });
+    assertEquals(test.crash(CLEAN).integrity!.fileName, fileName);
+    assertEquals(inventoriesAmong(test.names), [fileName]);
+    assertEquals(test.reports.filter((each) => each.includes("from a backup")).length, reports);
+  }
+});
+
+Deno.test("inventory: two with a purge offset are replaced by one, or by none on a full disk", async () => {
+  for (const isFull of [false, true]) {
+    const test = await closedLog(WITH_REPAIRS);
+    addInventory(test, { generation: 100, purgedOffset: 2 });
+    if (isFull) failWith(test.files, "ENOSPC", "write");
+    const { integrity } = tryLoad(test, CLEAN) as PartitionLog;
+    assertEquals(inventoriesAmong(test.names), isFull ? [] : [integrity!.fileName]);
+  }
+});
+
+Deno.test("inventory: a replica repairs a listed segment that is missing, and ignores stray indexes", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const options = { clean: true, isReplicated: true };
+  test.files.putText(segmentFile(4, "index"), "");
+  assertEquals(test.crash(options).isUnderRepair, false);
+  test.files.remove(segmentFile(3, "log"));
+  const log = test.crash(options);
+  assertEquals([log.isUnderRepair, log.segments.count, log.logEndOffset], [true, 3, 8]);
+});
+
+Deno.test("inventory: it reveals a corrupt offset in the last batch, which no CRC covers", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  assertEquals(scannedBy(test, CLEAN), null);
+  rewrite(test, 6, (bytes) => void (new BatchView(bytes.subarray(BATCH)).baseOffset = 9));
+  assertEquals(scannedBy(test, CLEAN), [6]);
+});
+
+Deno.test("inventory: a log that has grown or rolled since it was written needs no recovery", async () => {
+  for (const rolls of [false, true]) {
+    const test = await closedLog(WITH_REPAIRS);
+    const earlier = inventoryOf(test);
+    test.crash(CLEAN);
+    test.append("a");
+    if (rolls) test.log.roll();
+    await test.log.close();
+    replaceInventory(test.files, TEST_DIRECTORY, earlier);
+    assertEquals(scannedBy(test, CLEAN), null);
+  }
+});
+
+Deno.test("inventory: recovery trusts only the transaction indexes that match it", async () => {
+  const test = logIn(WITH_REPAIRS);
+  test.appendBatch(producerBatch(1, 0, 0, { transactional: true }).bytes);
+  test.endTransaction(1, 0, false);
+  assertEquals(jobOf(test, {}).repair?.intactTransactions, []);
+  await test.log.close();
+  assertEquals(jobOf(test, {}).repair?.intactTransactions, [0]);
+  test.files.remove(segmentFile(0, "txnindex"));
+  assertEquals(test.crash(CLEAN).segments.abortedBetween(0, 2).length, 1);
+});
+
+Deno.test("integrity: recovery limits leader epochs only if another replica is complete", async () => {
+  const cases = [[2, false, undefined], [2, true, 5], [7, true, 7]] as const;
+  for (const [logEpoch, hasCompleteReplica, leaderEpochMax] of cases) {
+    const test = logIn(WITH_REPAIRS);
+    test.appendBatch(textBatch(["a"]), logEpoch);
+    await test.log.close();
+    assertEquals(jobOf(test, { hasCompleteReplica }).repair?.leaderEpochMax, leaderEpochMax);
+  }
+  assertEquals(jobOf(segmented(1), { hasCompleteReplica: true }).repair, undefined);
+});
+
+Deno.test("integrity: corruption that recovery finds in fsynced records is left for a repair", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  rewrite(test, 3, flip(2 * BATCH - 5));
+  test.files.remove(segmentFile(3, "index"));
+  for (const offset of [6, 8]) test.files.remove(segmentFile(offset, "snapshot"));
+  const log = test.crash({ clean: true, isReplicated: true });
+  assertEquals([log.isUnderRepair, log.logEndOffset], [true, 8]);
+  assertEquals(log.segments.closed[1].integrity.damage.map((each) => each.firstOffset), [4]);
+  assertEquals(log.integrity!.staleProducersFrom, 3);
+});
+
+Deno.test("integrity: verify() checks a copy if it gets one, and otherwise the file", async () => {
+  for (const corrupt of ["copy", "file"]) {
+    const test = await closedLog(WITH_REPAIRS);
+    const log = test.crash(CLEAN);
+    const slice = test.read(0)!;
+    log.verify(slice);
+    const bytes = log.copyVerified(slice).with(BATCH - 5, 0);
+    if (corrupt === "file") test.files.writeFile(segmentFile(0, "log"), bytes);
+    const verify = () => log.verify(slice, corrupt === "copy" ? bytes : undefined);
+    assertThrows(verify, KafkaError, "is being repaired");
+    assertEquals([log.isUnderRepair, log.isOffline], [true, false]);
+    if (corrupt === "file") assertThrows(() => log.copyVerified(slice), KafkaError);
+  }
+});
+
+Deno.test("integrity: gaps are allowed only up to the last one that the log has written", async () => {
+  const test = segmented(2, {}, WITH_REPAIRS);
+  assertEquals(test.log.segments.contiguousFrom, 0);
+  test.log.appendAssigned(textBatch(["a"], { baseOffset: 5, leaderEpoch: 0 }));
+  assertEquals(test.log.segments.contiguousFrom, 5);
+  test.log.skipTo(9);
+  test.append("b");
+  assertEquals((await test.reopen()).segments.contiguousFrom, 9);
+  assertEquals(offsets(test), [0, 1, 5, 9]);
+});
+
+Deno.test("integrity: stale producer state blocks idempotent appends and committed reads, but no markers", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  addInventory(test, { generation: 100, staleProducersFrom: 3 });
+  const log = test.crash(CLEAN);
+  assert(log.isUnderRepair && log.integrity!.rejectsReads);
+  assertThrows(() => test.appendBatch(producerBatch(1, 0, 0).bytes), KafkaError, "being repaired");
+  assertThrows(() => log.abortedTransactions(test.read(0)!, 0), KafkaError, "being repaired");
+  assertEquals([test.append("a").firstOffset, test.endTransaction(1, 0, true).firstOffset], [8, 9]);
+});
+
+Deno.test("integrity: a truncation that cannot replay a bad sector leaves the producers to a repair", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const log = test.crash(CLEAN);
+  test.files.remove(segmentFile(6, "snapshot"));
+  test.files.addBadSector(segmentFile(3, "log"));
+  await log.truncateTo(7);
+  assertEquals([log.logEndOffset, log.isOffline, log.integrity!.staleProducersFrom], [7, false, 3]);
+});
+
+const DAMAGE: DamagedRange = { position: BATCH, end: 2 * BATCH, firstOffset: 4, nextOffset: 5 };
+
+Deno.test("inventory: it has checksums and epochs only for records below the recovery point", async () => {
+  const test = segmented(3, {}, WITH_REPAIRS);
+  const saved = async () => {
+    await settle();
+    const { segments, epochs, snapshotChecksum } = inventoryOf(test);
+    const checked = segments.filter((each) =>
+      (each.size ?? each.digest ?? each.indexes) !== undefined
+    );
+    return [checked.map((each) => each.baseOffset), epochs.length, snapshotChecksum !== undefined];
+  };
+  assertEquals(await saved(), [[], 0, false]);
+  test.appendBatch(producerBatch(1, 0, 0).bytes, 1);
+  await test.log.sync();
+  assertEquals(await saved(), [[0], 1, false]);
+  test.log.roll();
+  await test.log.sync();
+  assertEquals(await saved(), [[0, 3], 2, false]);
+  await test.log.close();
+  assertEquals(await saved(), [[0, 3, 4], 2, true]);
+});
+
+Deno.test("inventory: an empty log gets one only when it is closed, and updates it with its first record", async () => {
+  const test = logIn(WITH_REPAIRS);
+  await test.log.integrity!.saveDurably();
+  assertEquals(inventoriesAmong(test.names), []);
+  await test.reopen();
+  assertEquals(inventoryOf(test).segments[0].size, 0);
+  test.append("a");
+  await settle();
+  assertEquals(inventoryOf(test).segments, [{ baseOffset: 0 }]);
+});
+
+Deno.test("inventory: a re-created log gets none before it has its topic ID", async () => {
+  const checkpointed = Promise.withResolvers<void>();
+  const test = segmented(1, {}, { ...WITH_REPAIRS, onCreate: () => checkpointed.promise });
+  for (const count of [0, 1]) {
+    test.log.integrity!.onScrubbed();
+    await settle();
+    assertEquals(inventoriesAmong(test.names).length, count);
+    checkpointed.resolve();
+    await settle(() => !test.log.mustSync);
+  }
+});
+
+Deno.test("inventory: opening completes one that is missing or partial", async () => {
+  const changes = [null, { isPartial: true, segments: [] }, { contiguousFrom: ANY_GAPS }] as const;
+  for (const change of changes) {
+    const test = await closedLog(WITH_REPAIRS);
+    if (change === null) removeInventory(test.files, TEST_DIRECTORY);
+    else addInventory(test, { generation: 100, ...change });
+    test.crash(CLEAN).integrity!.onOpened();
+    await settle();
+    const { segments, contiguousFrom } = inventoryOf(test);
+    assertEquals([segments.map(({ size }) => size), contiguousFrom <= 8], [[300, 300, 200], true]);
+  }
+});
+
+Deno.test("inventory: opening after a crash fsyncs the closed segments, and then lists them", async () => {
+  const test = segmented(4, {}, WITH_REPAIRS);
+  test.crash().integrity!.onOpened();
+  await settle(() => test.log.recoveryPoint === 3);
+  await settle();
+  assertEquals(inventoryOf(test).segments.map(({ size }) => size), [300, undefined]);
+});
+
+Deno.test("inventory: it is weakened before each change that would contradict it", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const log = test.crash({ clean: true, highWatermark: 8 });
+  const stored = () => {
+    const { segments, contiguousFrom } = inventoryOf(test);
+    return [segments.map(({ baseOffset }) => baseOffset), contiguousFrom];
+  };
+  log.segments.closed[1].suspect("a read failed");
+  log.raiseLogStart(3);
+  assertEquals(stored(), [[3], 0]);
+  log.raiseLogStart(6);
+  assertEquals(stored(), [[], 0]);
+  log.appendAssigned(textBatch(["a"], { baseOffset: 20, leaderEpoch: 0 }));
+  assertEquals(stored(), [[], ANY_GAPS]);
+  await settle();
+  assertEquals(stored(), [[6], 20]);
+});
+
+Deno.test("inventory: a segment's need for a repair survives a power failure", async () => {
+  const cases: [(state: SegmentIntegrity) => void, rejectsReads: boolean, isMixed: boolean][] = [
+    [() => {}, false, false],
+    [(state) => state.addDamage(DAMAGE), true, false],
+    [(state) => state.setNeedsTransactions(true), true, false],
+    [(state) => state.setNeedsCopy(true), true, true],
+  ];
+  for (const [mark, ...expected] of cases) {
+    const test = await closedLog(WITH_REPAIRS);
+    mark(test.crash(CLEAN).segments.closed[1].integrity);
+    await test.log.integrity!.saveDurably();
+    test.files.crash();
+    const { rejectsReads, isMixed } = test.crash(CLEAN).integrity!;
+    assertEquals([rejectsReads, isMixed], expected, `${mark}`);
+  }
+});
+
+Deno.test("integrity: the producer state is stale from the earliest replay that skips corrupt records", async () => {
+  const log = (await closedLog(WITH_REPAIRS)).crash(CLEAN);
+  log.segments.closed[1].integrity.addDamage(DAMAGE);
+  const staleAfter = (offset: number) => {
+    log.integrity!.onReplay(offset);
+    return log.integrity!.staleProducersFrom;
+  };
+  assertEquals([5, 4, 0, 3].map(staleAfter), [null, 4, 0, 0]);
+});
+
+Deno.test("integrity: a saved corrupt range is deleted with its segment, and no earlier", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const saved = [0, 3].map((baseOffset) => savedRangeName(baseOffset, DAMAGE));
+  for (const name of saved) test.files.putText(test.path(name), "");
+  const log = test.crash({ clean: true, highWatermark: 8 });
+  for (const [offset, deleted] of [[2, 0], [3, 1], [6, 2]]) {
+    log.raiseLogStart(offset);
+    assertEquals(test.names.filter((name) => saved.includes(name)), saved.slice(deleted));
+  }
+});
+
+Deno.test("inventory: a log that is reset to its start offset keeps neither it nor its segments", async () => {
+  const test = await closedLog(WITH_REPAIRS);
+  const log = test.crash({ clean: true, logStartOffset: 50 });
+  assertEquals([inventoriesAmong(test.names), log.segments.count], [[], 1]);
+});
