@@ -9,15 +9,21 @@ interface Edit {
 
 function editsOf(id: number, { start, end, change }: Mutant): Edit[] {
   const wrap = (opening: string): Edit[] => [
-    { start, end: start, text: ` __switches.${opening}` },
-    { start: end, end, text: ")" },
+    { start, end: start, text: ` (__switches.${opening}` },
+    { start: end, end, text: "))" },
   ];
-  const call = (name: string, ...args: unknown[]) => wrap(`${name}(${[id, ...args]},`);
-  if (change.kind === "statement") return wrap(`trigger(${id}) || (`);
-  if (change.kind === "extreme") return call("extreme");
-  if (change.kind !== "boundary") return call("constant", change.value);
-  const comma = { start: change.gap[0], end: change.gap[1], text: "," };
-  return [...call("boundary", JSON.stringify(change.operator)), comma];
+  switch (change.kind) {
+    case "statement":
+      return wrap(`trigger(${id}) || (`);
+    case "extreme":
+      return wrap(`extreme(${id},`);
+    case "boundary": {
+      const comma = { start: change.gap[0], end: change.gap[1], text: "," };
+      return [...wrap(`boundary(${id}, "${change.operator}",`), comma];
+    }
+    default:
+      return wrap(`isActive(${id}) ? ${change.value} : __switches.observe(${id}, ${change.value},`);
+  }
 }
 
 /** `mutants` pairs IDs with mutants of this text, in the order of `findMutants`. */

@@ -6,7 +6,7 @@ import { activate, NO_MUTANT } from "./switches.ts";
 const SOURCE = `export default (a, b, c) => {
   if (Math.max(a, b) > (c) && !(a === b || b <= c)) return [a < b ? 1 : 2, Math.min(a, c)];
   b += a;
-  return [a >= b, !c || !a];
+  return [a >= b, a - b || c];
 };`;
 
 const VALUES = [0, 1, 2, NaN];

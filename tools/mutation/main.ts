@@ -51,6 +51,8 @@ function selectMutants(args: Arguments, files: readonly SourceFile[]): Mutant[] 
 /** The outcome of each mutant, by key. */
 class Results {
   private readonly outcomes = new Map<string, Outcome>();
+  /** A later stage does not run the tests that an earlier one has left out. */
+  private readonly unfinished = new Set<string>();
 
   constructor(private readonly path: string | undefined) {
     if (path === undefined) return;
@@ -68,7 +70,8 @@ class Results {
   add(mutant: Mutant, outcome: Outcome): void {
     const { key, line, change: { kind } } = mutant;
     if (outcome.status === "untriggered" && this.outcomes.has(key)) return;
-    if (outcome.status === "survived" && this.of(mutant).status === "unfinished") return;
+    if (outcome.status === "survived" && this.unfinished.has(key)) return;
+    if (outcome.status === "unfinished") this.unfinished.add(key);
     this.outcomes.set(key, outcome);
     const text = `${JSON.stringify({ key, line, kind, ...outcome })}\n`;
     if (this.path !== undefined) Deno.writeTextFileSync(this.path, text, { append: true });

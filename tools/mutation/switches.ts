@@ -1,6 +1,6 @@
 /**
  * Instrumented code calls these functions at each decision. A test *triggers* a mutant if the mutant
- * would change the value of its expression. No other test can catch it.
+ * would change the value of its expression. Only such tests run against it.
  */
 
 export const NO_MUTANT = -1;
@@ -38,9 +38,14 @@ export function trigger(id: number): boolean {
   return id === active;
 }
 
-/** The original expression is still evaluated, so its side effects remain. */
-export function constant(id: number, mutated: boolean, original: unknown): unknown {
-  return Boolean(original) !== mutated && trigger(id) ? mutated : original;
+export function isActive(id: number): boolean {
+  return id === active;
+}
+
+/** Passes on the value of an expression that an inactive mutant would replace. */
+export function observe(id: number, mutated: boolean, original: unknown): unknown {
+  if (original !== mutated) trigger(id);
+  return original;
 }
 
 export function boundary(id: number, operator: string, left: number, right: number): boolean {
