@@ -15,8 +15,8 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 export interface Write {
   readonly partition: Partition;
   readonly endOffset: number;
-  /** The leader epoch of the append. Required if the wait starts in a later event loop iteration than the append. */
-  readonly leaderEpoch?: number;
+  /** The leader epoch of the append. The log may be truncated before the wait starts. */
+  readonly leaderEpoch: number;
 }
 
 /** Whether the write has already succeeded, so that there is nothing to wait for. */
@@ -43,7 +43,7 @@ type ResultOf = (write: Write) => number | null;
 
 /** If this node has been a follower since the append, other records may have replaced the write. */
 function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
-  return leaderEpoch !== undefined && !partition.log.isOffline &&
+  return !partition.log.isOffline &&
     !partition.hasLedSince(leaderEpoch);
 }
 

@@ -23,6 +23,10 @@ class FakePartition {
     this.watchers.delete(watcher);
   }
 
+  hasLedSince(): boolean {
+    return true;
+  }
+
   localResult(offset: number): number | null {
     if (this.log.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR;
     return this.flushedOffset >= offset ? ErrorCode.NONE : null;
@@ -65,7 +69,11 @@ function write(
   const clock = new ManualClock();
   const flushes: (() => void)[] = [];
   const logs = { whenFlushed: (then: () => void) => flushes.push(then) } as unknown as LogManager;
-  const writes = partitions.map(({ partition }, i) => ({ partition, endOffset: endOffsets[i] }));
+  const writes = partitions.map(({ partition }, i) => ({
+    partition,
+    endOffset: endOffsets[i],
+    leaderEpoch: 0,
+  }));
   const state = { codes: null as number[] | null };
   waitForAcks(writes, acks, 1000, logs, clock).then((codes) => state.codes = codes);
   return {
@@ -162,7 +170,9 @@ Deno.test("acknowledgment: a change of one partition checks only that partition"
 Deno.test("acknowledgment: isAcknowledged() requires the durability that acks specifies", () => {
   const fake = new FakePartition();
   const results = () =>
-    [1, ACKS_ALL].map((acks) => isAcknowledged({ partition: fake.partition, endOffset: 5 }, acks));
+    [1, ACKS_ALL].map((acks) =>
+      isAcknowledged({ partition: fake.partition, endOffset: 5, leaderEpoch: 0 }, acks)
+    );
   assertEquals(results(), [false, false]);
   fake.onFlushed(5);
   assertEquals(results(), [true, false]);

@@ -63,7 +63,7 @@ interface AppendOutcome {
   readonly results: MarkerResult[];
   /** The offsets topic partitions, whose markers the group coordinator writes. */
   readonly offsets: Partition[];
-  readonly appended: Appended[];
+  readonly appended: Write[];
 }
 
 /** A transaction may have written to thousands of partitions. */
@@ -99,14 +99,11 @@ function isInvalid(
   return producerId < 0 || producerEpoch < 0 || transactionVersion < 0;
 }
 
-/** The appends yield, so a marker may be truncated before the wait starts. Its epoch reveals that. */
-type Appended = Required<Write>;
-
 function append(
   partition: Partition,
   marker: AddressedMarker,
   nowMs: number,
-): Appended | MarkerResult {
+): Write | MarkerResult {
   const { producerId, producerEpoch, transactionVersion } = marker;
   const batch = endTxnMarkerBatch({ ...marker, timestamp: nowMs }, producerId, producerEpoch);
   const transaction = { guard: null, markerVersion: transactionVersion };
@@ -120,7 +117,7 @@ function append(
 }
 
 async function waitForReplication(
-  appended: readonly Appended[],
+  appended: readonly Write[],
   { logs, clock, timeoutMs }: MarkerWriterOptions,
 ): Promise<MarkerResult[]> {
   const codes = await waitForAcks(appended, ACKS_ALL, timeoutMs(), logs, clock);

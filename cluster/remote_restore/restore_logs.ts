@@ -10,6 +10,7 @@ import {
   createStandaloneLogEnvironment,
   type StandaloneLogOptions,
 } from "../../storage/log/standalone_log.ts";
+import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 import { EMPTY_MANIFEST, type Manifest } from "../../storage/remote/manifest.ts";
 import type { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { type Rebuild, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
@@ -30,7 +31,6 @@ import { writeRecovery } from "./fence.ts";
 import type { Recovery } from "./partition/recovery.ts";
 import { RestoreError } from "./restore_error.ts";
 import type { PlannedTopic } from "./topic_plan.ts";
-import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 
 export interface RestoreLogsOptions extends StandaloneLogOptions {
   readonly cipher: BatchCipher;

@@ -16,6 +16,7 @@ import { loadLog } from "../../storage/log/log_loader.ts";
 import { DELETED_SUFFIX } from "../../storage/segment/file_names.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
+import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 import { isUnreadable } from "../../storage/checked_file.ts";
 import { type EpochEntry, MalformedFileError } from "../../storage/text_formats.ts";
 import { compareEnds, type LogEnd } from "../consensus/messages.ts";
@@ -35,7 +36,6 @@ import {
   snapshotPath,
 } from "./snapshot.ts";
 import { SnapshotWriter } from "./snapshot_writer.ts";
-import { ONLY_REPLICA } from "../../storage/recovery/recovery_table.ts";
 
 export { METADATA_TOPIC_ID };
 

@@ -20,6 +20,7 @@ import {
 } from "../text_formats.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { loadLog } from "../log/log_loader.ts";
+import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
@@ -31,7 +32,6 @@ import {
   type SnapshotPartition,
   type SnapshotTopic,
 } from "./manifest.ts";
-import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 
 /** Maximum number of open segment files. A log reads its segments sequentially. */
 const OPEN_FILES_MAX = 8;

@@ -13,11 +13,11 @@ import {
   createStandaloneLogEnvironment,
   type StandaloneLogOptions,
 } from "../../../storage/log/standalone_log.ts";
+import { ONLY_REPLICA } from "../../../storage/recovery/recovery_table.ts";
 import type { Extent } from "../../../storage/remote/manifest.ts";
 import { batchesInFile } from "../../../storage/segment/batches_in_file.ts";
 import { LOG_SUFFIX } from "../../../storage/segment/file_names.ts";
 import { partitionDirectoryName } from "../../../storage/topic_partition.ts";
-import { ONLY_REPLICA } from "../../../storage/recovery/recovery_table.ts";
 
 /** A batch ends before the record that would exceed this size. */
 const BATCH_BYTES = 64 * 1024;
