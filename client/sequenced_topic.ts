@@ -4,8 +4,8 @@
  * batch only from a writer that has seen all earlier ones (docs/adr/0009-registry-writes.md).
  */
 import { type ClusterClient, isRetriableError, requireNoError } from "./cluster.ts";
-import { offsetOutOfRangeError } from "./consumer/fetch.ts";
 import { Fetcher } from "./consumer/fetcher.ts";
+import { describeLoss } from "./consumer/lost_position.ts";
 import { EARLIEST, LATEST, listOffset } from "./consumer/reader.ts";
 import { RECHECK_MS } from "./stall_watch.ts";
 import { type Clock, every, sleep } from "../lib/async/clock.ts";
@@ -47,7 +47,6 @@ const CONFLICT_ERRORS: readonly number[] = [
 
 /** Errors that mean the log was deleted or replaced since it was read. */
 const LOG_REPLACED_ERRORS: readonly string[] = [
-  "OFFSET_OUT_OF_RANGE",
   "UNKNOWN_TOPIC_ID",
   "UNKNOWN_TOPIC_OR_PARTITION",
 ];
@@ -337,20 +336,27 @@ export class SequencedTopic {
     if (!await this.open()) return false;
     this.position = await listOffset(this.readerCluster, this.spec.name, PARTITION, EARLIEST);
     this.logStartOffset = this.position;
+    const topicId = this.topicId ?? undefined;
+    this.fetcher.seek({ topic: this.spec.name, partition: PARTITION }, this.position, { topicId });
     this.isStarted = true;
     this.wake();
     return true;
   }
 
   private async readNext(): Promise<void> {
-    this.fetcher.seek({ topic: this.spec.name, partition: PARTITION }, this.position);
     const { fetched, outOfRange } = await this.fetcher.poll();
-    if (outOfRange.length > 0) throw offsetOutOfRangeError(outOfRange[0]);
-    for (const { topicId, batches } of fetched) {
+    const lost = outOfRange.length > 0 && await this.fetcher.recover(outOfRange[0]);
+    if (lost) this.resetReader(describeLoss(lost));
+    for (const response of fetched) {
+      const { topicId, batches } = response;
       // The topic may have been recreated while the fetch was in flight.
       if (topicId !== this.topicId) return;
       this.logStartOffset = batches.logStartOffset;
-      await this.options.scheduler.run(this.apply(batches.bytes));
+      try {
+        await this.options.scheduler.run(this.apply(batches.bytes));
+      } finally {
+        this.fetcher.advance(response, this.position);
+      }
     }
   }
 

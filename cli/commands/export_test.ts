@@ -19,6 +19,7 @@ class Log implements AsyncDisposable {
 
   constructor() {
     let fetches = 0;
+    let isOutOfRange = false;
     this.broker
       .on(Metadata, () => ({
         brokers: [{ nodeId: 1, host: "127.0.0.1", port: this.broker.port }],
@@ -33,7 +34,8 @@ class Log implements AsyncDisposable {
         return { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }] };
       })
       .on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
-        const fault = ++fetches === 2 ? this.onSecondFetch() : undefined;
+        const fault = ++fetches === 2 || isOutOfRange ? this.onSecondFetch() : undefined;
+        isOutOfRange = fault === ErrorCode.OFFSET_OUT_OF_RANGE;
         if (fault === "throttled") return { throttleTimeMs: 1, responses: [] };
         const baseOffset = this.offsets.find((offset) => offset >= fetchOffset)!;
         const partition = fault === undefined

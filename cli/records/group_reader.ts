@@ -7,6 +7,7 @@ import { nullOn } from "../../client/admin/requests.ts";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
 import { type Assigned, Consumer } from "../../client/consumer/consumer.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
+import { describeLoss } from "../../client/consumer/lost_position.ts";
 import type { StartPosition } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
@@ -102,10 +103,12 @@ export class GroupReader {
         return follows;
       },
       onRevoked: (retained) => this.revoke(retained),
-      onOutOfRange: ({ partition, offset }) => {
-        this.owned.delete(partition);
-        warn(`offset ${offset} of partition ${partition} is out of range; resetting the position`);
+      usesResetPolicy: true,
+      onPositionLost: (lost) => {
+        this.owned.delete(lost.partition);
+        warn(`${describeLoss(lost)}; resuming at ${lost.resumeOffset}`);
       },
+      onTopicDeleted: () => warn(`topic ${topic} was deleted`),
     });
   }
 

@@ -1,7 +1,9 @@
 /** Reads the partitions of a topic, either to their current end or continuously. */
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
+import { EpochRanges } from "../../client/consumer/epoch_ranges.ts";
 import type { FetchedBatches, FetchPosition } from "../../client/consumer/fetch.ts";
 import { Fetcher } from "../../client/consumer/fetcher.ts";
+import { describeLoss } from "../../client/consumer/lost_position.ts";
 import { resolvePosition, type StartPosition } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { fetchExisting } from "../../services/records/complete_read.ts";
@@ -98,9 +100,10 @@ export class TopicReader {
     let offset = await this.startOffset(partition, position);
     const ends = await PartitionEnds.resolve(cluster, topic, [partition], options, false);
     const end = ends.of(partition);
+    const epochs = new EpochRanges();
     for (let isEnded = offset >= end; !isEnded && !this.isLimitReached;) {
       const at = { topic, topicId, partition, offset };
-      const fetched = await fetchExisting(cluster, at, { isolation });
+      const fetched = await fetchExisting(cluster, at, { isolation, epochs });
       ({ nextOffset: offset, isEnded } = await this.emit(at, fetched, end));
       onProgress();
     }
@@ -141,7 +144,10 @@ export class TopicReader {
         this.isOutageReported = false;
         warn("reconnected to the broker");
       }
-      for (const each of outOfRange) await this.resetOffset(fetcher, each);
+      for (const each of outOfRange) {
+        const lost = await fetcher.recover(each);
+        if (lost) warn(`${describeLoss(lost)}; resuming at ${lost.resumeOffset}`);
+      }
       for (const each of fetched) {
         const { nextOffset, isEnded } = await this.emit(
           each,
@@ -158,23 +164,5 @@ export class TopicReader {
   private reportOutage(error: Error): void {
     if (!this.isOutageReported) this.options.warn(`${error.message}; retrying`);
     this.isOutageReported = true;
-  }
-
-  /** Continues at the log start offset, after retention deleted the position or the topic was recreated. */
-  private async resetOffset(fetcher: Fetcher, position: FetchPosition): Promise<void> {
-    const { topic, partition, offset } = position;
-    try {
-      const start = await resolvePosition(this.cluster, topic, partition, "beginning");
-      const end = await resolvePosition(this.cluster, topic, partition, "end");
-      if (offset >= start && offset <= end) return;
-      this.options.warn(
-        `offset ${offset} of partition ${partition} is out of range; resuming at ${start}`,
-      );
-      fetcher.seek(position, start);
-    } catch (error) {
-      // The fetcher reports the position again once the leader is back.
-      if (!isRetriableError(error)) throw error;
-      this.reportOutage(error);
-    }
   }
 }

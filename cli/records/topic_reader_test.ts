@@ -1,4 +1,4 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { batchOf } from "../../tests/support/wire_records.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
@@ -19,12 +19,12 @@ function clientWithoutBackoff(bootstrapServers: string): ClusterClient {
 }
 
 /** A broker with a single-partition topic `t` whose offsets range from `start()` to 100. */
-function brokerWithTopic(start: () => number): FakeBroker {
+function brokerWithTopic(start: () => number, topicId?: string): FakeBroker {
   const broker = FakeBroker.listen();
   return broker
     .on(Metadata, () => ({
       brokers: [{ nodeId: 1, host: "127.0.0.1", port: broker.port }],
-      topics: [{ name: "t", partitions: [{ partitionIndex: 0, leaderId: 1 }] }],
+      topics: [{ name: "t", topicId, partitions: [{ partitionIndex: 0, leaderId: 1 }] }],
     }))
     .on(ListOffsets, ({ topics: [{ name, partitions: [{ timestamp }] }] }) => {
       const offset = timestamp === -1 ? 100 : start();
@@ -84,5 +84,25 @@ Deno.test("follow() resumes at the log start offset if retention deletes its pos
   });
   const { values, warnings } = await follow(broker, 2);
   assertEquals(values, ["at 0", "at 50"]);
-  assertEquals(warnings, ["offset 1 of partition 0 is out of range; resuming at 50"]);
+  assertEquals(warnings, [
+    "offset 1 of t-0 is out of range: records were deleted before they were read; resuming at 50",
+  ]);
+});
+
+Deno.test("read() fails if the log is truncated and refilled between two fetches", async () => {
+  await using broker = brokerWithTopic(() => 0, "SBPLDKBhRv-bnLLGkySCcg");
+  broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset, lastFetchedEpoch }] }] }) => {
+    const data = lastFetchedEpoch === 3
+      ? { divergingEpoch: { epoch: 3, endOffset: 0 } }
+      : { records: batchOf(["a"], { baseOffset: fetchOffset, leaderEpoch: 3 }) };
+    return { responses: [{ partitions: [{ partitionIndex: 0, highWatermark: 100, ...data }] }] };
+  });
+  using cluster = clientWithoutBackoff(broker.address);
+  const ignored = { onRecord() {}, onProgress() {}, warn() {} };
+  const reader = new TopicReader(cluster, "t", { max: 2, isolation: "committed", ...ignored });
+  await assertRejects(
+    () => reader.read(0, "beginning"),
+    Error,
+    "offset 1 of t-0 is not in the log",
+  );
 });

@@ -7,7 +7,6 @@ import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { ClusterClient } from "../cluster.ts";
 import {
-  commitOffsets,
   type CommittedOffset,
   committedOffsets,
   type FailedCommit,
@@ -18,9 +17,11 @@ import {
 import type { FetchPosition, TopicPartition } from "./fetch.ts";
 import { type FetchedPartition, Fetcher, type FetcherOptions, type FetchWait } from "./fetcher.ts";
 import { type Assigned, type MemberIdentity, NO_PARTITIONS } from "./group_session.ts";
+import type { Lineage } from "./lineage.ts";
 import { Membership, type MembershipOptions } from "./membership.ts";
-import { noResetPolicyError, type PositionOptions, Positions } from "./positions.ts";
+import { type PositionOptions, Positions } from "./positions.ts";
 import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
+import { METADATA_REFRESH_MS } from "./topic_layouts.ts";
 
 export type { Assigned };
 
@@ -57,8 +58,8 @@ export interface ConsumerOptions
   readonly fetchBytesMax?: number;
   /** Lists aborted transactions under read_uncommitted too, for `pollBatches`. `poll` then omits them. */
   readonly includeAborted?: boolean;
-  /** Called before a position that is not in the log is reset to `initial`, unless `onPositionLost` is set. */
-  readonly onOutOfRange?: (position: FetchPosition) => void;
+  /** Called if a topic that was read no longer exists. The consumer waits for it to be created again. */
+  readonly onTopicDeleted?: (topic: string) => void;
   /**
    * Makes the session expire locally if no heartbeat succeeds for the session timeout. Called as soon as that happens
    * or the member is fenced, even while another listener runs. `onRevoked` follows. It must not throw.
@@ -126,15 +127,11 @@ export class Consumer implements AsyncDisposable {
   private membership: Membership | null = null;
   private failure: Error | null = null;
   private assigned: Assigned = NO_PARTITIONS;
-  /**
-   * Partitions whose position was out of range. They are reset without consulting the committed
-   * offset.
-   */
-  private readonly needsReset = new Set<string>();
+  private readonly fetchedTopics = new Set<string>();
+  private deletionCheckMs = -Infinity;
   /** Tracks the assigned partitions whose position is known. */
   private readonly fetcher: Fetcher;
-  /** Null unless `onPositionLost` is set. */
-  private readonly checked: Positions | null;
+  private readonly tracker: Positions;
   /** The partitions that the caller has paused, and those that wait for a rebalance listener. */
   private readonly paused = new Set<string>();
   private readonly held = new Set<string>();
@@ -149,14 +146,15 @@ export class Consumer implements AsyncDisposable {
       isolation,
       includeAborted,
       shouldRetry,
-      checksLineage: options.onPositionLost !== undefined,
       bytesMax: options.fetchBytesMax ?? FETCH_BYTES_MAX,
       partitionBytesMax: options.partitionBytesMax,
       retryBackoffMs: FETCH_BACKOFF_MS,
     });
-    this.checked = options.onPositionLost
-      ? new Positions(options, this.fetcher, (topic) => this.membership?.assignedTopicId(topic))
-      : null;
+    this.tracker = new Positions(
+      options,
+      this.fetcher,
+      (topic) => this.membership?.assignedTopicId(topic),
+    );
   }
 
   /** The subscribed topics, sorted. */
@@ -199,12 +197,17 @@ export class Consumer implements AsyncDisposable {
 
   /** The lookup of a position has no cause here, because `cluster` retries it. */
   fetchWait(partition: TopicPartition): FetchWait | undefined {
-    return this.fetcher.wait(partition) ?? this.checked?.wait(partition);
+    return this.fetcher.wait(partition) ?? this.tracker.wait(partition);
   }
 
-  /** The last offset that this consumer started from or passed to `commit`, if `onPositionLost` is set. */
+  /** The last offset that this consumer started from or passed to `commit`. */
   lastCommitted(partition: TopicPartition): number | undefined {
-    return this.checked?.lastCommitted(partition);
+    return this.tracker.lastCommitted(partition);
+  }
+
+  /** See `Fetcher`. It is empty unless the partition is assigned. */
+  lineageAt(at: TopicPartition, offset: number): Lineage {
+    return includes(this.assigned, at) ? this.fetcher.lineageAt(at, offset) : {};
   }
 
   private requireMode(kind: Subscription["kind"]): void {
@@ -250,13 +253,11 @@ export class Consumer implements AsyncDisposable {
       if (!includes(assigned, partition)) this.rewind(partition);
     }
     this.assigned = assigned;
-    this.needsReset.clear();
   }
 
   /** Discards a position. The next poll continues at the committed offset, or else at the start position. */
   rewind(partition: TopicPartition): void {
-    if (this.checked === null) this.fetcher.unassign(partition);
-    else this.checked.drop(partition);
+    this.tracker.drop(partition);
   }
 
   /** Leaves the group and clears the assignment. */
@@ -268,6 +269,8 @@ export class Consumer implements AsyncDisposable {
     } finally {
       this.membership = null;
       this.setAssignment(NO_PARTITIONS);
+      this.tracker.clearStarts();
+      this.fetchedTopics.clear();
     }
   }
 
@@ -287,7 +290,7 @@ export class Consumer implements AsyncDisposable {
    */
   async join(): Promise<void> {
     if (this.mode.kind === "pattern") await this.matchTopics(this.mode.pattern);
-    if (this.checked !== null) await this.checked.observe(this.topics);
+    await this.tracker.observe(this.topics);
     if (this.membership !== null || this.topics.length === 0) return;
     const { onLost } = this.options;
     const membership = this.membership = new Membership(this.options, {
@@ -407,25 +410,35 @@ export class Consumer implements AsyncDisposable {
       );
     }
     await this.join();
+    // The next check repeats a failed one, and fetches and heartbeats report an outage.
+    if (this.options.onTopicDeleted) this.reportDeletedTopics().catch(() => {});
+  }
+
+  /** A group revokes the partitions of a deleted topic without an error. */
+  private async reportDeletedTopics(): Promise<void> {
+    if (this.clock.monotonic() < this.deletionCheckMs) return;
+    this.deletionCheckMs = this.clock.monotonic() + METADATA_REFRESH_MS;
+    const { isRetrying } = this.fetcher;
+    const idle = [...this.fetchedTopics].filter((topic) => isRetrying || !this.assigned.has(topic));
+    if (idle.length === 0) return;
+    for (const { name, errorCode } of (await this.options.cluster.metadata(idle)).topics) {
+      const isDeleted = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+      if (isDeleted && this.fetchedTopics.delete(name!)) this.options.onTopicDeleted!(name!);
+    }
   }
 
   private async fetch(deadlineMs: number) {
-    await this.findPositions();
+    const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
+    await this.tracker.update(toTopicPartitions(this.assigned).filter(isMissing));
     // A closed fetcher returns immediately, so polling it until the deadline would block the event loop.
     if (this.mode.kind === "none") return { fetched: [], remainingMs: 0 };
     const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
     const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
     for (const position of outOfRange) {
       // A seek may have replaced the position meanwhile.
-      if (this.fetcher.position(position) !== position.offset) continue;
-      if (this.checked !== null) {
-        this.checked.invalidate(position);
-        continue;
-      }
-      this.fetcher.unassign(position);
-      this.needsReset.add(partitionName(position.topic, position.partition));
-      this.options.onOutOfRange?.(position);
+      if (this.fetcher.position(position) === position.offset) this.tracker.invalidate(position);
     }
+    for (const { topic } of fetched) this.fetchedTopics.add(topic);
     return { fetched: this.checkSession() ? fetched : [], remainingMs };
   }
 
@@ -439,36 +452,6 @@ export class Consumer implements AsyncDisposable {
       const { topic, partition } = fetched[i];
       return records.map((record) => ({ topic, partition, record }));
     });
-  }
-
-  /** Initializes the positions of newly assigned partitions. */
-  private async findPositions(): Promise<void> {
-    const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
-    const missing = toTopicPartitions(this.assigned).filter(isMissing);
-    if (this.checked !== null) return await this.checked.update(missing);
-    if (missing.length === 0) return;
-    const committed = await this.committed();
-    const found = await Promise.all(missing.map(async ({ topic, partition }) => {
-      const name = partitionName(topic, partition);
-      const committedOffset = this.needsReset.has(name) ? undefined : committed.get(name)?.offset;
-      return {
-        topic,
-        partition,
-        offset: committedOffset ?? await this.initialOffset(topic, partition),
-      };
-    }));
-    for (const position of found) {
-      // The partition may have been revoked or repositioned in the meantime.
-      const isStillNeeded = includes(this.assigned, position) && isMissing(position);
-      if (isStillNeeded) this.fetcher.seek(position, position.offset);
-    }
-  }
-
-  private async initialOffset(topic: string, partition: number): Promise<number> {
-    const { cluster, isolation } = this.options;
-    const position = this.options.initial();
-    if (position === null) throw noResetPolicyError({ topic, partition });
-    return await resolvePosition(cluster, topic, partition, position, isolation);
   }
 
   /** Sets the position of an assigned partition. `leaderEpoch` detects truncation before it. Throws `SubscriptionError`. */
@@ -489,8 +472,7 @@ export class Consumer implements AsyncDisposable {
       : await resolvePosition(this.options.cluster, topic, partition, to, this.options.isolation);
     // The partition may have been revoked during the lookup.
     if (!includes(this.assigned, { topic, partition })) return;
-    if (this.checked === null) this.fetcher.seek({ topic, partition }, offset);
-    else this.checked.seek({ topic, partition }, offset, leaderEpoch);
+    this.tracker.seek({ topic, partition }, offset, leaderEpoch);
   }
 
   /** Returns the group's committed offsets, keyed by `partitionName`. */
@@ -500,13 +482,14 @@ export class Consumer implements AsyncDisposable {
     return committedOffsets(cluster, groupId, { requireStable });
   }
 
-  /** Commits the next offsets to consume. Throws `KafkaError`. */
-  async commit(offsets: readonly OffsetAndMetadata[]): Promise<void> {
+  /** Commits the next offsets to consume, by default with the leader epoch and topic ID that were fetched. Throws `KafkaError`. */
+  async commit(next: readonly OffsetAndMetadata[], { allowsUnowned = false } = {}): Promise<void> {
+    const offsets = next.map((each) => ({ ...this.lineageAt(each, each.offset), ...each }));
     const { groupId } = this.options;
     if (offsets.length === 0 || groupId === null) return;
     for (let attempt = 1;; attempt++) {
-      const failed = await this.sendCommit(groupId, offsets);
-      if (failed.length === 0) return this.checked?.onCommit(offsets);
+      const failed = await this.sendCommit(groupId, offsets, allowsUnowned);
+      if (failed.length === 0) return this.tracker.onCommit(offsets);
       // A deleted topic must not hide the error of another.
       const { topic, partition, errorCode } = failed.find((each) =>
         each.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID
@@ -530,16 +513,18 @@ export class Consumer implements AsyncDisposable {
   private sendCommit(
     groupId: string,
     offsets: readonly OffsetAndMetadata[],
+    allowsUnowned: boolean,
   ): Promise<FailedCommit[]> {
     const { cluster } = this.options;
     const member = this.membership?.identity;
-    if (this.checked === null) return commitOffsets(cluster, groupId, offsets, member);
     return cluster.withRetries(async () => {
       // The coordinator does not check ownership, so this commit could overwrite the next owner's.
       const unowned = this.checkSession()
         ? offsets.filter((each) => !includes(this.assigned, each))
         : offsets;
-      if (unowned.length === 0) return await sendCommitByTopicId(cluster, groupId, offsets, member);
+      if (allowsUnowned || unowned.length === 0) {
+        return await sendCommitByTopicId(cluster, groupId, offsets, member);
+      }
       return unowned.map((each) => ({ ...each, errorCode: ErrorCode.REBALANCE_IN_PROGRESS }));
     });
   }

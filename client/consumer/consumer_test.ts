@@ -15,7 +15,7 @@ import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_grou
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { ClusterClient } from "../cluster.ts";
 import { Consumer, type ConsumerOptions } from "./consumer.ts";
-import type { LostPosition } from "./positions.ts";
+import type { LostPosition } from "./lost_position.ts";
 
 const topicId = randomUuid(systemRandom);
 const AT = { topic: "t", partition: 0 };

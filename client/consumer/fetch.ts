@@ -6,6 +6,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import type { EpochRanges } from "./epoch_ranges.ts";
 
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
 const FETCH_WAIT_MS = 500;
@@ -27,6 +28,8 @@ export interface FetchOptions {
   readonly partitionBytesMax?: number;
   /** The leader, if the caller knows it (default: from the client's metadata). */
   readonly leader?: Node;
+  /** Links the `fetchBatches` calls that read one partition, so that a truncation between them is out of range. */
+  readonly epochs?: EpochRanges;
 }
 
 export interface TopicPartition {
@@ -146,14 +149,19 @@ export async function fetchBatches(
   offsets: ReadonlyMap<number, number>,
   options: FetchOptions = {},
 ): Promise<Map<number, FetchedBatches>> {
-  const positions = Array.from(offsets, ([partition, offset]) => ({ topic, partition, offset }));
   const topics = new Map([[topic, await cluster.topic(topic)]]);
+  const epochs = topics.get(topic)!.topicId === ZERO_UUID ? undefined : options.epochs;
+  const positions = Array.from(offsets, ([partition, offset]) => (
+    { topic, partition, offset, lastFetchedEpoch: epochs?.before(offset) }
+  ));
   const responses = await sendFetch(cluster, positions, topics, options);
   const fetched = new Map<number, FetchedBatches>();
   for (const data of responses.flatMap(({ partitions }) => partitions)) {
     const { partitionIndex: partition, errorCode } = data;
     const position = { topic, partition, offset: offsets.get(partition)! };
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      // The leader may have the offset, and only lack the epoch.
+      if (epochs) return fetchBatches(cluster, topic, offsets, { ...options, epochs: undefined });
       // A former leader that lags returns this error too, unless the request has an epoch (KIP-320).
       const known = topics.get(topic)!.partitions.find((each) => each.partitionIndex === partition);
       const fenced = { ...position, currentLeaderEpoch: known?.leaderEpoch };
@@ -166,7 +174,9 @@ export async function fetchBatches(
       throw corruptRecordsError(position);
     }
     requireNoError(errorCode);
+    if (data.divergingEpoch.endOffset >= 0) throw offsetOutOfRangeError(position);
     fetched.set(partition, toFetchedBatches(data, position));
+    epochs?.addBatches(fetched.get(partition)!.bytes, position.offset);
   }
   return fetched;
 }

@@ -50,7 +50,13 @@ async function fetchFrom(
   entries: Uint8Array[],
   versionsMax: unknown[] = [],
 ): Promise<FetchedBatches> {
-  const partitions = [{ partitionIndex: 0, errorCode: 0, records: concatenate(entries) }];
+  const divergingEpoch = { endOffset: -1 };
+  const partitions = [{
+    partitionIndex: 0,
+    errorCode: 0,
+    divergingEpoch,
+    records: concatenate(entries),
+  }];
   const cluster = {
     topic: () => ({ topicId: ZERO_UUID }),
     sendToLeader(...args: unknown[]) {

@@ -7,6 +7,7 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { partitionName } from "../admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError, type TopicMetadata } from "../cluster.ts";
+import { EpochRanges } from "./epoch_ranges.ts";
 import {
   corruptRecordsError,
   type FetchedBatches,
@@ -23,20 +24,19 @@ import {
   type InvalidPosition,
   type Lineage,
 } from "./lineage.ts";
+import { diagnose, type LostPosition } from "./lost_position.ts";
 import { withAbortedTransactions } from "./transactions.ts";
 
 const RETRY_BACKOFF_MS = 250;
 const NO_LEADER = -1;
 const OPEN_TRANSACTION = "an open transaction blocks the next record: check its producer";
 
-export interface FetcherOptions extends FetchOptions {
+export interface FetcherOptions extends Omit<FetchOptions, "epochs"> {
   readonly cluster: ClusterClient;
   /** Default: the cluster client's clock. */
   readonly clock?: Clock;
   /** Lists aborted transactions under read_uncommitted too, which can cost a second request. */
   readonly includeAborted?: boolean;
-  /** Also reports a position as out of range if its log was truncated or its topic was re-created. */
-  readonly checksLineage?: boolean;
   readonly retryBackoffMs?: number;
   /**
    * Called after a retriable error, with the number of consecutive failures. If it returns false, `poll` throws the
@@ -56,7 +56,7 @@ export interface FetchedPartition extends FetchPosition {
 export interface PollResult {
   /** Call `advance` for each; otherwise the same records are fetched again. */
   readonly fetched: readonly FetchedPartition[];
-  /** Positions that are not in the log. Call `seek` or `unassign` for each. */
+  /** Positions that retention, a truncation or a new topic may have removed. Call `recover`, `seek` or `unassign` for each. */
   readonly outOfRange: readonly InvalidPosition[];
 }
 
@@ -83,6 +83,7 @@ interface PartitionState extends FetchPosition {
   isBusy: boolean;
   failures: number;
   wait: FetchWait | undefined;
+  invalidSinceMs?: number;
   /** The outcome of the last request, until `poll` returns it. */
   outcome: Outcome | null;
 }
@@ -92,6 +93,8 @@ type Topics = ReadonlyMap<string, TopicMetadata>;
 export class Fetcher implements Disposable {
   /** By `partitionName`, in request order. */
   private readonly partitions = new Map<string, PartitionState>();
+  /** The fetches since each partition's last `seek`. Their records can be committed after `unassign`. */
+  private readonly histories = new Map<string, { topicId?: string; epochs: EpochRanges }>();
   private readonly paused = new Set<string>();
   private readonly busyLeaders = new Set<number>();
   private readonly origins = new WeakMap<FetchedPartition, PartitionState>();
@@ -116,7 +119,22 @@ export class Fetcher implements Disposable {
   }
 
   /** Sets the next offset to fetch, and assigns the partition if necessary. */
-  seek({ topic, partition }: TopicPartition, offset: number, lineage: Lineage = {}): void {
+  seek(at: TopicPartition, offset: number, lineage: Lineage = {}): void {
+    const epochs = new EpochRanges();
+    epochs.add(offset - 1, offset, lineage.leaderEpoch ?? -1);
+    this.histories.set(partitionName(at.topic, at.partition), { topicId: lineage.topicId, epochs });
+    this.move(at, offset, lineage);
+  }
+
+  /** The topic ID and leader epoch to commit with an offset that was reached since the last `seek`. */
+  lineageAt({ topic, partition }: TopicPartition, offset: number): Lineage {
+    const history = this.histories.get(partitionName(topic, partition));
+    return { topicId: history?.topicId, leaderEpoch: history?.epochs.before(offset) };
+  }
+
+  /** Like `seek`, for an offset that was reached since the last one. */
+  move(at: TopicPartition, offset: number, lineage: Lineage = this.lineageAt(at, offset)): void {
+    const { topic, partition } = at;
     const name = partitionName(topic, partition);
     const previous = this.partitions.get(name);
     const state = {
@@ -139,7 +157,7 @@ export class Fetcher implements Disposable {
     return this.partitions.get(partitionName(topic, partition))?.offset;
   }
 
-  /** The ID of the topic that the position belongs to, if `checksLineage` is set and it is known. */
+  /** The ID of the topic that the position belongs to, if it is known. */
   topicId({ topic, partition }: TopicPartition): string | undefined {
     return this.partitions.get(partitionName(topic, partition))?.lineage.topicId;
   }
@@ -182,11 +200,28 @@ export class Fetcher implements Disposable {
     if (state === undefined || !this.isActive(state)) return false;
     // A partition that had records moves to the end of the request, so that the size limit starves no other.
     if (nextOffset > state.offset) this.partitions.delete(state.name);
-    const lineage = this.options.checksLineage
-      ? advanceLineage(state.lineage, fetched.batches.bytes, state.offset, nextOffset)
-      : state.lineage;
-    this.seek(state, nextOffset, lineage);
+    const lineage = advanceLineage(state.lineage, fetched.batches.bytes, state.offset, nextOffset);
+    this.move(state, nextOffset, lineage);
     return true;
+  }
+
+  /** Continues at the first record that was not read. Returns null unless the position is proven to be lost. */
+  async recover(invalid: InvalidPosition): Promise<LostPosition | null> {
+    const [{ cluster }, { topic, partition }] = [this.options, invalid];
+    const state = this.partitions.get(partitionName(topic, partition));
+    if (state?.offset !== invalid.offset) return null;
+    const sinceMs = state.invalidSinceMs ??= cluster.clock.monotonic();
+    cluster.invalidateTopic(topic);
+    const found = await cluster.topic(topic)
+      .then((metadata) => diagnose(cluster, invalid, metadata, sinceMs))
+      .catch((error) => this.fail([state], error));
+    if (!found || !this.isActive(state)) return null;
+    const { lost, offset, ...lineage } = found;
+    // Without an epoch to drop, the same request would be rejected again immediately.
+    if (lost || invalid.hasOtherTopicId || (invalid.leaderEpoch ?? -1) >= 0) {
+      this.move(state, offset, lineage);
+    } else this.fail([state], new KafkaError("OFFSET_NOT_AVAILABLE"));
+    return lost ? { topic, partition, ...lost, resumeOffset: offset } : null;
   }
 
   /**
@@ -236,8 +271,12 @@ export class Fetcher implements Disposable {
       if (outcome === null) continue;
       if ("invalid" in outcome) {
         outOfRange.push({ topic, partition, offset, ...state.lineage, ...outcome.invalid });
-      } else if ("batches" in outcome) fetched.push(outcome);
-      else {
+      } else if ("batches" in outcome) {
+        const history = this.histories.get(state.name)!;
+        history.topicId = outcome.topicId;
+        history.epochs.addBatches(outcome.batches.bytes, offset);
+        fetched.push(outcome);
+      } else {
         for (const each of states) if (each.outcome === outcome) each.outcome = null;
         throw outcome.error;
       }
@@ -275,7 +314,6 @@ export class Fetcher implements Disposable {
 
   /** Binds a position to the first topic ID that it is used with. Returns false if the topic now has another. */
   private checkTopicId(state: PartitionState, { topicId }: TopicMetadata): boolean {
-    if (!this.options.checksLineage) return true;
     if (state.lineage.topicId === undefined) state.lineage = { topicId };
     if (state.lineage.topicId === topicId) return true;
     state.outcome = { invalid: { hasOtherTopicId: true } };
@@ -307,11 +345,9 @@ export class Fetcher implements Disposable {
     const byName = new Map(states.map((state) => [state.name, state]));
     const names = new Map(Array.from(topics, ([name, { topicId }]) => [topicId, name]));
     const results = new Map<PartitionState, Result>();
-    const positions = this.options.checksLineage
-      ? states.map(({ topic, partition, offset, lineage }) => (
-        { topic, partition, offset, ...fetchEpochs(lineage, topics.get(topic)!, partition) }
-      ))
-      : states;
+    const positions = states.map(({ topic, partition, offset, lineage }) => (
+      { topic, partition, offset, ...fetchEpochs(lineage, topics.get(topic)!, partition) }
+    ));
     const responses = await sendFetch(cluster, positions, topics, this.options);
     for (const { topic, topicId, partitions } of responses) {
       // Version 13 and later identify a topic only by its ID.

@@ -117,7 +117,8 @@ Deno.test("fetcher: an error in one partition does not discard the records of an
   await using test = start([0, 0, 0], (partition) => codes[partition]);
   await assertRejects(test.poll, KafkaError, "topic t: ");
   const { fetched, outOfRange } = await test.fetcher.poll(0);
-  assertEquals([fetched.map(({ partition }) => partition), outOfRange], [[2], [at(1)]]);
+  assertEquals(fetched.map(({ partition }) => partition), [2]);
+  assertEquals(outOfRange, [{ ...at(1), topicId: fetched[0].topicId }]);
 });
 
 Deno.test("fetcher: an offset that is out of range on a deposed leader is fetched from the new one", async () => {

@@ -1,5 +1,5 @@
 /**
- * Finds the start positions of a consumer that must never skip records silently, and diagnoses positions that the
+ * Finds the start positions of a consumer, and replaces positions that the
  * log no longer has. Lookups run in the background, so that an offline partition does not block the others.
  */
 import { sleep } from "../../lib/async/clock.ts";
@@ -13,21 +13,20 @@ import {
   partitionName,
 } from "../admin/group_offsets.ts";
 import type { ClusterClient, TopicMetadata } from "../cluster.ts";
-import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
+import type { Isolation, TopicPartition } from "./fetch.ts";
 import type { Fetcher, FetchWait } from "./fetcher.ts";
 import type { InvalidPosition, Lineage } from "./lineage.ts";
+import {
+  describeLoss,
+  diagnose,
+  isOfOtherTopic,
+  type LostPosition,
+  type Resolution,
+  RETRY_BACKOFF_MS,
+  STALE_METADATA_MS_MAX,
+} from "./lost_position.ts";
 import { resolvePosition, type StartPosition } from "./reader.ts";
 import { type TopicLayout, topicLayouts } from "./topic_layouts.ts";
-
-const RETRY_BACKOFF_MS = 100;
-
-/** How long an earlier leader epoch or topic ID counts as stale metadata, and not as a restored cluster. */
-const STALE_METADATA_MS_MAX = 30_000;
-
-export interface LostPosition extends FetchPosition {
-  readonly reason: "deleted" | "truncated" | "recreated";
-  readonly resumeOffset: number;
-}
 
 export interface PositionOptions {
   readonly cluster: ClusterClient;
@@ -39,18 +38,16 @@ export interface PositionOptions {
   /** Returns the start position for a partition without a committed offset, or null if that is an error. */
   readonly initial: () => StartPosition | null;
   /**
-   * Enables the checks of leader epochs (KIP-320) and topic IDs. A poll awaits it, and throws its error. If it
-   * returns, the partition continues at `resumeOffset`.
+   * Treats `initial` as `auto.offset.reset`: null makes a lost position an error, and any other value replaces a
+   * position past the log end whose point of divergence is unknown.
    */
-  readonly onPositionLost?: (lost: LostPosition, resumeEpoch?: number) => unknown;
+  readonly usesResetPolicy?: boolean;
+  /** A poll awaits it, and throws its error. If it returns, the partition continues at `resumeOffset`. */
+  readonly onPositionLost: (lost: LostPosition, resumeEpoch?: number) => unknown;
 }
 
 interface Located extends Lineage {
   readonly offset: number;
-}
-
-interface Resolution extends Located {
-  readonly lost?: Pick<LostPosition, "offset" | "reason">;
 }
 
 /** The state of a partition that outlives its assignment. */
@@ -61,16 +58,13 @@ interface History {
   committed?: Located & { readonly isOwn?: boolean };
 }
 
-export function noResetPolicyError({ topic, partition }: TopicPartition): KafkaError {
+function noResetPolicyError({ topic, partition }: TopicPartition): KafkaError {
   const name = partitionName(topic, partition);
   const message = `Undefined offset with no reset policy for partitions: [${name}]`;
   return new KafkaError("OFFSET_OUT_OF_RANGE", message);
 }
 
 const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
-
-const isOfOtherTopic = (located: Located | undefined, topicId: string) =>
-  (located?.topicId ?? topicId) !== topicId;
 
 export class Positions {
   /** Removing a lookup discards its result. */
@@ -98,6 +92,12 @@ export class Positions {
     if (added.length === 0) return;
     const layouts = await cluster.withRetries(() => topicLayouts(cluster, added, "throw"));
     for (const topic of added) this.firstLayouts.set(topic, layouts.get(topic));
+  }
+
+  /** The next subscription starts like that of a new consumer. */
+  clearStarts(): void {
+    this.firstLayouts.clear();
+    for (const history of this.histories.values()) history.start = history.last = undefined;
   }
 
   private history(partition: TopicPartition): History {
@@ -161,7 +161,7 @@ export class Positions {
       for (const each of partitions) {
         const invalid = this.invalid.get(nameOf(each));
         const lookup = metadata.then(async (found) => {
-          if (invalid !== undefined) return await this.diagnose(invalid, found);
+          if (invalid !== undefined) return await this.resolve(invalid, found, invalid.sinceMs);
           const offsets = await (committed ??= this.committed(partitions));
           return await this.findStart(each, found, offsets.get(nameOf(each)));
         });
@@ -171,7 +171,7 @@ export class Positions {
     while (this.reports.length > 0) await this.reports.shift()!();
   }
 
-  private async complete(at: TopicPartition, lookup: Promise<Resolution>): Promise<void> {
+  private async complete(at: TopicPartition, lookup: Promise<Resolution | null>): Promise<void> {
     const name = nameOf(at);
     const wait = { sinceMs: this.options.cluster.clock.monotonic() };
     this.lookups.set(name, wait);
@@ -179,9 +179,11 @@ export class Positions {
     const finish = async () => {
       if (!isCurrent()) return;
       try {
-        const { lost, offset, ...lineage } = await lookup;
+        const found = await lookup;
+        if (found === null) return;
+        const { lost, offset, ...lineage } = found;
         if (lost) {
-          await this.options.onPositionLost?.(
+          await this.options.onPositionLost(
             { ...at, ...lost, resumeOffset: offset },
             lineage.leaderEpoch,
           );
@@ -195,7 +197,7 @@ export class Positions {
       }
     };
     const [result] = await Promise.allSettled([lookup]);
-    if (result.status === "fulfilled" && result.value.lost === undefined) await finish();
+    if (result.status === "fulfilled" && result.value?.lost === undefined) await finish();
     else this.reports.push(finish);
   }
 
@@ -249,7 +251,7 @@ export class Positions {
     at: TopicPartition,
     metadata: TopicMetadata,
     committed: CommittedOffset | undefined,
-  ): Promise<Resolution> {
+  ): Promise<Resolution | null> {
     const { cluster, isolation, initial } = this.options;
     const { topicId } = metadata;
     const history = this.history(at);
@@ -264,7 +266,9 @@ export class Positions {
       const { offset, leaderEpoch } = committed;
       return history.committed = { offset, topicId, leaderEpoch: leaderEpoch ?? undefined };
     }
-    if (isOfOtherTopic(history.last, topicId)) return this.recreated(at, history.last!, metadata);
+    if (isOfOtherTopic(history.last, topicId)) {
+      return this.resolve({ ...at, ...history.last! }, metadata, cluster.clock.monotonic());
+    }
     if (history.start !== undefined && !isOfOtherTopic(history.start, topicId)) {
       return { offset: history.start.offset, topicId };
     }
@@ -279,49 +283,29 @@ export class Positions {
     return { offset, topicId };
   }
 
-  private async recreated(
-    { topic, partition }: TopicPartition,
-    old: Located,
-    { topicId, partitions }: TopicMetadata,
-  ): Promise<Resolution> {
-    this.deletedMs.set(old.topicId!, this.options.cluster.clock.monotonic());
-    const offset = partition < partitions.length
-      ? await resolvePosition(this.options.cluster, topic, partition, "beginning")
-      : 0;
-    return { offset, topicId, lost: { offset: old.offset, reason: "recreated" } };
-  }
-
-  private async diagnose(
-    invalid: InvalidPosition & { readonly sinceMs: number },
-    metadata: TopicMetadata,
-  ): Promise<Resolution> {
-    const { cluster } = this.options;
-    const { topic, partition, offset, leaderEpoch = -1, divergedAt } = invalid;
-    const { topicId } = metadata;
-    if (isOfOtherTopic(invalid, topicId)) return this.recreated(invalid, invalid, metadata);
-    if (invalid.hasOtherTopicId) {
-      // Only the fetcher's metadata was stale.
-      await sleep(cluster.clock, RETRY_BACKOFF_MS);
-      return { offset, topicId, leaderEpoch, epochStartOffset: invalid.epochStartOffset };
+  private async resolve(invalid: InvalidPosition, metadata: TopicMetadata, sinceMs: number) {
+    const { cluster, isolation, initial, usesResetPolicy } = this.options;
+    if (isOfOtherTopic(invalid, metadata.topicId)) {
+      this.deletedMs.set(invalid.topicId!, cluster.clock.monotonic());
     }
-    const start = await resolvePosition(cluster, topic, partition, "beginning");
-    if (offset < start) return { offset: start, topicId, lost: { offset, reason: "deleted" } };
-    const end = divergedAt ?? await resolvePosition(cluster, topic, partition, "end");
-    // The leader has the offset, and only lacks the epoch, for example after compaction or a migration.
-    if (offset <= end) return { offset, topicId };
-    const current = metadata.partitions.find((each) => each.partitionIndex === partition);
-    const isStale = (current?.leaderEpoch ?? -1) < leaderEpoch &&
-      cluster.clock.monotonic() < invalid.sinceMs + STALE_METADATA_MS_MAX;
-    if (isStale) {
-      throw new KafkaError("UNKNOWN_LEADER_EPOCH", `the leader of ${nameOf(invalid)} is stale`);
+    const found = await diagnose(cluster, invalid, metadata, sinceMs);
+    if (!found?.lost || !usesResetPolicy) return found;
+    const policy = initial();
+    if (policy === null) {
+      const loss = describeLoss({ ...invalid, ...found.lost });
+      throw new KafkaError(
+        "OFFSET_OUT_OF_RANGE",
+        `${noResetPolicyError(invalid).message}; ${loss}`,
+      );
     }
-    // Without an epoch, a second truncation before the next record would go undetected.
-    const resumeEpoch = end > start ? invalid.commonEpoch : undefined;
-    return {
-      offset: Math.max(start, end),
-      topicId,
-      leaderEpoch: resumeEpoch,
-      lost: { offset, reason: "truncated" },
-    };
+    if (found.lost.reason !== "truncated" || invalid.divergedAt !== undefined) return found;
+    const offset = await resolvePosition(
+      cluster,
+      invalid.topic,
+      invalid.partition,
+      policy,
+      isolation,
+    );
+    return { ...found, offset: Math.min(offset, found.offset) };
   }
 }

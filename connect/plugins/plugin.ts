@@ -116,6 +116,8 @@ export interface SinkTaskContext extends TaskContext {
   commit(...positions: readonly SinkPosition[]): Promise<void>;
   /** Requests the current number of partitions of a topic that the task consumes. */
   partitionCount(topic: string): Promise<number>;
+  /** The leader epoch of a delivered record. After a truncation, a later epoch has other records at the same offsets. */
+  leaderEpoch?(origin: RecordOrigin): number | undefined;
 }
 
 export type SinkPartition = Omit<RecordOrigin, "offset">;
@@ -138,7 +140,7 @@ export interface SinkTask {
   /**
    * Called before each commit, also while no records arrive. Returns the position of the first record that is not yet
    * durable, for each partition that has one. All other partitions are committed up to the last record that was read.
-   * With `isForced`, a bad record is about to fail the task, which should write the records that it buffers.
+   * With `isForced`, a bad record is about to fail the task or a partition is about to rewind, so the task should write the records that it buffers.
    * With `isRevoking`, the task is about to stop or to give up partitions.
    * A position with the offset `Infinity` holds nothing back, and only sets the metadata.
    * Without this method, records must be durable when `put` resolves.

@@ -1,12 +1,13 @@
 /** Builds state from one partition of a compacted topic, and brings it up to date on demand. */
 import type { ClusterClient } from "../../client/cluster.ts";
+import { EpochRanges } from "../../client/consumer/epoch_ranges.ts";
 import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { decodeRecords, EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { UnreadableRecordError } from "./versioned_json.ts";
 
 /** An older state is rebuilt, because compaction may have removed tombstones that it has not seen. */
@@ -31,6 +32,9 @@ export interface ReplayOptions {
 interface Progress<S> {
   readonly state: S;
   readonly topicId: string;
+  readonly epochs: EpochRanges;
+  /** The partition's epoch at the last read. */
+  leaderEpoch?: number;
   position: number;
   readAtMs: number;
 }
@@ -74,23 +78,37 @@ export class PartitionReplay<S extends Fold> {
   }
 
   private async resume(end: number): Promise<Progress<S>> {
-    const { progress, options: { cluster, topic, partition } } = this;
-    const { topicId } = await cluster.withRetries(() => cluster.topic(topic));
+    const { progress, options: { cluster, logger, topic, partition } } = this;
+    const { topicId, partitions } = await cluster.withRetries(() => cluster.topic(topic));
+    const leaderEpoch = partitions.find((each) => each.partitionIndex === partition)?.leaderEpoch;
     const nowMs = cluster.clock.monotonic();
-    const isUsable = progress?.topicId === topicId && progress.position <= end &&
-      nowMs - progress.readAtMs < STATE_AGE_MS_MAX;
-    if (isUsable) return progress;
+    if (progress !== null && nowMs - progress.readAtMs < STATE_AGE_MS_MAX) {
+      try {
+        if (progress.topicId === topicId && progress.position <= end) {
+          // A new leader may have other records, even if its log has the same length.
+          if (progress.position < end || progress.leaderEpoch !== leaderEpoch) {
+            await this.readNext(progress, 0);
+          }
+          return { ...progress, leaderEpoch };
+        }
+      } catch (error) {
+        if (codeOf(error) !== ErrorCode.OFFSET_OUT_OF_RANGE) throw error;
+      }
+      logger.warn("reloading a partition whose position is out of range", { topic, partition });
+    }
+    const epochs = new EpochRanges();
     const position = end === 0 ? 0 : await listOffset(cluster, topic, partition, EARLIEST);
-    return { state: this.createState(), topicId, position, readAtMs: nowMs };
+    return { state: this.createState(), topicId, epochs, leaderEpoch, position, readAtMs: nowMs };
   }
 
-  private async readNext(progress: Progress<S>): Promise<void> {
+  private async readNext(progress: Progress<S>, maxWaitMs = FETCH_WAIT_MS): Promise<void> {
     const { cluster, logger, topic, partition } = this.options;
     const offsets = new Map([[partition, progress.position]]);
     const fetched = await cluster.withRetries(() =>
       fetchBatches(cluster, topic, offsets, {
         isolation: "committed",
-        maxWaitMs: FETCH_WAIT_MS,
+        maxWaitMs,
+        epochs: progress.epochs,
         bytesMax: FETCH_BYTES_MAX,
       })
     ).catch((error) => {

@@ -1,6 +1,6 @@
 /**
- * A gap is a range of records that were deleted before a sink read them. It is stored in the metadata of
- * the committed offset, so no commit passes it unrecorded, and it moves to another task with its partition.
+ * A gap is a range of records that were deleted before a sink read them, or whose offsets the log has reused. It is stored in
+ * the metadata of the committed offset, so no commit passes it unrecorded, and it moves to another task with its partition.
  */
 import { NEXT_TABLE_START, SNAPSHOT_START } from "../data/snapshot_start.ts";
 import type { ConnectRecord } from "../data/record.ts";
@@ -13,7 +13,7 @@ const MEMBER = /,"takhinGap":"([\w-]+) (\d+) ([^"]*)"(?=\}?$)/;
 const STORABLE_TABLE = /^[^"\\\p{Cc}]{1,127}$/u;
 
 export interface InputGap {
-  /** The partitions of a topic share it, so that they are one problem. */
+  /** The partitions of a topic share it, so that they are one problem. It starts with the reason, unless an earlier release wrote it. */
   readonly id: string;
   readonly detectedMs: number;
   /** Null until a change event follows the gap. */

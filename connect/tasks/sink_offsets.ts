@@ -5,6 +5,7 @@ import {
   partitionName,
 } from "../../client/admin/group_offsets.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
+import type { LostPosition } from "../../client/consumer/lost_position.ts";
 import type { ConnectRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition } from "../plugins/plugin.ts";
 import { BadRecord, type Slot } from "./error_policy.ts";
@@ -76,21 +77,23 @@ export class SinkOffsets {
     return topicId;
   }
 
-  /** Returns false if the topic was recreated, because the position then belongs to another log. */
-  acceptTopicId(fetched: FetchedPartition): boolean {
-    const state = this.states.get(nameOf(fetched))!;
-    return (state.topicId ??= fetched.topicId) === fetched.topicId;
-  }
-
   /** Adds a gap if records before the response were deleted unread. Compaction never moves a fetch position. */
   setFetched(response: FetchedPartition, next: number, startsAtEnd: boolean, nowMs: number): void {
     const state = this.states.get(nameOf(response))!;
-    const expected = state.fetched;
+    const isStart = state.fetched === NO_OFFSET && startsAtEnd;
+    if (response.offset > Math.max(state.fetched, 0) && !isStart) {
+      this.addGap(response, response.offset, "deleted", nowMs);
+    }
     state.fetched = next;
-    if (response.offset <= Math.max(expected, 0) || (expected === NO_OFFSET && startsAtEnd)) return;
-    // The gap is committed even if no record follows it.
-    state.processed = response.offset;
-    state.gap = { id: crypto.randomUUID(), detectedMs: Math.floor(nowMs), table: null };
+    state.topicId = response.topicId;
+  }
+
+  /** Continues at `offset`. The gap is committed even if no record follows it. */
+  addGap(at: SinkPartition, offset: number, reason: LostPosition["reason"], nowMs: number): void {
+    const state = this.states.get(nameOf(at))!;
+    state.processed = state.fetched = offset;
+    const id = `${reason}-${crypto.randomUUID()}`;
+    state.gap = { id, detectedMs: Math.floor(nowMs), table: null };
     this.replaceGaps(state.topic, state.gap);
   }
 
@@ -129,11 +132,10 @@ export class SinkOffsets {
     state.processed = Math.max(state.processed, position.offset);
   }
 
-  /** The ID keeps the position of a deleted topic from being committed for a new topic of the same name. */
   toStored(position: SinkPosition): OffsetAndMetadata {
-    const { topicId, gap } = this.states.get(nameOf(position)) ?? {};
+    const { gap } = this.states.get(nameOf(position)) ?? {};
     const metadata = gap ? joinMetadata(position.metadata ?? "", gap) : position.metadata;
-    return { ...position, metadata, topicId: topicId ?? undefined };
+    return { ...position, metadata };
   }
 
   /**

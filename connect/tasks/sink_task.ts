@@ -6,6 +6,7 @@ import { partitionName } from "../../client/admin/group_offsets.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { type Assigned, Consumer } from "../../client/consumer/consumer.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
+import type { LostPosition } from "../../client/consumer/lost_position.ts";
 import { decodeRecords } from "../../client/consumer/reader.ts";
 import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
@@ -107,12 +108,10 @@ class SinkRunner {
       requireStable: true,
       patternRefreshMs: overrides["consumer.override.metadata.max.age.ms"],
       initial: () => RESET_POSITIONS[overrides["consumer.override.auto.offset.reset"]],
-      onOutOfRange: ({ topic, partition, offset }) =>
-        control.log("warn", "sink offset is out of range; unread records may have been deleted", {
-          topic,
-          partition,
-          offset,
-        }),
+      usesResetPolicy: true,
+      onPositionLost: (lost) => this.call((task) => this.handleLoss(task, lost)),
+      onTopicDeleted: (topic) =>
+        control.log("warn", "sink topic was deleted, with any unread records", { topic }),
       onAssigned: (added) => this.call((task) => this.assign(task, added)),
       onRevoked: (retained, isLost) => this.call((task) => this.revoke(task, retained, isLost)),
     });
@@ -128,6 +127,7 @@ class SinkRunner {
       earlierProblems: control.problems.reported,
       reject: (record, error) => this.delivery.reject(record, error),
       topicId: (partition) => this.offsets.topicId(partition),
+      leaderEpoch: (origin) => consumer.lineageAt(origin, origin.offset + 1).leaderEpoch,
       commit: (...positions) => this.commitNow(positions),
       partitionCount: (topic) => this.partitionCount(topic),
     });
@@ -181,13 +181,35 @@ class SinkRunner {
         const fetched = await control.unlessStopped(
           consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
         );
-        if (fetched.length > 0) await this.call((task) => this.receive(task, fetched));
+        if (fetched.length > 0) await this.call(() => this.receive(fetched));
         else if (this.offsets.partitions.length === 0) control.counters.lagRecords = 0;
       }
     }
   }
 
-  private async receive(task: SinkTask, fetched: readonly FetchedPartition[]): Promise<void> {
+  /** No record is pending, because only a poll reports a loss. */
+  private async handleLoss(task: SinkTask, lost: LostPosition): Promise<void> {
+    const { control, offsets } = this;
+    const { topic, partition, reason, resumeOffset } = lost;
+    control.log("warn", "sink offset is out of range", { ...lost });
+    // `setFetched` finds deleted records, including those that predate the sink.
+    if (reason === "deleted" || !offsets.has(lost)) return;
+    // Without an epoch, an operator has set the offset past the log end.
+    if (reason === "truncated" && this.consumer.lineageAt(lost, lost.offset).leaderEpoch === -1) {
+      return;
+    }
+    // The buffered records cannot be read again, and must not share a file with others at the same offsets.
+    await this.commit(task, { isForced: true, isRevoking: reason === "recreated" });
+    if (reason === "recreated") {
+      await task.revoked?.([{ topic, partition }]);
+      const position = offsets.add(lost, new Map());
+      await task.assigned?.([position]);
+    }
+    offsets.addGap(lost, resumeOffset, reason, control.clock.now());
+    control.problems.reportGaps(offsets.gaps);
+  }
+
+  private async receive(fetched: readonly FetchedPartition[]): Promise<void> {
     const { control, consumer, offsets } = this;
     const budget = { bytes: DECODED_BYTES_MAX };
     for (const response of fetched) {
@@ -201,11 +223,6 @@ class SinkRunner {
         },
       );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
-      if (!offsets.acceptTopicId(response)) {
-        // The buffered records can never be read again, so the stop timeout must not limit this flush.
-        const error = new RetriableError(`topic ${topic} was deleted and created again`);
-        return await this.commit(task, { isRevoking: true }).finally(() => control.fail(error));
-      }
       offsets.setFetched(response, nextOffset, this.startsAtEnd, control.clock.now());
       this.pending.add(response, records, nextOffset);
       this.updateLag(response, offset);

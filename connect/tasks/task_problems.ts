@@ -67,11 +67,15 @@ export class TaskProblems {
   reportGaps(gaps: readonly Pick<StoredProblem, "id" | "table" | "topic">[]): void {
     const distinct = new Map(gaps.map((gap) => [gap.id, gap]));
     this.gaps = bounded(Array.from(distinct.values(), ({ id, table, topic }) => {
-      const cause = `Records of topic ${topic} were deleted before the sink read them.`;
+      const rewind = id?.match(/^(truncated|recreated)-/)?.[1];
+      const cause = rewind
+        ? `Topic ${topic} was ${rewind}, so new records reuse offsets. The target may have records ` +
+          "that the topic lost. If it identifies records by offset, it may drop or overwrite some."
+        : `Records of topic ${topic} were deleted before the sink read them.`;
+      const check = rewind ? "Compare the target with the topic" : "Check the topic's retention";
       const snapshot = snapshotCommand("SOURCE", [table ?? "TABLE"]);
-      const remedy = `Check the topic's retention. If it has change events, run ${snapshot} with ` +
-        "the name of the source connector. If the sink does not need the records, run " +
-        `${dismissCommand(this.connector, table)}.`;
+      const remedy = `${check}. If it has change events, run ${snapshot} with the name of the ` +
+        `source connector. To accept the difference, run ${dismissCommand(this.connector, table)}.`;
       return { code: SKIPPED, table, cause, remedy, id, topic };
     }));
     this.publishSoon();

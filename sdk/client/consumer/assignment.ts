@@ -1,6 +1,6 @@
 /** Applies rebalances, seeks, pauses and lost positions to the assigned partitions. */
 import { partitionName } from "../../../client/admin/group_offsets.ts";
-import type { LostPosition } from "../../../client/consumer/positions.ts";
+import type { LostPosition } from "../../../client/consumer/lost_position.ts";
 import { resolvePosition, type StartPosition } from "../../../client/consumer/reader.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";

@@ -1,5 +1,6 @@
 /** The prefetched batches of one partition. They stay compressed, except for the one that is being read. */
 import { Buffer } from "node:buffer";
+import { EpochRanges } from "../../../client/consumer/epoch_ranges.ts";
 import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { TransactionOutcomes } from "../../../client/consumer/transactions.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
@@ -9,7 +10,6 @@ import {
 } from "../../../protocol/records/compression/compression.ts";
 import { batchesOf, MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";
 import { InvalidRecordError, RecordCursor } from "../../../protocol/records/record_cursor.ts";
-import { EpochRanges } from "./epoch_ranges.ts";
 
 /** The estimated memory of a batch's objects. */
 const BATCH_OVERHEAD_BYTES = 200;

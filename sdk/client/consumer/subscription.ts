@@ -50,9 +50,10 @@ export class Subscription {
       await this.match(listed, false);
       if (scheduler.isStopped) return;
       if (this.topics.join() !== before) member.subscribe(this.topics);
+      const missingBefore = this.missing.size;
       this.findMissing(listed);
       this.needsListing ||= this.missing.size > 0;
-      if (isFirst) this.warnIfMissing();
+      if (isFirst || this.missing.size > missingBefore) this.warnIfMissing();
     }
   }
 

@@ -3,7 +3,7 @@ import { deleteRecords } from "../../../client/admin/topics.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { Consumer } from "../../../client/consumer/consumer.ts";
 import type { FetchedPartition } from "../../../client/consumer/fetcher.ts";
-import type { LostPosition } from "../../../client/consumer/positions.ts";
+import type { LostPosition } from "../../../client/consumer/lost_position.ts";
 import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
 import { currentTopic } from "../../../client/producer/topic_sender.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";

@@ -1,6 +1,7 @@
 /** Keeps a local copy of all partitions of a topic. The topic is its own changelog. */
 import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { describeLoss } from "../../../client/consumer/lost_position.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { DroppedRecord } from "../api.d.ts";
@@ -22,6 +23,13 @@ interface Partition {
   readonly loadOffset: number;
   storedOffset: number;
 }
+
+/** The key under which the state stores the leader epoch of a position. */
+const epochKey = (name: string) => `${name} epoch`;
+
+/** Only a response proves that the leader has the stored position. */
+const isCurrent = ({ input, storedOffset, loadOffset }: Partition) =>
+  storedOffset >= loadOffset && (storedOffset === 0 || input.endOffset !== null);
 
 export class GlobalTable {
   /** While it is false, no task may run and no query is answered. */
@@ -58,8 +66,9 @@ export class GlobalTable {
       this.discardOutdatedKeys();
       for (;;) {
         await this.open(signal);
-        await this.follow(signal);
+        const cause = await this.follow(signal);
         this.closePartitions();
+        this.discard(cause);
       }
     } finally {
       this.closePartitions();
@@ -96,25 +105,25 @@ export class GlobalTable {
       positionOf(each) < starts.get(each)! || positionOf(each) > ends.get(each)!
     );
     if (lost !== undefined) {
-      reporter.warn(
-        `reload ${topic}`,
-        () =>
-          `reloading global table "${this.layout.table.store.name}": offset ${
-            positionOf(lost)
-          } of ` +
-          `${partitionName(topic, lost)} is out of range`,
-      );
-      this.isLoaded = false;
-      this.reloads++;
-      state.clear();
+      this.discard(`offset ${positionOf(lost)} of ${partitionName(topic, lost)} is out of range`);
     }
-    this.partitions = all.map((partition) => ({
-      name: partitionName(topic, partition),
-      input: this.inputs.add({ topic, partition, offset: positionOf(partition) }),
-      task: this.createTask(partition),
-      loadOffset: stableEnds.get(partition)!,
-      storedOffset: positionOf(partition),
-    }));
+    this.partitions = all.map((partition) => {
+      const [name, offset] = [partitionName(topic, partition), positionOf(partition)];
+      const input = this.inputs.add(
+        { topic, partition, offset },
+        state.positions.get(epochKey(name)),
+      );
+      const task = this.createTask(partition);
+      return { name, input, task, loadOffset: stableEnds.get(partition)!, storedOffset: offset };
+    });
+  }
+
+  private discard(cause: string): void {
+    const message = `reloading global table "${this.layout.table.store.name}": ${cause}`;
+    this.context.reporter.warn(`reload ${this.topic}`, () => message);
+    this.isLoaded = false;
+    this.reloads++;
+    this.state.clear();
   }
 
   private createTask(partition: number): Task {
@@ -143,11 +152,12 @@ export class GlobalTable {
     });
   }
 
-  /** Returns if a position is out of range. */
-  private async follow(signal: AbortSignal): Promise<void> {
-    while (!this.partitions.some(({ input }) => input.isOutOfRange)) {
+  /** Returns the cause once a position is lost. */
+  private async follow(signal: AbortSignal): Promise<string> {
+    for (;;) {
+      for (const { input } of this.partitions) if (input.lost) return describeLoss(input.lost);
       for (const partition of this.partitions) await this.update(partition, signal);
-      if (!this.isLoaded && this.partitions.every((each) => each.storedOffset >= each.loadOffset)) {
+      if (!this.isLoaded && this.partitions.every(isCurrent)) {
         this.isLoaded = true;
         this.context.wake();
       }
@@ -172,7 +182,8 @@ export class GlobalTable {
     } while (!input.queue.isEmpty && portableClock.monotonic() < deadlineMs);
     await abortable(signal, task.flush());
     partition.storedOffset = input.queue.position;
-    this.state.commit(new Map([[name, partition.storedOffset]]));
+    const epoch = this.inputs.epochBefore(input, partition.storedOffset);
+    this.state.commit(new Map([[name, partition.storedOffset], [epochKey(name), epoch]]));
     // Records may remain, and a wait for a codec may have consumed the notification for another partition.
     this.work.notify();
   }

@@ -3,6 +3,7 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchPosition } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
+import type { LostPosition } from "../../../client/consumer/lost_position.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { Wait } from "../../runtime/progress.ts";
 import type { InputQueue } from "../model/input_queue.ts";
@@ -36,7 +37,7 @@ export class Input {
   /** The last stable offset in the latest response, or null before the first. */
   endOffset: number | null = null;
   /** Set if the leader does not have `queue.fetchOffset`. The partition is then no longer fetched. */
-  isOutOfRange = false;
+  lost: LostPosition | null = null;
   /** Set from a pause until the next response, because records may have arrived meanwhile. */
   isEndStale = false;
 
@@ -102,12 +103,18 @@ export class Inputs {
     return this.fetcher.isRetrying;
   }
 
-  add(position: FetchPosition, queue?: InputQueue): Input {
+  add(position: FetchPosition, leaderEpoch: number | undefined, queue?: InputQueue): Input {
     const input = new Input(position, queue);
     this.addedMs = portableClock.monotonic();
     this.inputs.set(partitionName(input.topic, input.partition), input);
-    this.fetcher.seek(input, position.offset);
+    const { topicId } = this.context.layout.topics.get(input.topic)!;
+    this.fetcher.seek(input, position.offset, { topicId, leaderEpoch });
     return input;
+  }
+
+  /** The leader epoch to store with a position, or -1. */
+  epochBefore(input: Input, offset: number): number {
+    return this.fetcher.lineageAt(input, offset).leaderEpoch ?? -1;
   }
 
   remove(input: Input): void {
@@ -119,14 +126,14 @@ export class Inputs {
   /** Like `InputQueue.take`, and resumes the partition if its queue has capacity again. */
   take(input: Input): readonly InputRecord[] {
     const records = input.queue.take();
-    if (records.length > 0 && !input.isOutOfRange) this.planFetch(input);
+    if (records.length > 0 && input.lost === null) this.planFetch(input);
     return records;
   }
 
   private planFetch(input: Input): void {
     const { queue, queue: { fetchOffset } } = input;
     if (queue.planFetch(this.partitionBytes)) {
-      if (queue.fetchOffset !== fetchOffset) this.fetcher.seek(input, queue.fetchOffset);
+      if (queue.fetchOffset !== fetchOffset) this.fetcher.move(input, queue.fetchOffset);
       if (this.paused.delete(input)) this.fetcher.resume(input);
     } else if (!this.paused.has(input)) {
       input.isEndStale = true;
@@ -139,27 +146,27 @@ export class Inputs {
   async run(): Promise<void> {
     while (!this.isClosed) {
       const { fetched, outOfRange } = await this.fetcher.poll();
-      for (const { topic, partition, offset } of outOfRange) {
-        const input = this.inputs.get(partitionName(topic, partition));
-        if (input?.queue.fetchOffset !== offset) continue;
-        input.isOutOfRange = true;
-        this.fetcher.unassign(input);
-        this.wake();
-      }
       // A task can run while a partition is decoded, and must know that its other inputs have records in the response.
       for (const { topic, partition, batches } of fetched) {
         const input = this.inputs.get(partitionName(topic, partition));
         if (input && input.endOffset !== batches.lastStableOffset) input.isEndStale = true;
       }
       for (const partition of fetched) await this.enqueue(partition);
+      for (const invalid of outOfRange) {
+        const name = partitionName(invalid.topic, invalid.partition);
+        const input = this.inputs.get(name);
+        const lost = await this.fetcher.recover(invalid);
+        if (lost === null || input === undefined || input !== this.inputs.get(name)) continue;
+        if (lost.reason === "recreated") throw recreatedTopicError(lost.topic);
+        input.lost = lost;
+        this.fetcher.unassign(input);
+        this.wake();
+      }
     }
   }
 
   private async enqueue(fetched: FetchedPartition): Promise<void> {
-    const { topic, topicId, partition, offset, batches } = fetched;
-    if (topicId !== this.context.layout.topics.get(topic)!.topicId) {
-      throw recreatedTopicError(topic);
-    }
+    const { topic, partition, offset, batches } = fetched;
     const decoded = await decodeFetch(fetched, batches, this.partitionBytes);
     if (!this.fetcher.advance(fetched, decoded.nextOffset)) return;
     const input = this.inputs.get(partitionName(topic, partition))!;

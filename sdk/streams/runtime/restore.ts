@@ -1,6 +1,7 @@
 /** Brings a task's stores up to date with their changelogs. */
 import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { EpochRanges } from "../../../client/consumer/epoch_ranges.ts";
 import { fetchBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { Semaphore } from "../../../lib/async/semaphore.ts";
@@ -33,6 +34,7 @@ interface Changelog {
   readonly name: string;
   readonly startOffset: number;
   readonly highWatermark: number;
+  readonly epochs: EpochRanges;
 }
 
 export class Restorer {
@@ -102,7 +104,7 @@ export class Restorer {
     );
     await this.requireSameTopic(store.topic);
     const name = partitionName(store.topic, partition);
-    return { store, partition, name, startOffset, highWatermark };
+    return { store, partition, name, startOffset, highWatermark, epochs: new EpochRanges() };
   }
 
   /** A deposed leader lacks the latest changes, and so does a log that has lost data. The first errors are retriable. */
@@ -132,14 +134,22 @@ export class Restorer {
 
   /** Applies one response, and returns the new position. */
   private async step(
-    { store, partition, name }: Changelog,
+    changelog: Changelog,
     offset: number,
     state: TaskState,
     signal: AbortSignal,
   ): Promise<number> {
     signal.throwIfAborted();
     const { clock } = this.cluster;
-    const queue = await this.fetch(store.topic, partition, offset);
+    const { store, name } = changelog;
+    const queue = await this.fetch(changelog, offset).catch((error) => {
+      if (signal.aborted || !hasErrorName(error, "OFFSET_OUT_OF_RANGE")) throw error;
+      const message = `discarding the local state of store "${store.name}": ${error.message}`;
+      this.context.reporter.warn(`diverged ${store.topic}`, () => message);
+      state.clear();
+      this.cluster.invalidateTopic(store.topic);
+      throw new KafkaError("OFFSET_NOT_AVAILABLE", error.message);
+    });
     for (;;) {
       signal.throwIfAborted();
       if (queue.fetchOffset === offset) return offset;
@@ -157,17 +167,18 @@ export class Restorer {
     }
   }
 
-  private async fetch(topic: string, partition: number, offset: number): Promise<RecordQueue> {
+  private async fetch(changelog: Changelog, offset: number): Promise<RecordQueue> {
+    const { store: { topic }, partition, epochs } = changelog;
     const { cluster } = this;
-    const options = { isolation: "committed", maxWaitMs: 0, bytesMax: FETCH_BYTES } as const;
+    const options = {
+      isolation: "committed",
+      maxWaitMs: 0,
+      bytesMax: FETCH_BYTES,
+      epochs,
+    } as const;
     const fetched = await cluster.withRetries(async () => {
       await this.requireSameTopic(topic);
       return await fetchBatches(cluster, topic, new Map([[partition, offset]]), options);
-    }).catch((error) => {
-      if (!hasErrorName(error, "OFFSET_OUT_OF_RANGE")) throw error;
-      // The next attempt to restore compares the position with the log's bounds again.
-      cluster.invalidateTopic(topic);
-      throw new KafkaError("OFFSET_NOT_AVAILABLE", error.message);
     });
     const queue = new RecordQueue(offset);
     queue.push(

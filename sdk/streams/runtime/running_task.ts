@@ -1,5 +1,9 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
-import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
+import {
+  type OffsetAndMetadata,
+  partitionName,
+  type PartitionOffset,
+} from "../../../client/admin/group_offsets.ts";
 import { encodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
@@ -101,10 +105,15 @@ export class RunningTask {
     this.sources = layout.sources.map((plan, index) => {
       const time = this.order?.sources[index];
       const offset = start.offsets.get(plan.topic)!;
+      const epoch = start.leaderEpochs.get(plan.topic);
       const uncommitted = start.uncommitted.get(plan.topic);
       return {
         plan,
-        input: inputs.add({ topic: plan.topic, partition, offset }, time?.merge ?? undefined),
+        input: inputs.add(
+          { topic: plan.topic, partition, offset },
+          epoch,
+          time?.merge ?? undefined,
+        ),
         cleanOffset: uncommitted?.isLatest ? null : offset,
         committedOffset: uncommitted === undefined ? offset : undefined,
         time,
@@ -162,7 +171,7 @@ export class RunningTask {
 
   /** The first source whose position is not in the log. */
   get outOfRange(): Pick<Source, "input" | "committedOffset" | "cleanOffset"> | undefined {
-    return this.sources.find(({ input }) => input.isOutOfRange);
+    return this.sources.find(({ input }) => input.lost !== null);
   }
 
   private sourceOf(topic: string): Source {
@@ -202,11 +211,12 @@ export class RunningTask {
   }
 
   /** Every commit of the task has all its offsets, also if only a timer ran, because they fence a zombie. */
-  offsets(): PartitionOffset[] {
+  offsets(): OffsetAndMetadata[] {
     return this.sources.map((source) => ({
       topic: source.input.topic,
       partition: source.input.partition,
       offset: this.positionOf(source),
+      leaderEpoch: this.environment.inputs.epochBefore(source.input, this.positionOf(source)),
     }));
   }
 

@@ -19,6 +19,7 @@ import type { OutputEnds } from "./output_ends.ts";
 export interface CommittedPoint {
   /** By topic. A partition without a committed offset is omitted. */
   readonly offsets: ReadonlyMap<string, number>;
+  readonly leaderEpochs: ReadonlyMap<string, number>;
   readonly streamTime: number;
   /** The offset that each changelog had reached at the commit, by `changelogKey`. It may omit any changelog. */
   readonly changelogEnds: ReadonlyMap<string, number>;
@@ -50,6 +51,7 @@ export async function fetchCommitted(
   const decoded = commits.flatMap((commit) => commit ?? []);
   return {
     offsets: new Map(found.map(({ topic, offset }) => [topic, offset])),
+    leaderEpochs: new Map(found.map(({ topic, leaderEpoch }) => [topic, leaderEpoch ?? -1])),
     streamTime: Math.max(NO_STREAM_TIME, ...decoded.map(({ streamTime }) => streamTime)),
     changelogEnds: new Map(decoded.flatMap(({ changelogs = {} }) => Object.entries(changelogs))),
     orders: new Map(found.map(({ topic }, i) => [topic, commits[i]?.order])),

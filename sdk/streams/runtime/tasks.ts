@@ -2,8 +2,8 @@
  * The tasks that are assigned to an instance. A task is restored in the background and then started. A suspension
  * discards everything that is not committed, but keeps the task's state open, so that only the tail is restored.
  */
-import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { describeLoss } from "../../../client/consumer/lost_position.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { TaskStatus } from "../api.d.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
@@ -173,19 +173,24 @@ export class Tasks {
    */
   async requireNoGap(task: RunningTask): Promise<void> {
     const { applicationId } = this.context.layout;
-    const { input: { topic, partition, queue }, committedOffset, cleanOffset } = task.outOfRange!;
+    const { input: { topic, lost, queue }, committedOffset, cleanOffset } = task.outOfRange!;
     const { offsets } = await fetchCommitted(this.cluster, applicationId, task.layout);
     // A zombie falls out of range when the new owner purges a repartition topic.
     if (offsets.get(topic) !== committedOffset) return;
     // Retention has moved the log start offset before the task's first fetch.
     if (committedOffset === undefined && cleanOffset === queue.fetchOffset) return;
+    const { reason, resumeOffset } = lost!;
+    const loss = describeLoss(lost!);
+    // No committed result depends on the truncated records.
+    if (reason === "truncated" && (cleanOffset ?? Infinity) <= resumeOffset) {
+      return this.context.reporter.warn(`truncated ${topic}`, () => loss);
+    }
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `Offset ${queue.fetchOffset} of ${
-        partitionName(topic, partition)
-      } is out of range: records ` +
-        "were deleted before they were processed, or the log was truncated. To continue without " +
-        `them, reset this partition's offset in group ${applicationId}. To start over, call reset().`,
+      `${
+        loss.replace("offset", "Offset")
+      }. To continue without the lost records, reset this partition's ` +
+        `offset in group ${applicationId} to ${resumeOffset}. To start over, call reset().`,
     );
   }
 

@@ -5,13 +5,9 @@
  * of the number of skipped offsets.
  */
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
-import {
-  type FetchedBatches,
-  type FetchPosition,
-  offsetOutOfRangeError,
-} from "../../../client/consumer/fetch.ts";
+import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
@@ -143,7 +139,11 @@ export class RecordTail {
     while (!this.closed && clock.monotonic() < endMs) {
       const { fetched, outOfRange } = await this.fetcher.poll(endMs - clock.monotonic());
       if (fetched.length > 0) this.failures = 0;
-      if (outOfRange.length > 0) await this.resetOffsets(outOfRange);
+      for (const each of outOfRange) {
+        const lost = await this.fetcher.recover(each);
+        if (lost?.reason !== "deleted") continue;
+        this.countSkipped(lost.partition, lost.resumeOffset - lost.offset);
+      }
       for (const each of fetched) if (!this.closed) await this.deliver(each);
     }
   }
@@ -181,27 +181,6 @@ export class RecordTail {
 
   private countSkipped(partition: number, count: number): void {
     this.skipped.set(partition, (this.skipped.get(partition) ?? 0) + count);
-  }
-
-  /**
-   * Resets to the log start offset if records were deleted, or to the end offset if the log was
-   * truncated.
-   */
-  private async resetOffsets(positions: readonly FetchPosition[]): Promise<void> {
-    const { client, topic } = this.options;
-    const partitions = positions.map(({ partition }) => partition);
-    const [starts, ends] = await Promise.all(
-      [EARLIEST, LATEST].map((time) => listOffsets(client, topic, partitions, time)),
-    );
-    let moved = false;
-    for (const { partition, offset } of positions) {
-      const [start, end] = [starts.get(partition)!, ends.get(partition)!];
-      if (offset >= start && offset <= end) continue;
-      if (offset < start) this.countSkipped(partition, start - offset);
-      this.fetcher.seek({ topic, partition }, offset < start ? start : end);
-      moved = true;
-    }
-    if (!moved) throw offsetOutOfRangeError(positions[0]);
   }
 
   close(): void {

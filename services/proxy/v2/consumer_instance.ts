@@ -116,6 +116,17 @@ export class ConsumerInstance implements AsyncDisposable {
       clock: serviceHost.clock,
       initial,
       onRevoked: (retained) => this.onRevoked(retained),
+      usesResetPolicy: true,
+      onPositionLost: (lost) =>
+        serviceHost.logger.warn("REST proxy consumer lost its position", {
+          group: groupId,
+          ...lost,
+        }),
+      onTopicDeleted: (topic) =>
+        serviceHost.logger.warn("REST proxy consumer's topic was deleted", {
+          group: groupId,
+          topic,
+        }),
     });
     this.lastUsedMs = this.committedMs = serviceHost.clock.monotonic();
   }
@@ -174,7 +185,9 @@ export class ConsumerInstance implements AsyncDisposable {
   /** Commits the given offsets, or by default the offsets of all consumed records. */
   commit(offsets?: readonly OffsetAndMetadata[]): Promise<void> {
     return this.queue.run(() =>
-      offsets === undefined ? this.commitConsumed() : this.consumer.commit(offsets)
+      offsets === undefined
+        ? this.commitConsumed()
+        : this.consumer.commit(offsets, { allowsUnowned: true })
     );
   }
 
@@ -207,9 +220,10 @@ export class ConsumerInstance implements AsyncDisposable {
       this.buffer = [];
       // Seek concurrently, so that no partition can be reassigned in between.
       await Promise.all(
-        offsets.map(({ topic, partition, offset }) =>
-          this.consumer.seek(topic, partition, { offset })
-        ),
+        offsets.map(({ topic, partition, offset }) => {
+          const { leaderEpoch } = this.consumer.lineageAt({ topic, partition }, offset);
+          return this.consumer.seek(topic, partition, { offset }, leaderEpoch);
+        }),
       );
     });
   }

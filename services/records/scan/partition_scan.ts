@@ -1,5 +1,6 @@
 /** Scans one partition chunk by chunk, forward or backward. */
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { EpochRanges } from "../../../client/consumer/epoch_ranges.ts";
 import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -66,6 +67,7 @@ export class PartitionScan {
   private searchedOffsets = 0;
   /** Whether compacted offsets were found since `to` was set. */
   private hasGaps = false;
+  private readonly epochs = new EpochRanges();
 
   constructor(
     private readonly context: ScanContext,
@@ -229,7 +231,8 @@ export class PartitionScan {
     const options = { isolation, maxWaitMs: 0, bytesMax: CHUNK_BYTES };
     if (spec.export !== undefined) {
       const { topicId } = spec.export;
-      return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
+      const at = { topic, topicId, partition, offset: from };
+      return fetchExisting(client, at, { ...options, epochs: this.epochs });
     }
     const limits = { ...options, remoteWaitMs: BULK_WAIT_MS_MAX };
     return fetchFromEitherTier(client, { topic, partition, offset: from }, limits);

@@ -175,6 +175,7 @@ const CASES: Readonly<Record<string, (fixture: Fixture) => Promise<void>>> = {
       groupId: name,
       instanceId: "i",
       initial: () => "beginning" as const,
+      onPositionLost() {},
     };
     await using first = new Consumer({ ...options, heartbeatMsMax: 20 });
     first.subscribe([name]);

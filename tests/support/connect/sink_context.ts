@@ -29,6 +29,8 @@ export class TestSinkContext implements SinkTaskContext {
   problems: readonly TaskProblem[] = [];
   partitions = 1;
   restore?: Restore;
+  /** By offset. */
+  leaderEpochs: readonly number[] = [];
 
   constructor(readonly toleratesErrors = false, readonly clock: Clock = systemClock) {}
 
@@ -40,6 +42,10 @@ export class TestSinkContext implements SinkTaskContext {
 
   topicId(): string {
     return "topic-id";
+  }
+
+  leaderEpoch({ offset }: SinkPosition): number | undefined {
+    return this.leaderEpochs[offset];
   }
 
   partitionCount(): Promise<number> {

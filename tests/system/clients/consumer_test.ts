@@ -37,6 +37,7 @@ class Fixture implements AsyncDisposable {
     const cluster = Fixture.client(this.node);
     const member: Consumer = new Consumer({
       cluster,
+      onPositionLost() {},
       groupId: "g",
       initial: () => "beginning",
       onRevoked: (retained) => onRevoked?.(member, retained) ?? Promise.resolve(),
@@ -100,7 +101,7 @@ for (const protocol of ["consumer", "classic"]) {
         topic: "t",
         partition: 1,
         offset: 1,
-      }]);
+      }], { allowsUnowned: true });
     const first = fixture.member(commitAll);
     first.subscribe(["t"]);
     assertEquals(await read(first, 3), ["a", "b", "c"]);
@@ -147,7 +148,7 @@ Deno.test("consumer: a pattern subscription includes every matching topic", asyn
 Deno.test("consumer: poll() fails without a committed offset or a reset policy", async () => {
   await using fixture = await Fixture.start();
   using cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${fixture.node.port}` });
-  const member = new Consumer({ cluster, groupId: "g", initial: () => null });
+  const member = new Consumer({ cluster, onPositionLost() {}, groupId: "g", initial: () => null });
   member.assign(new Map([["t", [0]]]));
   await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
 });
@@ -200,6 +201,7 @@ Deno.test("consumer: read_committed omits aborted records and stops at an open t
   using cluster = connect();
   await using consumer = new Consumer({
     cluster,
+    onPositionLost() {},
     groupId: "g",
     isolation: "committed",
     initial: () => "beginning",
@@ -211,4 +213,22 @@ Deno.test("consumer: read_committed omits aborted records and stops at an open t
   await consumer.seek("t", 0, "end");
   await endOpen(true);
   assertEquals(await read(consumer, 2), ["last", "open"]);
+});
+
+Deno.test("consumer: the reset policy applies to an offset past the log end", async () => {
+  await using fixture = await Fixture.start();
+  await fixture.produce({ 0: ["a", "b"] });
+  for (const [policy, expected] of [["beginning", 0], ["end", 2], [null, null]] as const) {
+    await using member = new Consumer({
+      cluster: fixture.cluster,
+      groupId: null,
+      initial: () => policy,
+      usesResetPolicy: true,
+      onPositionLost: ({ resumeOffset }) => Promise.reject(new Error(`resumes at ${resumeOffset}`)),
+    });
+    member.assign(new Map([["t", [0]]]));
+    await member.seek("t", 0, { offset: 9 });
+    const message = expected === null ? "no reset policy" : `resumes at ${expected}`;
+    await assertRejects(() => member.poll(LONG_MS), Error, message);
+  }
 });

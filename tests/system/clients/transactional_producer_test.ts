@@ -45,6 +45,7 @@ Deno.test("transactional producer: a transaction survives the death of its coord
 
   await using consumer = new Consumer({
     cluster,
+    onPositionLost() {},
     groupId: "g",
     isolation: "committed",
     initial: () => "beginning",

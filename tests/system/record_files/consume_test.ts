@@ -75,6 +75,8 @@ Deno.test("consume: ends stop at offsets, times, transaction markers and open tr
   );
 });
 
+const MEMBER = { initial: () => "beginning" as const, onPositionLost() {} };
+
 Deno.test("consume --group: commits exactly the written records, and leaves the group", async (t) => {
   await using fixture = await RecordFilesFixture.start(CONFIGS);
   const server = ["-b", `127.0.0.1:${fixture.api.node.port}`];
@@ -103,7 +105,7 @@ Deno.test("consume --group: commits exactly the written records, and leaves the 
 
   await t.step("it reads only its share of the partitions", async () => {
     using cluster = fixture.api.client();
-    await using other = new Consumer({ cluster, groupId: "shared", initial: () => "beginning" });
+    await using other = new Consumer({ ...MEMBER, cluster, groupId: "shared" });
     other.subscribe(["t"]);
     await other.join();
     const read = await consume(fixture, "t -g shared");
@@ -134,7 +136,7 @@ Deno.test("consume --group: commits exactly the written records, and leaves the 
       async () => (await committedOffsets(cluster, "two")).size > 0,
       "the command has joined",
     );
-    await using other = new Consumer({ cluster, groupId: "two", initial: () => "beginning" });
+    await using other = new Consumer({ ...MEMBER, cluster, groupId: "two" });
     other.subscribe(["t"]);
     await until(async () => {
       assertEquals(await other.poll(10), []);

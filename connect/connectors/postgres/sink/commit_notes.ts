@@ -37,6 +37,8 @@ const NOTE = z.object({
     server: z.string(),
     /** The offset after the batch's last record in the partition. */
     end: z.int(),
+    /** The leader epoch of that record. */
+    epoch: z.int().optional(),
     restoreId: z.string().optional(),
   }),
 });
@@ -57,7 +59,7 @@ function parseNote(metadata: string | undefined): Note | null {
 
 export class CommitNotes {
   /** The partitions whose records before `end` are in the database, but will be delivered again. */
-  private readonly skipping = new Map<string, { position: SinkPosition; end: number }>();
+  private readonly skipping = new Map<string, Note & { position: SinkPosition }>();
 
   constructor(
     private readonly database: PostgresConnection,
@@ -77,7 +79,7 @@ export class CommitNotes {
       if (note === null) continue;
       const end = survivingEnd(this.context.restore, position, note);
       if (end <= position.offset || !await this.isCommitted(note)) continue;
-      this.skipping.set(nameOf(position), { position, end });
+      this.skipping.set(nameOf(position), { ...note, position, end });
     }
   }
 
@@ -118,9 +120,10 @@ export class CommitNotes {
     const runs = [...Map.groupBy(records, ({ origin }) => nameOf(origin)).values()];
     await this.context.commit(...runs.map((run) => {
       const end = run.at(-1)!.origin.offset + 1;
+      const epoch = this.context.leaderEpoch?.(run.at(-1)!.origin);
       return {
         ...run[0].origin,
-        metadata: JSON.stringify({ postgresCommit: { xid, server, end, restoreId } }),
+        metadata: JSON.stringify({ postgresCommit: { xid, server, end, epoch, restoreId } }),
       };
     }));
     await this.database.query("COMMIT");
@@ -129,7 +132,8 @@ export class CommitNotes {
   private isWritten(origin: SinkPosition): boolean {
     const skipped = this.skipping.get(nameOf(origin));
     return skipped !== undefined && origin.offset >= skipped.position.offset &&
-      origin.offset < skipped.end;
+      origin.offset < skipped.end &&
+      (this.context.leaderEpoch?.(origin) ?? -1) <= (skipped.epoch ?? Infinity);
   }
 
   /** Returns false if the outcome is unknown, so that no record is lost. */

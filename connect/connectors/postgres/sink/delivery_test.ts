@@ -146,7 +146,8 @@ const numbered = (...offsets: number[]) => offsets.map((id) => sinkRecord(id, ro
 
 /** Opens a new task, which starts at the last position in `previous`. */
 async function resume(db: SinkDatabase, previous: TestSinkContext, config: RawConfig = {}) {
-  const context = Object.assign(new TestSinkContext(), { restore: previous.restore });
+  const { restore, leaderEpochs } = previous;
+  const context = Object.assign(new TestSinkContext(), { restore, leaderEpochs });
   const task = await debeziumSink.open(db.config(config), context);
   await task.assigned!(previous.commits.slice(-1));
   return Object.assign(task, { [Symbol.asyncDispose]: () => task.close() });
@@ -177,6 +178,16 @@ const RESTARTS: Cases = {
     const first = await db.write({}, [[row(0, {}), row(1, {})]]);
     first.restore = restoredAt(1);
     await using task = await resume(db, first);
+    await task.put([...numbered(0), sinkRecord(1, row(5, {}))]);
+    assertEquals(await db.rows(), ["(0)", "(1)", "(5)"]);
+  },
+  async "a note does not skip new records at the offsets that a truncation has reused"(db) {
+    await db.reset(LOG);
+    const context = new TestSinkContext();
+    context.leaderEpochs = [4, 4];
+    await db.write({}, [[row(0, {}), row(1, {})]], { context });
+    context.leaderEpochs = [4, 5];
+    await using task = await resume(db, context);
     await task.put([...numbered(0), sinkRecord(1, row(5, {}))]);
     assertEquals(await db.rows(), ["(0)", "(1)", "(5)"]);
   },
