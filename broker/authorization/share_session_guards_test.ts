@@ -5,24 +5,14 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { ShareFetch, type ShareFetchResponse } from "../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
-import { SecuredBroker } from "../../tests/support/secured_broker.ts";
-import { createTopic } from "../../tests/support/test_broker.ts";
-import { Client } from "../network/client.ts";
+import { assertRequires, outline, TestGuards } from "../testing/test_guards.ts";
 import { guarded } from "./guards.ts";
 
 const UNKNOWN_ID = "AAAAAAAAAAAAAAAAAAAABw";
 
 Deno.test("relayed share requests: unauthorized topics are neither sent nor returned", async () => {
-  await using secured = await SecuredBroker.start();
-  const [open, secret] = [
-    await createTopic(secured.admin, "t"),
-    await createTopic(secured.admin, "s"),
-  ];
-  await secured.allow({ type: "GROUP", name: "g" }, { name: "t" });
-  const client = Client.inProcess();
-  client.identify({ ...client.principal, name: "alice" });
-  const services = secured.node.broker["services"];
-  const context = { services, client, clientId: null, version: 2, throttle: null };
+  const [open, secret] = ["#open", "#secret"];
+  const context = new TestGuards(["READ GROUP g", "READ TOPIC open"]).context();
   const topicsOf = (ids: string[], fields = {}) =>
     ids.map((topicId) => ({ topicId, partitions: [{ partitionIndex: 0, ...fields }] }));
   const relay = async (api: Api, named: string[], returned: string[]) => {
@@ -58,4 +48,19 @@ Deno.test("relayed share requests: unauthorized topics are neither sent nor retu
     assertEquals(await relay(api, [open, secret, UNKNOWN_ID], [open]), expected);
   }
   assertEquals(await relay(ShareFetch as Api, [open], [open, secret, UNKNOWN_ID]), expected);
+  assertEquals(
+    await relay(ShareFetch as Api, [open, secret], [open, secret]),
+    expected.slice(0, 2),
+  );
+});
+
+Deno.test("share session guards: require a group, and READ on the topics of a relayed request", async () => {
+  const request = { groupId: "g", topics: [{ topicId: "#t", partitions: [{}] }] } as Draft<Message>;
+  for (const api of [ShareFetch, ShareAcknowledge] as Api[]) {
+    await new TestGuards([]).expect(api, { request: {} }, null, "!INVALID_REQUEST");
+    await assertRequires(api, request, ["READ GROUP g"]);
+    const guards = new TestGuards(["READ GROUP g", "ALL TOPIC t"], ["READ TOPIC t"]);
+    const { handled } = await guards.send(api, { request, isRelayed: true });
+    assertEquals([outline(handled!.topics), guards.denials], ["", ["READ Topic:t"]]);
+  }
 });
