@@ -1,9 +1,12 @@
+import { CONNECT_TOPICS, CONNECT_TRANSACTIONAL_ID_PREFIX } from "../config/internal_topics.ts";
 import { addressText, javaAddress } from "../lib/net/ip_address.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import {
   type Acl,
   AclOperation,
+  aclText,
+  CLUSTER_NAME,
   type OperationName,
   PatternType,
   PermissionType,
@@ -218,4 +221,125 @@ Deno.test("authorizer: a DENY matches its address in any notation", () => {
   const acls = aclsOf({ operation: "ALL" }, { operation: "ALL", host: "::1", permission: "DENY" });
   const permissions = authorizerWith(acls).permissionsOf(userNamed("alice"), javaAddress("::1"));
   assertEquals(isAllowed(permissions, "READ"), false);
+});
+
+Deno.test("authorizer: permitsAny() counts only ACLs for the client's host and the operation", () => {
+  const deny = (name: string, pattern: AclDraft["pattern"] = "LITERAL"): AclDraft => ({
+    name,
+    pattern,
+    permission: "DENY",
+  });
+  const cases: [AclDraft[], boolean][] = [
+    [[{ user: "*", pattern: "PREFIXED" }], true],
+    [[{ user: "bob" }], false],
+    [[{ host: "10.0.0.2" }], false],
+    [[{ operation: "WRITE" }], false],
+    [[{}, deny("t")], false],
+    [[{}, deny("u")], true],
+    [[{}, deny("t", "PREFIXED")], false],
+    [[{ pattern: "PREFIXED" }, deny("t")], true],
+    // Only a literal `*` is the wildcard. Kafka first probes the name "hardcode".
+    [[{}, deny("*", "PREFIXED")], true],
+    [[{ name: "*" }, deny("hardcode"), deny("*", "PREFIXED")], true],
+    [[{ name: "*", pattern: "PREFIXED" }, deny("*", "PREFIXED")], false],
+  ];
+  const any = (permissions: ClientPermissions) => permissions.permitsAny(AclOperation.READ, TOPIC);
+  for (const [drafts, expected] of cases) {
+    assertEquals(any(permissionsFor(drafts)), expected, JSON.stringify(drafts));
+  }
+  assertEquals([permissionsFor([], "admin"), permissionsFor([], "alice", true)].map(any), [
+    true,
+    true,
+  ]);
+});
+
+Deno.test("authorizer: an ACL allows its operation and the implied one, and nothing else", () => {
+  const { READ, CREATE, DESCRIBE } = AclOperation;
+  const bits = (operation: OperationName) =>
+    permissionsFor([{ operation }]).allowedOperations(TOPIC, "t");
+  assertEquals([bits("READ"), bits("CREATE")], [1 << READ | 1 << DESCRIBE, 1 << CREATE]);
+  assertEquals(bits("ALL"), 0b1111_1111_1111_1000);
+});
+
+const CLUSTER_ACTION: AclDraft = {
+  type: "CLUSTER",
+  name: CLUSTER_NAME,
+  operation: "CLUSTER_ACTION",
+};
+
+Deno.test("authorizer: without CLUSTER_ACTION, Connect's topics and transactional IDs can only be described", () => {
+  const [topic, id] = [CONNECT_TOPICS[0], `${CONNECT_TRANSACTIONAL_ID_PREFIX}a`];
+  const reserved = { TOPIC: topic, TRANSACTIONAL_ID: id, GROUP: null };
+  for (const type of ["TOPIC", "TRANSACTIONAL_ID", "GROUP"] as const) {
+    const all: AclDraft = { type, name: "*", operation: "ALL" };
+    for (const name of [topic, id]) {
+      const permitted = (...drafts: AclDraft[]) =>
+        [AclOperation.WRITE, AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS]
+          .map((operation) => permissionsFor(drafts).permits(operation, ResourceType[type], name));
+      assertEquals(permitted(), [false, false, false]);
+      assertEquals(permitted(all), [name !== reserved[type], true, true], `${type} ${name}`);
+      assertEquals(permitted(all, CLUSTER_ACTION), [true, true, true]);
+    }
+  }
+});
+
+Deno.test("authorizer: a grant adds WRITE and DESCRIBE on its resources to a copy of the permissions", () => {
+  const alice = permissionsFor([]);
+  const granted = alice.withGrant((_, name) => name === "t");
+  assertEquals(
+    granted.allowedOperations(TOPIC, "t"),
+    1 << AclOperation.WRITE | 1 << AclOperation.DESCRIBE,
+  );
+  assertEquals([granted.allowedOperations(TOPIC, "u"), alice.allowedOperations(TOPIC, "t")], [
+    0,
+    0,
+  ]);
+});
+
+Deno.test("authorizer: caches a client's decisions for 10,000 names of at most 255 characters", () => {
+  const authorizer = authorizerWith(new Map());
+  const clientAt = (host: string, user = "alice") =>
+    authorizer.permissionsOf(userNamed(user), host);
+  assertEquals(
+    new Set([clientAt(HOST), clientAt(HOST), clientAt("::1"), clientAt(HOST, "bob")]).size,
+    3,
+  );
+  let decisions = 0;
+  const alice = clientAt(HOST).withGrant(() => ++decisions < 0);
+  const decisionsFor = (...names: string[]) => {
+    decisions = 0;
+    for (const name of names) isAllowed(alice, "READ", name);
+    return decisions;
+  };
+  const [longest, tooLong] = ["a".repeat(255), "a".repeat(256)];
+  assertEquals([decisionsFor(longest, longest), decisionsFor(tooLong, tooLong)], [1, 2]);
+  decisionsFor(...Array.from({ length: 9_998 }, (_, i) => String(i)));
+  assertEquals([decisionsFor(longest), decisionsFor("last", longest, longest)], [0, 2]);
+});
+
+Deno.test("authorizer: explain() skips the ACLs that did not decide, and names the other rules", () => {
+  const ruleOf = (permissions: ClientPermissions, name = "t", operation: OperationName = "READ") =>
+    permissions.explain(AclOperation[operation], TOPIC, name).rule;
+  const matching = (draft: AclDraft) => `MatchingAcl(acl=${aclText(createAcl("", draft))})`;
+  const deny: AclDraft = { permission: "DENY" };
+  const others: AclDraft[] = [{ ...deny, host: "10.0.0.2" }, { ...deny, operation: "WRITE" }];
+  assertEquals(ruleOf(permissionsFor([...others, {}])), matching({}));
+  assertEquals(ruleOf(permissionsFor([...others, {}, deny])), matching(deny));
+  assertEquals(ruleOf(permissionsFor(others)), "DefaultDeny");
+  assertEquals(ruleOf(permissionsFor([], "admin")), "SuperUser");
+  assertEquals(ruleOf(permissionsFor([], "alice", true)), "DefaultAllow");
+  const [name] = CONNECT_TOPICS;
+  assertEquals(ruleOf(permissionsFor([{ name }]), name), "ReservedForConnect");
+  assertEquals(ruleOf(permissionsFor([{ name }]), name, "DESCRIBE"), matching({ name }));
+});
+
+Deno.test("authorizer: allowIfNoAcl opens a resource again only once its last ACL is removed", () => {
+  const acls = aclsOf({ user: "carol" }, { user: "bob" }, { user: "bob", operation: "WRITE" });
+  const authorizer = authorizerWith(acls, true);
+  const alice = authorizer.permissionsOf(userNamed("alice"), HOST);
+  for (const id of acls.keys()) {
+    acls.delete(id);
+    authorizer.acls.update(acls);
+    assertEquals(isAllowed(alice, "READ"), acls.size === 0);
+  }
 });
