@@ -20,8 +20,7 @@ const WITH_TOPIC =
   applyRecords(EMPTY_IMAGE, [metadataRecord("TopicRecord", 0, { name: "t", topicId: ID })], 0, 1)
     .image;
 
-/** Returns the directories that remain after the node has seen these images. */
-function remainingAfter(...images: readonly MetadataImage[]): string[] {
+function setUp() {
   const files = new MemoryFiles();
   for (const [name, id] of Object.entries(TOPIC_IDS)) {
     files.createDirectory(`/d/${name}`);
@@ -36,13 +35,22 @@ function remainingAfter(...images: readonly MetadataImage[]): string[] {
     (_, path) => files.remove(path),
   );
   const deleted = new DeletedTopics(directories, new LogRecorder());
+  const discard = (image: MetadataImage): string[] => {
+    runToCompletion(deleted.discard(image, ["partition", "stray"]));
+    return files.list("/d").map(({ name }) => name);
+  };
+  return { deleted, discard };
+}
+
+/** Returns the directories that remain after the node has seen these images. */
+function remainingAfter(...images: readonly MetadataImage[]): string[] {
+  const { deleted, discard } = setUp();
   let before = EMPTY_IMAGE;
   for (const image of images) {
     deleted.onImage(image, compareImages(before, image), before);
     before = image;
   }
-  runToCompletion(deleted.discard(before, ["partition", "stray"]));
-  return files.list("/d").map(({ name }) => name);
+  return discard(before);
 }
 
 Deno.test("DeletedTopics: removes only the directories with the ID of a deleted topic", () => {
@@ -54,4 +62,16 @@ Deno.test("DeletedTopics: keeps a topic that is unknown, was lost in a recovery,
   assertEquals(remainingAfter(EMPTY_IMAGE), all);
   assertEquals(remainingAfter(WITH_TOPIC, { ...EMPTY_IMAGE, epoch: 2 ** 30 }), all);
   assertEquals(remainingAfter(WITH_TOPIC, EMPTY_IMAGE, WITH_TOPIC), all);
+});
+
+Deno.test("DeletedTopics: retains the last 100,000 deletions until it has handled them", () => {
+  const { deleted, discard } = setUp();
+  const changes = compareImages(WITH_TOPIC, EMPTY_IMAGE);
+  const removed = changes.removedTopics.get(ID)!;
+  const removedTopics = new Map([[OTHER_ID, removed], [ID, removed]]);
+  while (removedTopics.size <= 100_000) removedTopics.set(String(removedTopics.size), removed);
+  deleted.onImage(EMPTY_IMAGE, { ...changes, removedTopics }, WITH_TOPIC);
+  assertEquals(deleted.isEmpty, false);
+  assertEquals(discard(EMPTY_IMAGE), ["t-2", "t-3"]);
+  assertEquals(deleted.isEmpty, true);
 });

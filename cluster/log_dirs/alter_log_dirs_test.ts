@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { COPY_BYTES_MAX } from "../../storage/manager/future_log.ts";
 import { textRecord } from "../../storage/testing/batches.ts";
 import { CLEANER_BACKOFF_MS } from "../../storage/testing/test_manager.ts";
-import { STEP_BYTES_MAX } from "./replica_moves.ts";
 import { idOf } from "../testing/test_controller.ts";
 import {
   DELETED,
@@ -18,7 +18,7 @@ import {
   partitionInDirectory,
 } from "../testing/test_moves.ts";
 import { partition, removal, topic } from "../testing/test_replicas.ts";
-import { LoopDeadline } from "../../lib/testing/wait.ts";
+import { STEP_BYTES_MAX } from "./replica_moves.ts";
 
 Deno.test("moves: copy a bounded number of bytes per event loop iteration", async () => {
   const node = nodeWith();
@@ -264,4 +264,25 @@ Deno.test("AlterReplicaLogDirs: a replica assigned later is created in the reque
   assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 1, directoryId: "id-of-/c" }]]);
   node.commit(removal(), topic("t", 2), partition(1, 2, { directory: "id-of-/b" }));
   assertEquals(node.partitionDirs("/b"), ["t-1"], "a preferred directory applies only once");
+});
+
+Deno.test("moves: a free slot goes to the next waiting move in topic order", async () => {
+  const node = nodeWith({}, { "num.replica.alter.log.dirs.threads": "2" });
+  const names = ["a", "z", "c", "d", "b"];
+  const controller = Promise.withResolvers<void>();
+  node.beforeAssignment = () => controller.promise;
+  for (const [i, name] of names.entries()) {
+    node.commit(topic(name, 2 + i), partition(0, 2 + i, { directory: "id-of-/a" }));
+    node.append(name, "a");
+    node.replicas.alterLogDirectory(name, 0, "/b");
+  }
+  const copied = new Set<string>();
+  const hasCopied = (count: number) => () => {
+    for (const { log } of node.logs.manager.futures.all) if (log.size > 0) copied.add(log.name);
+    return copied.size >= count;
+  };
+  await node.until(hasCopied(2));
+  controller.resolve();
+  await node.until(hasCopied(names.length));
+  assertEquals([...copied], ["a-0", "z-0", "b-0", "c-0", "d-0"]);
 });

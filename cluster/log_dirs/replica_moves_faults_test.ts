@@ -1,13 +1,25 @@
 /** Moves between log directories that coincide with compaction, truncation or a failure. */
+import { SLICE_MS } from "../../lib/async/scheduler.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
+import { COPY_BYTES_MAX } from "../../storage/manager/future_log.ts";
 import { producerBatch, textBatch, textRecord } from "../../storage/testing/batches.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { CLEANER_BACKOFF_MS } from "../../storage/testing/test_manager.ts";
-import { DELETED, isMoved, logOf, move, nodeWith } from "../testing/test_moves.ts";
-import { removal, type TestReplicas } from "../testing/test_replicas.ts";
+import { CLEANER_CHECKPOINT } from "../../storage/text_formats.ts";
+import {
+  DELETED,
+  fill,
+  isMoved,
+  logOf,
+  move,
+  nodeWith,
+  topicConfig,
+} from "../testing/test_moves.ts";
+import { partition, removal, type TestReplicas, topic } from "../testing/test_replicas.ts";
 
 const COMPACTED = {
   "cleanup.policy": "compact",
@@ -172,4 +184,162 @@ Deno.test("the copy of a log whose directory has failed is deleted with its topi
   node.commit(removal());
   await node.runIteration();
   assertMatch(node.partitionDirs("/b")[0], DELETED);
+});
+
+/** Returns a node whose move to /b has copied the values and waits for the controller. */
+async function awaitingAssignment(...values: string[]) {
+  const node = nodeWith();
+  for (const value of values) node.append("t", value);
+  const release = holdAssignments(node);
+  move(node, "/b");
+  await runIterations(node);
+  return { node, release };
+}
+
+const timesLogged = (node: TestReplicas, message: string) =>
+  node.logged.filter((each) => each === message).length;
+
+Deno.test("a restart resumes a copy, unless it has records that the log lost", async () => {
+  for (const isLost of [false, true]) {
+    const { node } = await awaitingAssignment("a", "b");
+    const files = node.files.copy();
+    const segment = "/a/t-0/00000000000000000000.log";
+    if (isLost) files.put(segment, files.readFile(segment).slice(0, logOf(node).size / 2));
+    const restarted = node.crashed(undefined, files).start(...node.committed);
+    restarted.append("t", "c");
+    await restarted.until(isMoved(restarted, "/b"));
+    assertEquals(restarted.values("t"), isLost ? ["a", "c"] : ["a", "b", "c"]);
+    assertEquals(timesLogged(restarted, "resumed moving replica"), isLost ? 0 : 1);
+  }
+});
+
+Deno.test("a restart resumes a copy only if it has reached the cleaner's offset", async () => {
+  const { node } = await awaitingAssignment("a");
+  put(node, "b", "value");
+  for (const [cleanedOffset, resumed] of [[1, 1], [2, 0]]) {
+    const files = node.files.copy();
+    files.putText(`/a/${CLEANER_CHECKPOINT}`, `0\n1\nt 0 ${cleanedOffset}\n`);
+    const restarted = node.crashed(undefined, files).start(...node.committed);
+    assertEquals(timesLogged(restarted, "resumed moving replica"), resumed);
+  }
+});
+
+Deno.test("a copy on a full or failed disk is not mistaken for a corrupt one", async () => {
+  const { node } = await awaitingAssignment("a");
+  for (const code of ["ENOSPC", "EROFS"]) {
+    const restarted = node.crashed();
+    restarted.files.failure = (_, path) =>
+      /-future\/\d+\.log$/.test(path) ? new FileSystemError(code, path) : null;
+    restarted.start(...node.committed);
+    assertEquals(timesLogged(restarted, "future log is corrupt; restarting the move"), 0, code);
+    assertEquals(restarted.values("t"), ["a"]);
+  }
+});
+
+Deno.test("records that are truncated after they were copied do not return", async () => {
+  const { node, release } = await awaitingAssignment("a", "b");
+  const truncation = node.replicas.require("t", 0)
+    .runTruncation(() => node.logs.manager.truncateTo(logOf(node), 1));
+  await runIterations(node);
+  await truncation;
+  release();
+  await node.until(isMoved(node, "/b"));
+  assertEquals(node.values("t"), ["a"]);
+});
+
+Deno.test("a move that is canceled before its copy is fsynced never reaches the controller", async () => {
+  for (const iterations of [0, 3]) {
+    const node = nodeWith();
+    node.append("t", "a");
+    const slowDisk = Promise.withResolvers<void>();
+    node.files.diskDelay = slowDisk.promise;
+    move(node, "/b");
+    await runIterations(node, iterations);
+    move(node, "/a");
+    slowDisk.resolve();
+    await runIterations(node);
+    assertEquals([node.assigned, timesLogged(node, "failed to move replica")], [[], 0]);
+  }
+});
+
+Deno.test("a move retries a failed rename, and logs the error once", async () => {
+  const { node, release } = await awaitingAssignment("a");
+  node.logs.failOn("rename", "/a/t-0", "");
+  release();
+  for (let attempt = 0; attempt < 3; attempt++) {
+    await runIterations(node);
+    node.logs.clock.advance(1000);
+  }
+  assertEquals([isMoved(node, "/a")(), timesLogged(node, "failed to move replica")], [true, 1]);
+  node.files.failure = () => null;
+  await runIterations(node);
+  assert(isMoved(node, "/b")());
+});
+
+Deno.test("a move copies nothing while its target lacks space, but a complete copy needs none", async () => {
+  for (const isComplete of [false, true]) {
+    const { node, release } = await awaitingAssignment("a");
+    if (!isComplete) node.append("t", "b");
+    node.logs.manager.io.hasSpaceFor = () => false;
+    release();
+    await runIterations(node);
+    assertEquals(isMoved(node, "/b")(), isComplete);
+  }
+});
+
+Deno.test("a move starts over if a repair has replaced records", async () => {
+  const { node, release } = await awaitingAssignment("a");
+  logOf(node).purges.onReplaced(1);
+  release();
+  await node.until(isMoved(node, "/b"));
+  assertEquals(timesLogged(node, "started moving replica"), 2);
+});
+
+Deno.test("a move loads uncached records in the background, without a backoff", async () => {
+  const before = nodeWith();
+  before.append("t", "a");
+  const node = before.crashed().start(...before.committed);
+  const blockingReads: string[] = [];
+  node.files.onBlockingRead = (path) => blockingReads.push(path);
+  node.files.evict(".log");
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  assertEquals([blockingReads, node.values("t")], [[], ["a"]]);
+});
+
+Deno.test("a restart does not resume a copy that ends before a gap of a compacted log", async () => {
+  for (const [policy, resumed] of [["compact", 0], ["delete", 1]] as const) {
+    const { node } = await awaitingAssignment("a");
+    node.commit(...topicConfig({ "cleanup.policy": policy }));
+    logOf(node).appendAssigned(textBatch(["b"], { baseOffset: 5, leaderEpoch: 0 }));
+    await node.logs.manager.close(7);
+    const restarted = node.crashed().start(...node.committed);
+    assertEquals(timesLogged(restarted, "resumed moving replica"), resumed, policy);
+  }
+});
+
+Deno.test("a move that loses its topic or its target frees its slot for a waiting move", async () => {
+  for (const isDeleted of [true, false]) {
+    const node = nodeWith({}, { "num.replica.alter.log.dirs.threads": "1" });
+    node.commit(topic("u", 2), partition(0, 2, { directory: "id-of-/a" }));
+    node.append("u", "a");
+    node.replicas.alterLogDirectory("u", 0, "/c");
+    move(node, "/b");
+    if (isDeleted) node.commit(removal(2));
+    else node.logs.failOn("write", "/c/");
+    await runIterations(node);
+    assert(isMoved(node, "/b")());
+    assertEquals([...node.logs.manager.futures.all].length, 0);
+  }
+});
+
+Deno.test("a move from a slow disk yields once its time slice is over", async () => {
+  const node = nodeWith();
+  fill(node, 2, COPY_BYTES_MAX);
+  move(node, "/b");
+  const [{ log: copy }] = node.logs.manager.futures.all;
+  const { clock } = node.logs;
+  clock.monotonic = () => clock.now() + copy.logEndOffset * SLICE_MS.background;
+  await node.runIteration();
+  assertEquals(copy.logEndOffset, 1);
 });

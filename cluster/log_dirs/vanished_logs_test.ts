@@ -65,3 +65,9 @@ Deno.test("vanished logs: a closed log that has lost its topic ID is reported as
   }
   assertEquals(stateOf(files), [3, true]);
 });
+
+Deno.test("vanished logs: the inventory identifies a log without partition.metadata", async () => {
+  const files = await diskWith(CURRENT, 3, true);
+  files.remove(`${DIRECTORY}/partition.metadata`);
+  assertEquals(start(files, CURRENT).values("t"), ["a", "a", "a"]);
+});
