@@ -7,7 +7,13 @@ import type { LogConfig, RemoteLogConfig } from "../../storage/log/log_config.ts
 import { decodeChunk } from "../../storage/remote/data_object.ts";
 import { encodeDocument } from "../../storage/remote/document.ts";
 import { MANIFEST_NAME, partitionPrefix } from "../../storage/remote/layout.ts";
-import { EMPTY_MANIFEST, type Manifest } from "../../storage/remote/manifest.ts";
+import {
+  EMPTY_MANIFEST,
+  type Manifest,
+  summarize,
+  withPage,
+} from "../../storage/remote/manifest.ts";
+import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { TEST_TIME_MS, textBatch, textRecord } from "../../storage/testing/batches.ts";
 import { bytesOf, TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
 import { LeaderRecoveryState, type PartitionImage } from "../image/metadata_image.ts";
@@ -97,6 +103,15 @@ export class TieredReplica extends TieringNode {
   editManifest(changes: Partial<Manifest>): void {
     const bytes = encodeDocument({ ...this.manifest, ...changes });
     this.store.objects.set(this.prefix + MANIFEST_NAME, { bytes, version: bytes.toBase64() });
+  }
+
+  /** Moves the first entries of the stored manifest to a page, and returns the page's key. */
+  async writePage(count = 1): Promise<string> {
+    const entries = this.manifest.entries.slice(0, count);
+    const name = entries[0].name.replace(".data", ".page");
+    await new PartitionObjects(this.context.io, this.prefix).writePage(name, entries);
+    this.editManifest(withPage(this.manifest, summarize(name, entries)));
+    return this.prefix + name;
   }
 
   /** Adds a closed segment per letter. A digit starts a leader epoch: in "ab1c", "c" has epoch 1. */
@@ -198,6 +213,11 @@ export class TieredReplica extends TieringNode {
     );
     const errors = this.logger.lines.filter(({ level }) => level === "error");
     return [...this.restrictions, ...problems, ...errors.map(({ message }) => message)];
+  }
+
+  /** The messages of the health problems. */
+  get problemText(): string {
+    return Array.from(this.context.stats.problems.values(), ({ message }) => message).join("\n");
   }
 
   private get restrictions(): string[] {

@@ -1,16 +1,12 @@
-import { BrokerConfig } from "../../config/broker_config.ts";
-import { systemClock } from "../../lib/async/clock.ts";
-import { runToCompletion } from "../../lib/async/steps.ts";
-import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { TEST_CIPHER } from "../../storage/testing/test_cipher.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { checkpointKey, listCheckpoints } from "../remote_restore/checkpoint.ts";
 import { idOf } from "../testing/test_controller.ts";
+import { HOUR_MS, request, TieringNode } from "../testing/tiering_node.ts";
 import { affectsRestore, CheckpointTask } from "./checkpoint_task.ts";
-import type { TieringContext } from "./context.ts";
 
 const topicId = idOf(1);
 const partition = { topicId, partitionId: 0 };
@@ -50,6 +46,9 @@ Deno.test("affectsRestore: every change that a restore needs causes a checkpoint
     metadataRecord("RemoveTopicRecord", 0, { topicId }),
     metadataRecord("PartitionRecord", 0, { topicId, partitionId: 1, replicas: [1] }),
     metadataRecord("PartitionChangeRecord", 0, { ...partition, replicas: [2, 1] }),
+    metadataRecord("PartitionChangeRecord", 0, { ...partition, replicas: [1, 3] }),
+    metadataRecord("PartitionChangeRecord", 0, { ...partition, replicas: [1, 2, 3] }),
+    metadataRecord("PartitionChangeRecord", 0, { ...partition, removingReplicas: [2] }),
     metadataRecord("ConfigRecord", 0, {
       resourceType: 2,
       resourceName: "orders",
@@ -67,24 +66,19 @@ Deno.test("affectsRestore: every change that a restore needs causes a checkpoint
 });
 
 function createTask() {
-  const io = new MemoryStore(systemClock, new SeededRandom(1)).connect();
-  const claim = { renew: () => Promise.resolve({ lineage: "lineage", generation: 3 }) };
-  let image = before;
-  const context = {
-    io,
-    claim,
-    config: new BrokerConfig(new Map()),
-    clock: systemClock,
-    scheduler: { run: runToCompletion },
-    logs: { logEnvironment: {} },
-    image: () => image,
-  };
-  const task = new CheckpointTask(context as unknown as TieringContext);
-  const change = (isComplete = true) => {
-    const previous = image;
-    const record = metadataRecord("ProducerIdsRecord", 0, { nextProducerId: image.offset });
-    const applied = applyRecords(image, [record], image.offset + 1, 1);
-    image = applied.image;
+  const node = new TieringNode({ image: before });
+  const { io, claim } = node.context;
+  claim.renew = () => Promise.resolve({ lineage: "lineage", generation: 3 });
+  const task = new CheckpointTask(node.context);
+  const change = (
+    isComplete = true,
+    record: MetadataRecord = metadataRecord("ProducerIdsRecord", 0, {
+      nextProducerId: node.image.offset,
+    }),
+  ) => {
+    const previous = node.image;
+    const applied = applyRecords(previous, [record], previous.offset + 1, 1);
+    const image = node.image = applied.image;
     task.onImage(image, applied.changes, previous, {
       kind: "log",
       bytes: 1,
@@ -92,7 +86,7 @@ function createTask() {
       isComplete,
     });
   };
-  return { io, claim, task, change };
+  return { node, io, claim, task, change };
 }
 
 Deno.test("CheckpointTask: is due at startup and after a change, but not within a transaction", async () => {
@@ -127,4 +121,44 @@ Deno.test("CheckpointTask: stores the first checkpoint of a generation twice", a
   const { io, task } = createTask();
   await task.run();
   assertEquals(await listCheckpoints(io), [checkpointKey(3, 0), checkpointKey(3, 1)]);
+});
+
+Deno.test("CheckpointTask: is due after a snapshot ends a transaction, but not after an irrelevant record", async () => {
+  const { node, task, change } = createTask();
+  await task.run();
+  change(true, metadataRecord("NoOpRecord", 0, {}));
+  assertEquals(task.isDue(), false);
+  change(false);
+  assertEquals(await node.requestsOf(() => task.run()), []);
+  const { image, changes } = applyRecords(node.image, [], 9, 1);
+  task.onImage(image, changes, node.image, { kind: "snapshot" });
+  assertEquals(task.isDue(), true);
+});
+
+Deno.test("CheckpointTask: is due after the encryption key has changed", async () => {
+  const { task } = createTask();
+  await task.run();
+  const keys = TEST_CIPHER.keysInUse;
+  try {
+    TEST_CIPHER.use({ byId: new Map([["b", new Uint8Array(32)]]), currentId: "b" });
+    assertEquals(task.isDue(), true);
+  } finally {
+    TEST_CIPHER.use(keys);
+  }
+});
+
+Deno.test("CheckpointTask: checks hourly, and writes again only if one of the two newest checkpoints is lost", async () => {
+  for (const [lostOffset, writes] of [[1, 0], [2, 1], [3, 1]]) {
+    const { node, node: { store, clock }, task, change } = createTask();
+    for (let i = 0; i < 2; i++) {
+      change();
+      await task.run();
+    }
+    store.objects.delete(checkpointKey(3, lostOffset));
+    const isDueAfter = (ms: number) => (clock.advance(ms), task.isDue());
+    assertEquals([HOUR_MS - 1, 1].map(isDueAfter), [false, true]);
+    await task.run();
+    assertEquals(store.requests.filter(request("PUT")).length, 3 + writes);
+    assertEquals([task.isDue(), node.logger.lines.length, store.counts.DELETE], [false, writes, 0]);
+  }
 });

@@ -251,3 +251,19 @@ Deno.test("LeaderWork: enabling tiered storage again writes no manifest for an e
   await replica.settle();
   assertEquals(replica.store.keys(replica.prefix), []);
 });
+
+Deno.test("LeaderWork: an object that could not be listed yet is not deleted as an orphan", async () => {
+  const replica = await TieredReplica.leading("ab");
+  replica.store.objects.delete(replica.objectKeys[0]);
+  await replica.writePage();
+  await replica.lead(1);
+  const upload = replica.store.hold(UPLOAD);
+  await replica.tick();
+  replica.store.once(request("GET", ".page"), UNAVAILABLE);
+  upload.release();
+  await replica.settle();
+  await replica.settle(INTERVAL_MS);
+  replica.expect("ab", "ab", "checking: missing");
+  assertEquals(replica.counts.copyRequests, 3);
+  assertEquals(replica.objectKeys.length, 2, "the unlisted page is deleted");
+});

@@ -304,3 +304,22 @@ Deno.test("Reconciliation: a corrupt chunk does not prevent the rebuild of an un
   await replica.lead(EPOCH);
   assertEquals([replica.log.logEndOffset, replica.conditions], [2, []]);
 });
+
+Deno.test("Reconciliation: a coordinator's log does not replace the only copy of its evicted records", async () => {
+  const { replica } = await replicas("ab", "a1x", { topic: GROUP_METADATA_TOPIC });
+  replica.log.evictBefore(1);
+  await replica.lead(EPOCH);
+  replica.expect("-x", "ab", ...DIVERGED);
+});
+
+Deno.test("Reconciliation: a cluster serves its own records after a takeover and a further succession", async () => {
+  const config = keepingLocally(0);
+  const { replica } = await replicas("ab", "ax", { succession: "takeover", config });
+  await replica.lead(EPOCH);
+  replica.expect("--", "ax");
+  const { image } = replica;
+  for (const succession of ["recovery", "takeover"] as const) {
+    replica.image = succeeded(image, succession, 2);
+    assertEquals(await replica.read(1), "x");
+  }
+});

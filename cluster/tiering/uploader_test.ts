@@ -1,0 +1,301 @@
+import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
+import type { LogConfig } from "../../storage/log/log_config.ts";
+import { MANIFEST_NAME } from "../../storage/remote/layout.ts";
+import { producerBatch, TEST_TIME_MS, textBatch } from "../../storage/testing/batches.ts";
+import { BATCH_BYTES, keepingLocally, tiered, TieredReplica } from "../testing/tiered_replica.ts";
+import { HOUR_MS, INTERVAL_MS, request } from "../testing/tiering_node.ts";
+
+const UPLOAD = request("PUT", ".data");
+const MANIFEST_WRITE = request("PUT", MANIFEST_NAME);
+const UNAVAILABLE = { failBefore: "unavailable" } as const;
+const ITERATIONS_MAX = 100;
+
+const compacted = (records: string, config: Partial<LogConfig> = {}) =>
+  TieredReplica.leading(records, { config: { compact: true, delete: false, ...config } });
+
+/** Simulates a compaction that removes no record. */
+function markCleaned({ logs, log }: TieredReplica, offset: number): void {
+  logs.manager.directories[0].setCleanedOffset(log, offset);
+}
+
+/** Runs the log cleaner, which takes two task intervals and replaces the closed segments. */
+async function compact(replica: TieredReplica): Promise<void> {
+  const { log, logs: { manager } } = replica;
+  await manager.start();
+  await replica.settle(2 * INTERVAL_MS);
+  for (let i = 0; manager.directories[0].cleanedOffset(log) !== log.activeSegmentOffset; i++) {
+    assert(i < ITERATIONS_MAX, "the log is not compacted");
+    await replica.settle();
+  }
+}
+
+/** Ticks after each delay, and returns the number of uploads that each one starts. */
+async function uploadsAfter(replica: TieredReplica, ...delaysMs: number[]): Promise<number[]> {
+  const uploads = [];
+  for (const ms of delaysMs) {
+    const before = replica.counts.copyRequests;
+    await replica.tick(ms);
+    uploads.push(replica.counts.copyRequests - before);
+  }
+  return uploads;
+}
+
+Deno.test("Uploader: uploads closed segments without a lag, and lists only their leader epochs", async () => {
+  const replica = await TieredReplica.leading("a1b", { config: tiered({ lagMs: HOUR_MS }) });
+  replica.replicate("c");
+  await replica.lead(2);
+  replica.expect("abc", "abc");
+  assertEquals(replica.manifest.epochs.map(({ epoch }) => epoch), [0, 1]);
+  assertEquals([replica.counts.copyBytes, replica.counts.copyErrors], [3 * BATCH_BYTES, 0]);
+});
+
+Deno.test("Uploader: waits for the end of a transaction, and stores its outcome and its producer ID", async () => {
+  const replica = new TieredReplica("a");
+  replica.beginTransaction(7, "b");
+  await replica.lead(0);
+  replica.expect("ab", "a");
+  const marker = { committed: false, coordinatorEpoch: 0, timestamp: TEST_TIME_MS };
+  replica.partition.append(endTxnMarkerBatch(marker, 7, 0), "coordinator", 1);
+  await replica.tick();
+  replica.produce("c");
+  await replica.tick();
+  replica.expect("ab!c", "ab!c");
+  const { maxProducerId, entries: [, { name, chunks }] } = replica.manifest;
+  const { aborted } = await replica.context.io.readChunk(replica.prefix + name, chunks[0]);
+  assertEquals([maxProducerId, aborted.map(({ producerId }) => producerId)], [7, [7]]);
+});
+
+Deno.test("Uploader: the lag of inherited records starts at their timestamp, or at the election if that is earlier", async () => {
+  for (const [ageMs, delayMs] of [[1000, HOUR_MS - 1000], [-1000, HOUR_MS]]) {
+    const replica = new TieredReplica("", { config: tiered({ lagMs: HOUR_MS + INTERVAL_MS }) });
+    replica.log.appendAsLeader(
+      textBatch(["a"], { timestamp: replica.clock.now() - ageMs }),
+      0,
+      "client",
+    );
+    replica.logs.endIteration();
+    await replica.lead(1);
+    assertEquals(await uploadsAfter(replica, delayMs - 1, 1), [0, 1]);
+  }
+});
+
+Deno.test("Uploader: encrypts the records of a plaintext segment if the topic requires it", async () => {
+  const { store, objectKeys } = await TieredReplica.leading("a", {
+    config: tiered({ encrypts: true }),
+  });
+  assert(!new TextDecoder().decode(store.objects.get(objectKeys[0])!.bytes).includes("key a"));
+});
+
+Deno.test("Uploader: a corrupt segment is marked for repair, and neither uploaded nor read again", async () => {
+  // The batch's checksum does not cover its leader epoch, but the segment's digest does.
+  const LEADER_EPOCH_POSITION = 15;
+  for (const position of [BATCH_BYTES - 2, LEADER_EPOCH_POSITION]) {
+    const replica = new TieredReplica("abc");
+    const { logPath, integrity } = replica.log.segments.closed[1];
+    const file = replica.logs.files.openWrite(logPath);
+    file.writeAt(Uint8Array.of(1), position);
+    file.close();
+    await replica.lead(1);
+    assertMatch(replica.problemText, /takhin log repair \/data\/t-0/);
+    assertEquals(await uploadsAfter(replica, INTERVAL_MS), [0]);
+    assertEquals([replica.manifest.endOffset, integrity.isDamaged, replica.counts.copyErrors], [
+      1,
+      true,
+      1,
+    ]);
+  }
+});
+
+Deno.test("Uploader: the object of an upload whose response was lost is deleted", async () => {
+  const replica = await TieredReplica.leading("a");
+  replica.store.once(UPLOAD, { failAfter: true });
+  replica.replicate("b");
+  assertEquals(await uploadsAfter(replica, 0, INTERVAL_MS), [1, 1]);
+  replica.expect("ab", "ab");
+  assertEquals(replica.objectKeys.length, 2);
+});
+
+Deno.test("Uploader: a former leader deletes the object that it was uploading", async () => {
+  const replica = new TieredReplica("a");
+  replica.store.once(UPLOAD, { delayMs: 1 });
+  await replica.lead(0);
+  await replica.follow(1);
+  await replica.settle(1);
+  assertEquals([replica.objectKeys, replica.counts.copyBytes], [[], 0]);
+});
+
+Deno.test("Uploader: starts again without an error if compaction replaces the segment during its upload", async () => {
+  const stages = [[MANIFEST_WRITE, {}, 1], [UPLOAD, {}, 2], [UPLOAD, UNAVAILABLE, 2]] as const;
+  for (const [stage, fault, uploads] of stages) {
+    const replica = await compacted("");
+    const { promise: holdBefore, resolve } = Promise.withResolvers<void>();
+    replica.store.once(stage, { holdBefore, ...fault });
+    replica.replicate("aba");
+    await replica.tick();
+    await compact(replica);
+    resolve();
+    await replica.settle();
+    replica.expect("bba", "ba");
+    const { copyRequests, copyErrors } = replica.counts;
+    assertEquals([copyRequests, copyErrors, replica.objectKeys.length], [uploads, 0, 1]);
+  }
+});
+
+Deno.test("Uploader: an object is not listed after a gap if the manifest has been rolled back", async () => {
+  const replica = await TieredReplica.leading("a");
+  const { manifest } = replica;
+  replica.replicate("b");
+  await replica.tick();
+  replica.editManifest(manifest);
+  replica.replicate("c");
+  await replica.tick();
+  replica.expect("abc", "abc");
+  assertEquals(replica.objectKeys.length, 3);
+});
+
+Deno.test("Uploader: a replacement whose manifest write has lost its response is not retired by the retry", async () => {
+  const replica = await compacted("a", { fileDeleteDelayMs: 0 });
+  await replica.tick();
+  replica.store.once(MANIFEST_WRITE, { failAfter: true });
+  markCleaned(replica, 1);
+  assertEquals(await uploadsAfter(replica, 0, INTERVAL_MS), [1, 0]);
+  replica.expect("a", "a");
+});
+
+Deno.test("Uploader: a compacted log that has not shrunk is uploaded again daily, if the cleaner has advanced", async () => {
+  const replica = await compacted("ab");
+  markCleaned(replica, 1);
+  assertEquals(await uploadsAfter(replica, 0), [2]);
+  markCleaned(replica, 2);
+  assertEquals(await uploadsAfter(replica, 24 * HOUR_MS - 1, 1, 24 * HOUR_MS), [0, 2, 0]);
+  replica.expect("ab", "ab");
+});
+
+Deno.test("Uploader: a compacted log that has shrunk is uploaded again after an hour", async () => {
+  const replica = await compacted("aba");
+  markCleaned(replica, 1);
+  await replica.tick();
+  await replica.settle(HOUR_MS - 2 * INTERVAL_MS - 1);
+  await compact(replica);
+  assertEquals(await uploadsAfter(replica, 0, 1), [0, 1]);
+  replica.expect("bba", "ba");
+});
+
+Deno.test("Uploader: a failed rewrite waits for an hour, while new records are uploaded", async () => {
+  const replica = await compacted("a");
+  replica.store.once(UPLOAD, UNAVAILABLE);
+  markCleaned(replica, 1);
+  replica.replicate("b");
+  assertEquals(await uploadsAfter(replica, 0, HOUR_MS - 1, 1), [1, 1, 2]);
+  replica.expect("ab", "ab");
+});
+
+Deno.test("Uploader: replaces the whole copy if the cleaner may have removed a tombstone before its upload", async () => {
+  for (const [behindMs, uploads] of [[499, 1], [500, 2]]) {
+    const replica = await compacted("a", { deleteRetentionMs: 1000 });
+    markCleaned(replica, 1);
+    assertEquals(await uploadsAfter(replica, 0, 1000), [1, 0]);
+    replica.replicate("b");
+    markCleaned(replica, 2);
+    assertEquals(await uploadsAfter(replica, behindMs), [uploads]);
+  }
+});
+
+Deno.test("Uploader: a rewrite is discarded only if a compaction during it may have removed tombstones", async () => {
+  const cases = [[true, 1000, false], [true, HOUR_MS, true], [false, 1000, true]] as const;
+  for (const [isCompacted, deleteRetentionMs, isListed] of cases) {
+    const replica = await compacted("aba", { deleteRetentionMs });
+    markCleaned(replica, 1);
+    replica.produce("c");
+    const upload = replica.store.hold((each) => UPLOAD(each) && /\/0+3\D[^/]*$/.test(each.key));
+    await replica.tick();
+    await (isCompacted ? compact(replica) : replica.settle(INTERVAL_MS));
+    upload.release();
+    await replica.settle();
+    assertEquals([replica.manifest.rewrite.cleanedOffset === 1, replica.conditions], [
+      isListed,
+      [],
+    ]);
+    assertEquals(replica.objectKeys.length, isListed ? 7 : 4);
+  }
+});
+
+Deno.test("Uploader: a new leader replaces nothing until the stored records are committed in its log", async () => {
+  const peer = await compacted("ab");
+  const replica = new TieredReplica("a", { peer, config: { compact: true } });
+  replica.replicate("b", false);
+  markCleaned(replica, 1);
+  replica.store.objects.delete(replica.objectKeys[0]);
+  await replica.lead(1, { isr: [1, 2] });
+  await replica.tick();
+  replica.expect("ab", "?b", "checking: missing");
+  await replica.lead(1);
+  await replica.tick();
+  await replica.tick();
+  replica.expect("ab", "ab");
+});
+
+Deno.test("Uploader: the loss of one object replaces the whole copy of a compacted log", async () => {
+  const replica = await compacted("abc");
+  replica.store.objects.delete(replica.objectKeys[1]);
+  await replica.writePage();
+  await replica.lead(1);
+  assertEquals(await uploadsAfter(replica, 0, 0), [3, 0]);
+  assertEquals(replica.manifest.pages, []);
+  replica.expect("abc", "abc");
+});
+
+Deno.test("Uploader: no change of the cleanup policy replaces the objects of evicted records", async () => {
+  const replica = await TieredReplica.leading("abc", { config: keepingLocally(2) });
+  replica.configure({ compact: true });
+  markCleaned(replica, 3);
+  replica.store.objects.delete(replica.objectKeys[2]);
+  assertEquals(await uploadsAfter(replica, 0, 0), [1, 0]);
+  replica.configure({ compact: false });
+  assertEquals(await uploadsAfter(replica, 0, 0), [2, 0]);
+  replica.expect("-bc", "abc");
+});
+
+Deno.test("Uploader: a page that is lost during a repair is replaced after the next audit", async () => {
+  const replica = await TieredReplica.leading("ab");
+  const [first, second] = [await replica.writePage(), await replica.writePage()];
+  await replica.lead(1);
+  replica.store.objects.delete(first);
+  replica.store.once(UPLOAD, { delayMs: 1 });
+  await replica.tick();
+  replica.store.objects.delete(second);
+  await replica.settle(1);
+  await replica.tick(HOUR_MS);
+  await replica.settle(INTERVAL_MS);
+  replica.expect("ab", "ab", "checking: missing");
+});
+
+Deno.test("Uploader: an object is not replaced if some of its records are evicted", async () => {
+  const peer = await TieredReplica.leading("");
+  for (const letter of "ab") peer.produce(letter);
+  await peer.tick();
+  const replica = await TieredReplica.leading("ab", { peer, config: keepingLocally(1) });
+  markCleaned(replica, 2);
+  assertEquals(await uploadsAfter(replica, 0), [0]);
+  replica.expect("-b", "ab");
+});
+
+Deno.test("Uploader: an object continues the producer state of the one before it", async () => {
+  const replica = await TieredReplica.leading("");
+  for (const producerId of [7, 8, 9]) {
+    replica.partition.append(producerBatch(producerId, 0, 0).bytes, "client", 1);
+    await replica.tick();
+  }
+  const last = replica.manifest.entries[2];
+  const { producers } = await replica.context.io.readFooter(replica.prefix + last.name, last);
+  assertEquals(producers.map(({ producerId }) => producerId), [7, 8, 9]);
+});
+
+Deno.test("Uploader: a leader fences its predecessor before its first upload", async () => {
+  const replica = await TieredReplica.leading("a");
+  replica.replicate("b");
+  replica.store.hold(UPLOAD);
+  await replica.lead(1);
+  assertEquals(replica.manifest.writer.leaderEpoch, 1);
+});
