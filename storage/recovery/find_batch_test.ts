@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { scaled } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { BatchView } from "../../protocol/records/batch.ts";
+import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import { type BatchFault, checkBatches } from "./batch_check.ts";
@@ -132,12 +132,23 @@ const isEpoch = (at: number) => at >= 12 && at < 16;
 
 Deno.test("findBatchFrom: finds a distant batch across search block boundaries", () => {
   const batch = batches([100, 100]).subarray(100);
-  for (const distance of [1_048_560, 1_048_576, 1_048_600, 2_097_100, 5_000_000]) {
-    for (const filling of [0, 2]) {
-      const bytes = new Uint8Array(distance + batch.length).fill(filling);
-      bytes.set(batch, distance);
-      const found = findBatchFrom(bytesOf(bytes), 0, limits);
-      assertEquals(found, { position: distance, baseOffset: 1 });
+  // Blocks overlap, so each ends after the last position at which a whole header fits.
+  const [first, later] = [64 << 10, 1 << 20].map((size) => size - BATCH_HEADER_BYTES + 1);
+  const buffer = new Uint8Array(first + 3 * later);
+  for (const boundary of [first, first + later, first + 2 * later]) {
+    for (const shift of [-1, 0, 1, BATCH_HEADER_BYTES - 1]) {
+      for (const filling of [0, MAGIC_V2]) {
+        const position = boundary + shift;
+        // Every magic byte is a candidate to examine, so they only surround the boundary.
+        buffer.fill(filling, position - 200, position).set(batch, position);
+        const found = findBatchFrom(
+          bytesOf(buffer.subarray(0, position + batch.length)),
+          0,
+          limits,
+        );
+        assertEquals(found, { position, baseOffset: 1 });
+        buffer.fill(filling, position, position + batch.length);
+      }
     }
   }
 });
