@@ -1,0 +1,88 @@
+/** Tests which fsyncs a shutdown relies on. `log_closing_test.ts` simulates the power failures. */
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { schedulerOf } from "../../lib/async/scheduler.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { FileSystemError } from "../../lib/testing/memory_files.ts";
+import { failWith, traceOf } from "../testing/disk_hooks.ts";
+import { TestLog } from "../testing/test_log.ts";
+import { TestManager } from "../testing/test_manager.ts";
+import { idle } from "../testing/two_directories.ts";
+import { LogClosing } from "./log_closing.ts";
+
+/** Each log has its own `MemoryFiles`, in which the cost of an fsync grows with the number of files. */
+const newLogs = (count: number) => Array.from({ length: count }, () => new TestLog());
+
+async function close(logs: TestLog[], { canSyncDisk = true, failingSync = 0 } = {}) {
+  const { files, clock, manager: { directories: [directory] } } = new TestManager();
+  for (const { log } of logs) directory.logs.add(log);
+  const logger = new LogRecorder();
+  let diskSyncs = 0;
+  files.canSyncDisk = canSyncDisk;
+  files.syncDisk = (path) =>
+    ++diskSyncs === failingSync ? Promise.reject(new FileSystemError("EIO", path)) : idle();
+  const isClean = await new LogClosing(files, logger, schedulerOf(clock)).close(directory);
+  return { isClean, diskSyncs, errors: logger.lines.length };
+}
+
+Deno.test("LogClosing: from 100 modified logs on, syncs of the disk replace their fsyncs if they succeed", async () => {
+  const cases = [
+    [{}, false, { isClean: true, diskSyncs: 3, errors: 0 }],
+    [{ canSyncDisk: false }, true, { isClean: true, diskSyncs: 0, errors: 0 }],
+    [{ failingSync: 1 }, true, { isClean: true, diskSyncs: 1, errors: 1 }],
+    [{ failingSync: 2 }, true, { isClean: true, diskSyncs: 2, errors: 1 }],
+    [{ failingSync: 3 }, false, { isClean: false, diskSyncs: 3, errors: 1 }],
+  ] as const;
+  for (const [disk, isFsynced, outcome] of cases) {
+    const logs = newLogs(100);
+    logs[0].append("a");
+    const synced = traceOf(logs[0].files, "sync");
+    assertEquals([await close(logs, disk), synced.includes("0.log")], [outcome, isFsynced]);
+    assertEquals(logs[0].log.recoveryPoint, 1);
+  }
+});
+
+Deno.test("LogClosing: logs that are untouched, offline or still waiting do not share a sync of the disk", async () => {
+  const logs = newLogs(103);
+  await logs[0].reopen();
+  const [, offline, truncating, blocked] = logs.map(({ log }) => log);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  offline.takeOffline(new Error("disk failure"));
+  truncating.leaderEpochs.hold();
+  blocked.syncs.blockAcksUntil(promise);
+  const closing = close(logs);
+  await idle();
+  truncating.leaderEpochs.release();
+  resolve();
+  assertEquals(await closing, { isClean: false, diskSyncs: 0, errors: 0 });
+  assert(logs.every(({ log, files }) => !log.isInUse && files.openHandles === 0));
+});
+
+Deno.test("LogClosing: a log that fails to close makes the shutdown unclean, and is logged unless offline", async () => {
+  for (const [code, count] of [["EIO", 1], ["ENOSPC", 1], ["ENOSPC", 100]] as const) {
+    const logs = newLogs(count);
+    logs[0].append("a");
+    await logs[0].log.syncs.leaderEpochs();
+    failWith(logs[0].files, code, "write", ".timeindex");
+    const { isClean, errors } = await close(logs);
+    assertEquals([isClean, errors > 0], [false, !logs[0].log.isOffline]);
+  }
+});
+
+Deno.test("LogClosing: the leader epochs of an otherwise untouched log are fsynced", async () => {
+  const test = new TestLog();
+  test.append("a");
+  const { leaderEpochs } = await test.reopen();
+  leaderEpochs.truncateFromEnd(0);
+  const synced = traceOf(test.files, "sync");
+  await close([test]);
+  assert(synced.includes("leader-epoch-checkpoint"));
+});
+
+Deno.test("LogClosing: an untouched log is closed without an fsync, even in a new leader epoch", async () => {
+  const test = new TestLog();
+  test.append("a");
+  (await test.reopen()).leaderEpochs.assign(1, 1);
+  const synced = traceOf(test.files, "sync");
+  assert((await close([test])).isClean);
+  assertEquals([synced, test.files.openHandles], [[], 0]);
+});
