@@ -1,4 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { SyncProgress } from "./sync_progress.ts";
 
 const scope = (activeSegmentOffset: number, endOffset: number) => ({
@@ -30,4 +31,11 @@ Deno.test("sync progress: a truncation voids the fsync in flight, and the need t
     assertEquals([progress.recoveryPoint, progress.durableOffset], [3, durableOffset]);
     assertEquals([progress.isForced, progress.isUntouched], [isForced, false]);
   }
+});
+
+Deno.test("sync progress: after an append, a shutdown must fsync the log", () => {
+  const progress = new SyncProgress(5, 5, 0);
+  assertEquals(progress.isUntouched, true);
+  progress.recordAppend(new ManualClock());
+  assertEquals(progress.isUntouched, false);
 });

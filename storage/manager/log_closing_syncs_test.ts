@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { schedulerOf } from "../../lib/async/scheduler.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
-import { failWith, traceOf } from "../testing/disk_hooks.ts";
+import { failWith, stallDisk, traceOf } from "../testing/disk_hooks.ts";
 import { TestLog } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
 import { idle } from "../testing/two_directories.ts";
@@ -12,14 +12,19 @@ import { LogClosing } from "./log_closing.ts";
 /** Each log has its own `MemoryFiles`, in which the cost of an fsync grows with the number of files. */
 const newLogs = (count: number) => Array.from({ length: count }, () => new TestLog());
 
-async function close(logs: TestLog[], { canSyncDisk = true, failingSync = 0 } = {}) {
+async function close(
+  logs: TestLog[],
+  { canSyncDisk = true, failingSync = 0, onSync = (_count: number) => {} } = {},
+) {
   const { files, clock, manager: { directories: [directory] } } = new TestManager();
   for (const { log } of logs) directory.logs.add(log);
   const logger = new LogRecorder();
   let diskSyncs = 0;
   files.canSyncDisk = canSyncDisk;
-  files.syncDisk = (path) =>
-    ++diskSyncs === failingSync ? Promise.reject(new FileSystemError("EIO", path)) : idle();
+  files.syncDisk = (path) => {
+    onSync(++diskSyncs);
+    return diskSyncs === failingSync ? Promise.reject(new FileSystemError("EIO", path)) : idle();
+  };
   const isClean = await new LogClosing(files, logger, schedulerOf(clock)).close(directory);
   return { isClean, diskSyncs, errors: logger.lines.length };
 }
@@ -85,4 +90,13 @@ Deno.test("LogClosing: an untouched log is closed without an fsync, even in a ne
   const synced = traceOf(test.files, "sync");
   assert((await close([test])).isClean);
   assertEquals([synced, test.files.openHandles], [[], 0]);
+});
+
+Deno.test("LogClosing: a write of leader epochs that outlasts the syncs of the disk is awaited", async () => {
+  const logs = newLogs(100);
+  logs[0].append("a");
+  const resume = stallDisk(logs[0].files);
+  void logs[0].log.leaderEpochs.persistInBackground();
+  const onSync = (count: number) => count === 3 && resume();
+  assertEquals(await close(logs, { onSync }), { isClean: true, diskSyncs: 3, errors: 0 });
 });

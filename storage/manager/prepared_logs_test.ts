@@ -1,11 +1,13 @@
 /** Tests the logs that `LogOpener` has loaded or recovered, but not opened yet. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { readInventories, replaceInventory } from "../integrity/inventory.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { REPAIR_MARKERS, RepairedLogError } from "../recovery/corruption.ts";
 import { RecoveryInProcess } from "../recovery/recovery_in_process.ts";
 import { ONLY_REPLICA } from "../recovery/recovery_table.ts";
 import { isPending } from "../testing/disk_hooks.ts";
+import { inventoryOf } from "../testing/inventories.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
 import { nodeWithLog } from "../testing/two_directories.ts";
@@ -65,7 +67,9 @@ Deno.test("opener: a repaired log is accepted unless a replica is complete, with
     });
     const marker = `/a/t-0/${REPAIR_MARKERS[0]}`;
     files.putText(marker, "");
+    replaceInventory(files, "/a/t-0", inventoryOf({}));
     opener.recoverNow(log);
+    assertEquals(readInventories(files, "/a/t-0"), []);
     assertEquals(files.exists(marker), hasCompleteReplica);
     if (hasCompleteReplica) {
       opener.abandon();
