@@ -165,3 +165,9 @@ Deno.test("fetcher: the usual fetch time ignores a single pause, and decays slow
   });
   assertEquals(usual, [0, 0, 0, 640, 630]);
 });
+
+Deno.test("fetcher: a new leader is fetched from without the backoff of the previous one", () => {
+  const replica = follower();
+  replica.respondToFetch(null);
+  assertEquals(replica.receive({ kind: "beginEpoch", epoch: 4, leaderId: 3 }).at(-1), "fetch to 3");
+});

@@ -197,3 +197,13 @@ Deno.test("checkLog treats a zeroed page as corruption if it was fsynced long be
   const message = rejection(filesWith({ 0: [batch(0, 3), large, ...after] }));
   assert(message.includes("valid batch at offset 4"), message);
 });
+
+Deno.test("checkLog does not mistake a batch in an earlier record's value for one after a torn write", () => {
+  const outer = buildBatch([{ value: batch(5), timestamp: 1 }], { baseOffset: 0, leaderEpoch: 1 });
+  assertEquals(check(filesWith({ 0: [outer, batch(1).slice(0, 30)] })).endOffset, 1);
+});
+
+Deno.test("checkLog reports stray bytes before the first batch as corruption, not as missing offsets", () => {
+  const message = rejection(filesWith({ 0: [bytes("stray"), batch(0)] }));
+  assert(message.includes("is corrupt at byte 0"), message);
+});

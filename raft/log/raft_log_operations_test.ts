@@ -1,9 +1,15 @@
 import { inNextIteration } from "../../lib/async/clock.ts";
-import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
+import {
+  assertEquals,
+  assertNotEquals,
+  assertRejects,
+  assertThrows,
+} from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
 import { openRaftLog } from "../repair/open_log.ts";
 import {
   batchBytes,
@@ -21,7 +27,7 @@ import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "./metadata_
 import { quarantineSegments } from "./quarantine.ts";
 import { DamagedLogError, type RaftLog } from "./raft_log.ts";
 import { CHECKPOINT_FILE } from "./replica_checkpoint.ts";
-import { listSnapshots } from "./snapshot.ts";
+import { listLeftovers, listSnapshots } from "./snapshot.ts";
 
 const SEGMENTS = { 0: "L0@1 1@1", 2: "L2@2 3@2 4@2" };
 const WITH_SNAPSHOTS = { ...SEGMENTS, snapshots: ["1@1", "2@1"] };
@@ -31,9 +37,9 @@ const CORRUPTION = { path: segmentFile(0), reason: "a bad sector" };
 function open(content: DiskContent, overrides: Partial<MetadataLogConfig> = {}) {
   const files = diskWith(content);
   const config = { ...DEFAULT_METADATA_LOG_CONFIG, ...overrides };
-  const logger = new LogRecorder();
-  const log = openRaftLog(voterOptions(files, new ManualClock(1000), { config, logger }));
-  return { files, log, logger };
+  const [clock, logger] = [new ManualClock(1000), new LogRecorder()];
+  const log = openRaftLog(voterOptions(files, clock, { config, logger }));
+  return { files, log, clock, logger };
 }
 
 function afterPowerFailure(files: MemoryFiles): LogInspection {
@@ -49,11 +55,14 @@ const startSnapshot = (log: RaftLog, end: string) =>
   log.createSnapshot(parseEnd(end), 0, { kraftVersion: 0, voters: null });
 const install = (log: RaftLog, files: MemoryFiles, end: string) =>
   log.restartFrom(parseEnd(end), () => Promise.resolve(putSnapshot(files, end)));
+const rewrite = (log: RaftLog, files: MemoryFiles, end: string) =>
+  log.rewriteFrom(parseEnd(end), () => quarantineSegments(files, DIRECTORY));
 
 Deno.test("metadata log: its start has the epoch of the oldest usable snapshot", () => {
   const { log, files } = open({ 2: SEGMENTS[2], snapshots: ["1@1", "2@1", "4@2"] });
   assertEquals(snapshotsIn(files), [2, 4]);
   assertEquals([log.start, log.endAt(2), log.endAt(3)], ["2@1", "2@1", "3@2"].map(parseEnd));
+  assertEquals(startSnapshot(log, "1@1"), null);
   assertEquals(open(WITH_SNAPSHOTS).log.start, parseEnd("0@0"));
 });
 
@@ -149,10 +158,7 @@ Deno.test("metadata log: a repair rewrites the batches after its snapshot from m
   log.health.reportDamage(CORRUPTION);
   log.onDelivered(4);
   assertEquals([offsetsOf(log.undeliveredBatches), startSnapshot(log, "4@2")], [[2, 3, 4], null]);
-  assertEquals(
-    await log.rewriteFrom(parseEnd("3@2"), () => quarantineSegments(files, DIRECTORY)),
-    true,
-  );
+  assertEquals(await rewrite(log, files, "3@2"), true);
   assertEquals([offsetsOf(log.batches(0)), offsetsOf(afterPowerFailure(files).batches())], [
     [3, 4],
     [3, 4],
@@ -234,13 +240,14 @@ Deno.test("metadata log: preloaded records are read without blocking", async () 
 
 Deno.test("metadata log: a snapshot chunk ends at the size limit or at the end of the file", async () => {
   const { log, files } = open(WITH_SNAPSHOTS);
-  const whole = files.readFile(snapshotFile("2@1"));
-  for (const position of [0, whole.length - 3, whole.length + 1]) {
+  const [whole, { openHandles }] = [files.readFile(snapshotFile("2@1")), files];
+  for (const position of [0, 15, whole.length - 3, whole.length + 1]) {
     assertEquals(await log.readSnapshotChunk(parseEnd("2@1"), position, 10), {
       sizeBytes: whole.length,
       bytes: whole.slice(position, position + 10),
     });
   }
+  assertEquals(files.openHandles, openHandles);
   assertEquals([await log.readSnapshotChunk(parseEnd("3@2"), 0, 10), log.health.damage], [
     null,
     null,
@@ -287,4 +294,81 @@ Deno.test("metadata log: retention deletes nothing during a truncation or after 
   putSnapshot(files, "1@1");
   log.clean();
   assertEquals([log.start.endOffset, snapshotsIn(files)], [0, [1, 2]]);
+});
+
+Deno.test("metadata log: a loss that a later epoch has ended stays ended after a power failure", async () => {
+  const { log, files } = open({ ...SEGMENTS, synced: "9@2" });
+  log.append(batchBytes("L5@3"));
+  await log.sync();
+  assertEquals([log.health.loss, afterPowerFailure(files).requiredEnd], [null, parseEnd("6@3")]);
+});
+
+Deno.test("metadata log: every write first recreates a deleted directory", async () => {
+  const writes = [
+    (log: RaftLog) => log.append(batchBytes("L5@3")),
+    (log: RaftLog) => log.truncate(4),
+    (log: RaftLog) => log.close(),
+  ];
+  for (const write of writes) {
+    const { log, files } = open({ ...SEGMENTS, synced: "5@2" });
+    await log.sync();
+    files.remove(DIRECTORY);
+    await write(log);
+    assertEquals(log.health.damage?.path, segmentFile(2));
+  }
+});
+
+Deno.test("metadata log: a repair keeps unsynced records, and closes the old files", async () => {
+  const { log, files } = open(WITH_SNAPSHOTS);
+  log.append(batchBytes("5@2"));
+  await rewrite(log, files, "2@1");
+  assertEquals(
+    [afterPowerFailure(files).end, ...log.layout.snapshots],
+    ["6@2", "2@1"].map(parseEnd),
+  );
+  log.abandon();
+  assertEquals(files.openHandles, 0);
+});
+
+Deno.test("metadata log: every removal changes the version, so that a scrub does not report it", async () => {
+  const { log, files } = open(WITH_SNAPSHOTS, { retentionBytes: 0 });
+  const truncating = log.truncate(4);
+  for (const remove of [() => truncating, () => log.clean(), () => rewrite(log, files, "2@1")]) {
+    const { version } = log;
+    await remove();
+    assertNotEquals(log.version, version);
+  }
+});
+
+Deno.test("metadata log: a new snapshot applies retention, and old ones are removed later unless the log is closed", async () => {
+  for (const end of [null, "close", "abandon"] as const) {
+    const { log, files, clock } = open(WITH_SNAPSHOTS, { retentionBytes: 0, deleteDelayMs: 10 });
+    log.raiseHighWatermark(3);
+    await startSnapshot(log, "3@2")!.freeze();
+    assertEquals([log.start, snapshotsIn(files), files.exists(segmentFile(0))], [parseEnd("3@2"), [
+      3,
+    ], false]);
+    if (end !== null) await log[end]();
+    clock.advance(10);
+    assertEquals(listLeftovers(files, DIRECTORY).length, end === null ? 0 : 2);
+  }
+});
+
+Deno.test("metadata log: every page of a large batch is preloaded", async () => {
+  const value = new Uint8Array(200_000);
+  const files = diskWith({});
+  files.put(segmentFile(0), buildBatch([{ value, timestamp: 0 }], { leaderEpoch: 1 }));
+  const log = openRaftLog(voterOptions(files, new ManualClock()));
+  const blocked: string[] = [];
+  files.evict();
+  files.onBlockingRead = (path) => blocked.push(path);
+  await log.preload(0, 1);
+  assertEquals([offsetsOf(log.batches()), blocked], [[0], []]);
+});
+
+Deno.test("metadata log: the layout omits the segments that retention is still deleting", () => {
+  const segments = Object.fromEntries([0, 1, 2, 3, 4, 5].map((offset) => [offset, `${offset}@1`]));
+  const { log, files } = open({ ...segments, snapshots: ["1@1", "5@1"] }, { retentionBytes: 0 });
+  log.clean();
+  assertEquals([files.exists(segmentFile(4)), log.layout.segments[0].baseOffset], [true, 5]);
 });

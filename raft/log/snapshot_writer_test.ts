@@ -50,7 +50,7 @@ Deno.test("a snapshot has a header, records and a footer, in batches with consec
   assertEquals(sizes, [content.length]);
   const batches = [...batchesOf(content)];
   assertEquals(batches.map(({ isControl }) => isControl).indexOf(true, 1), batches.length - 1);
-  assert(batches.length > 5, "expected several batches");
+  assert(batches.length > 5 && batches.length < 15, "expected several batches");
   assert(batches.every(({ size }) => size < 70_000), "a batch is too large");
   let nextOffset = 0;
   for (const batch of batches) {

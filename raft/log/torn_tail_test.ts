@@ -57,3 +57,13 @@ Deno.test("torn tail: the batches after the hole span at most ten seconds, in al
     "a stale batch is ignored",
   );
 });
+
+Deno.test("torn tail: a header that is embedded in a record before the hole is ignored", () => {
+  const [files, before] = [new MemoryFiles(), batchBytes("6@1", 10_001)];
+  files.put(segmentFile(0), concatenate([before, batchBytes("hole 7@1")]));
+  const gap = { position: before.length, nextOffset: 5 };
+  assertEquals(
+    isTornTail(files, files.paths, gap, { syncedOffset: 5, isAtSegmentEnd: false }),
+    true,
+  );
+});

@@ -1,5 +1,5 @@
 import { inNextIteration } from "../../lib/async/clock.ts";
-import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { uuidText } from "../../protocol/codec/uuid.ts";
@@ -7,7 +7,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { RaftNode } from "../raft_node.ts";
 import { diskWith } from "../testing/test_disk.ts";
-import { voterOptions } from "../testing/test_voter.ts";
+import { peersOf, voterOptions } from "../testing/test_voter.ts";
 import { PEER_CODECS } from "../transport/peer_messages.ts";
 import type { PeerTransport } from "../transport/peers.ts";
 import type { VoterChanges } from "./voter_changes.ts";
@@ -46,20 +46,7 @@ class Leader {
   readonly node = new RaftNode({
     ...voterOptions(diskWith({ 0: "L0@1 1@1" }), this.clock),
     directoryId: SELF.replica.directoryId,
-    peers: {
-      voters: [1, 2, 3].map((id) => ({ id, host: "memory", port: id })),
-      bootstrapServers: [],
-      listenerName: "CONTROLLER",
-      clusterId: "test",
-      transport: this.transport,
-      canVote: false,
-      autoJoin: false,
-      requestTimeoutMs: 2000,
-      electionTimeoutMs: 100,
-      fetchTimeoutMs: FETCH_TIMEOUT_MS,
-      fetchBytesMax: 1024,
-      snapshotBytesMax: 1024,
-    },
+    peers: { ...peersOf(this.transport), fetchTimeoutMs: FETCH_TIMEOUT_MS },
   });
 
   /** No voter has fetched yet. */
@@ -186,6 +173,11 @@ Deno.test("voter changes: a new voter must have caught up, fetch and be reachabl
     await add();
     leader.assertState(outcome);
   }
+  assertEquals(
+    leader.node.addressOf(0),
+    { host: "memory", port: 0 },
+    "the probe needs its address",
+  );
   leader.onProbe = () => Promise.resolve();
   await add();
   await leader.replicate(SECOND, OBSERVER);
@@ -286,4 +278,23 @@ Deno.test("voter changes: a voter that returns during its replacement keeps its 
   await leader.replicate(SECOND);
   leader.assertState(/DUPLICATE_VOTER/);
   assertEquals(leader.node.addressOf(3)!.port, 3);
+});
+
+Deno.test("voter changes: a change is sent at once to a follower whose fetch is waiting", async () => {
+  using leader = await Leader.withDynamicVoters();
+  const { leaderAndEpoch: { epoch }, logEndOffset: fetchOffset, highWatermark } = leader.node;
+  const position = { epoch, lastEpoch: epoch, fetchOffset, highWatermark };
+  const reply = leader.node.handleRequest({ kind: "fetch", replica: SECOND.replica, ...position });
+  await leader.request(leader.changes.remove(THIRD.replica, LIMITS));
+  assert((await Promise.race([reply, leader.advance(0)]))?.records);
+});
+
+Deno.test("voter changes: a leader that has just resigned appends nothing, even as the last voter", async () => {
+  using leader = await Leader.withDynamicVoters();
+  await leader.request(leader.changes.remove(THIRD.replica, LIMITS));
+  await leader.replicate(SECOND);
+  const removal = leader.changes.remove(SECOND.replica, LIMITS);
+  leader.node.resignIfLeader();
+  await leader.request(removal);
+  leader.assertState(/NOT_LEADER_OR_FOLLOWER/, [SELF, SECOND]);
 });

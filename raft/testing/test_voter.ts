@@ -11,6 +11,7 @@ import { TailCache } from "../../storage/segment/tail_cache.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../log/metadata_log_config.ts";
 import { RaftNode, type RaftNodeOptions } from "../raft_node.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
+import type { PeerTransport, QuorumPeers } from "../transport/peers.ts";
 
 export const METADATA_DIRECTORY = "/data/__cluster_metadata-0";
 export const DIRECTORY_ID = "wKNRWo4DhcPg8WH6I9Erew";
@@ -47,6 +48,24 @@ export function voterOptions(
     },
     config,
     logger,
+  };
+}
+
+/** Returns the settings of a quorum with the static voters 1 to 3. */
+export function peersOf(transport: PeerTransport): QuorumPeers {
+  return {
+    voters: [1, 2, 3].map((id) => ({ id, host: "memory", port: id })),
+    bootstrapServers: [],
+    listenerName: "CONTROLLER",
+    clusterId: "test",
+    transport,
+    canVote: false,
+    autoJoin: false,
+    requestTimeoutMs: 2000,
+    electionTimeoutMs: 100,
+    fetchTimeoutMs: 2000,
+    fetchBytesMax: 1024,
+    snapshotBytesMax: 1024,
   };
 }
 
