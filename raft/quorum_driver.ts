@@ -280,10 +280,9 @@ export class QuorumDriver {
       return;
     }
     logger.warn("rejected invalid records from the metadata quorum leader", { problem });
-    clock.schedule(
-      INVALID_RECORDS_BACKOFF_MS,
-      () => this.step({ kind: "flushed", endOffset: this.syncedOffset }),
-    );
+    const resume = () => this.step({ kind: "flushed", endOffset: this.syncedOffset });
+    // A truncation in progress lowers `syncedOffset` only when it completes.
+    clock.schedule(INVALID_RECORDS_BACKOFF_MS, () => this.whenWritten(resume));
   }
 
   private truncate(endOffset: number): void {

@@ -104,6 +104,15 @@ Deno.test("quorum driver: invalid records are fetched again after a backoff", as
   assertEquals(await test.after(1), ["Fetch to 2 at 2"]);
 });
 
+Deno.test("quorum driver: the backoff after invalid records may end during a truncation", async () => {
+  const test = new TestDriver(LOG);
+  assertEquals(await test.respondToFetch("2@1 x3@1"), ["Fetch to 2 at 3"]);
+  await test.receive(beginEpoch(3, 3));
+  const resume = test.stallDisk();
+  await test.respondToFetch("", outcome("diverging", "2@1"));
+  assertEquals([await test.after(500), await resume()], [[], ["Fetch to 3 at 2"]]);
+});
+
 Deno.test("quorum driver: a loss of unknown size ends when the leader has no more records", async () => {
   const test = new TestDriver({ 0: "L0@1 x1@1 2@1" });
   for (const [batches, isLost] of [["1@1", true], ["", false]] as const) {
