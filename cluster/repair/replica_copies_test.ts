@@ -134,3 +134,6 @@ Deno.test("ReplicaCopies: a consistent copy uses a corrupt or lagging replica on
   ], "fetchConsistent");
   await assertCopies([[[underRepair, "4"], "[2-4] to 5", COMPACTED]]);
 });
+
+Deno.test("ReplicaCopies: makes progress even if a replica's resume offset does not", () =>
+  assertCopies([[[{ layout: "", lastStableOffset: 2 }, ""], "lost to 5"]]));

@@ -362,3 +362,21 @@ Deno.test("repairs: scrubbing finds unread corruption, and is complete once all 
   await test.run(365 * DAY_MS);
   assertEquals(repairs.status.scrubbedBytes, scrubbedBytes);
 });
+
+Deno.test("repairs: waiting fetches learn of a new log start although a later segment is still corrupt", async () => {
+  const test = started(CORRUPT, NO_COPIES, LEADER);
+  await test.run();
+  const { changeCount } = test.partition;
+  test.segment(3).suspect("a read failed");
+  await eraseSegments(test, 0);
+  assertEquals([test.log.logStartOffset, test.messages], [2, [DETECTED, LOST_START]]);
+  assert(test.log.isUnderRepair && test.partition.changeCount > changeCount);
+});
+
+Deno.test("repairs: scrubbing that is enabled at startup needs no configuration change", async () => {
+  const test = new TestRepairs(INTACT);
+  test.config.setDynamic(new Map(), new Map([["takhin.log.scrub.bytes.per.second", "1000000000"]]));
+  test.repairs.start();
+  await test.run(DAY_MS);
+  assert(test.repairs.status.scrubbedBytes > 0);
+});

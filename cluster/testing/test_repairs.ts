@@ -23,6 +23,7 @@ import { TestHost } from "./test_host.ts";
 export interface Peer {
   readonly layout: string;
   readonly errorCode?: number;
+  readonly lastStableOffset?: number;
   readonly highWatermark?: number;
   readonly logStartOffset?: number;
 }

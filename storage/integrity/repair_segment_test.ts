@@ -39,6 +39,8 @@ Deno.test("repairSegment: durably replaces the corrupt ranges, and saves those t
     test.log.raiseLogStart(4);
     test.log.enforceRetention();
     assertEquals(test.names.filter(isSavedRange), [], "saved ranges expire with their segment");
+    test.log.abandon();
+    assertEquals(test.files.openHandles, 0);
   }
 });
 
@@ -179,4 +181,33 @@ Deno.test("segment repairs: a truncation during the fetch or the fsync discards 
       assertEquals([layoutOf(test), test.log.size, temporaryFiles(test)], ["0", BATCH_BYTES, []]);
     }
   }
+});
+
+Deno.test("repairSegment: a truncation while the marks are stored discards the replacement", async () => {
+  const test = await MonitoredLog.of("0 1 3?|4", COMPACTED);
+  const reader = await test.verified(0);
+  let truncating: Promise<boolean> | undefined;
+  test.files.syncDelay = (path) => {
+    if (!path.includes("segments-")) return null;
+    return Promise.resolve().then(() => void (truncating ??= test.log.truncateTo(1)));
+  };
+  await assertRejects(() => repairSegment(reader, copiesOf("2")), JobAbortedError);
+  await truncating;
+  assertEquals([layoutOf(test), temporaryFiles(test)], ["0", []]);
+});
+
+Deno.test("copySegment: batches that arrive after a truncation add no leader epoch", async () => {
+  const test = await MonitoredLog.of("0 4@5 5@5|6@5", COMPACTED);
+  const fetchCopy: FetchCopy = async (offset, endOffset) => {
+    if (offset === 1) await test.log.truncateTo(5);
+    return copiesOf("0 1@1")(offset, endOffset);
+  };
+  await assertRejects(() => copySegment(test.reader(0), fetchCopy), JobAbortedError);
+  assertEquals(test.log.leaderEpochs.all.map(({ epoch }) => epoch), [0, 5]);
+});
+
+Deno.test("copySegment: the inventory does not undo a new leader epoch after a crash", async () => {
+  const test = await MonitoredLog.of("0 4@5|5@5", COMPACTED);
+  await copySegment(test.reader(0), copiesOf("0 1@1 4@5?"));
+  assertEquals(test.crash().leaderEpochs.all.map(({ epoch }) => epoch), [0, 1, 5]);
 });

@@ -1,4 +1,5 @@
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { EVICTED_MARKER } from "../log/remote_markers.ts";
 import { appendLayout, corruptBatch } from "../testing/log_layout.ts";
@@ -123,4 +124,34 @@ Deno.test("repairTransactions: ignores a snapshot in the compacted part, unless 
     const [{ lastStableOffset }] = test.log.segments.abortedBetween(4, 6);
     assertEquals(lastStableOffset, usesSnapshot ? 1 : 6, name);
   }
+});
+
+Deno.test("repairTransactions: leaves the producer state to a truncation that is rebuilding it", async () => {
+  const test = await MonitoredLog.of("0:P1|1:P2|2:P3");
+  await test.reopen();
+  await markStale(test, 0);
+  const disk = Promise.withResolvers<void>();
+  test.files.evict(".log");
+  test.files.readDelay = () => disk.promise;
+  const truncating = test.log.truncateTo(1);
+  test.files.readDelay = () => null;
+  await repairTransactions(test.log, NO_PAUSE);
+  assertEquals(test.log.integrity!.staleProducersFrom, 0);
+  disk.resolve();
+  await truncating;
+  await repairTransactions(test.log, NO_PAUSE);
+  const { integrity, producerState } = test.log;
+  assertEquals([integrity!.staleProducersFrom, producerState.entries.size], [null, 1]);
+});
+
+Deno.test("repairTransactions: a truncation during an fsync ends the replay", async () => {
+  const test = await MonitoredLog.of("0:P1 1:P2|2:P3");
+  await markStale(test, 0);
+  test.files.syncDelay = async () => {
+    test.files.syncDelay = () => null;
+    await Promise.resolve();
+    void test.log.truncateTo(1);
+  };
+  await assertRejects(() => repairTransactions(test.log, NO_PAUSE), JobAbortedError);
+  assertEquals(test.log.producerState.entries.size, 1);
 });

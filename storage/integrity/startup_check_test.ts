@@ -277,3 +277,15 @@ Deno.test("startup: marks the corruption that recovery has found, and the indexe
   assertEquals(test.segment(1).integrity.damage.map(({ firstOffset }) => firstOffset), [2]);
   assertEquals(test.segmentsWith("needsTransactions"), [1, 4]);
 });
+
+Deno.test("restoreFiles: reports each file that it changes, and leaves none open", () => {
+  const [files, names] = [directoryWith({}), [] as string[]];
+  for (const path of files.paths) files.putText(path, "garbage");
+  restore(files, {
+    isReplicated: true,
+    report: (message) => void names.push(message.split(" ")[0]),
+  });
+  const segments = CLOSED.segments.map(({ baseOffset }) => logPath(baseOffset));
+  assertEquals(names, ["partition.metadata", "leader-epoch-checkpoint", ...segments]);
+  assertEquals(files.openHandles, 0);
+});

@@ -1,4 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { COMPACTED, fill, pass } from "../testing/cleaned_node.ts";
 import { idle, nodeWithLog } from "../testing/two_directories.ts";
 
 /** Returns a node whose log is fsynced, and whose checkpoints are current. */
@@ -52,5 +53,53 @@ Deno.test("truncation: only an empty log that skips ahead restarts without waiti
     files.diskDelay = new Promise(() => {});
     assertEquals(await isPending(manager.truncateFullyAndStartAt(log, offset)), waits);
     assertEquals(a.cleanedOffset(log), undefined);
+  }
+});
+
+Deno.test("truncation: a restarted log acknowledges nothing until its checkpoints are lowered", async () => {
+  const { files, manager, log, a } = await checkpointed("0 1 2", 3);
+  const disk = Promise.withResolvers<void>();
+  files.diskDelay = disk.promise;
+  // A slow write of the checkpoint delays the next one.
+  a.setCleanedOffset(log, 2);
+  const writing = manager.io.checkpointsOf(a).write("cleanedOffsets");
+  await idle();
+  files.diskDelay = null;
+  const restarting = manager.truncateFullyAndStartAt(log, 1);
+  assertEquals([await isPending(restarting), log.syncs.blocksAcks], [true, true]);
+  disk.resolve();
+  await Promise.all([writing, restarting]);
+  assertEquals(files.readText("/a/cleaner-offset-checkpoint").includes("\nt 0 "), false);
+});
+
+Deno.test("cleaner offset: a repair removes it durably before the log gets other records", async () => {
+  const { files, manager, log } = await checkpointed("0 1|2", 2);
+  await manager.restartCleaning(log);
+  files.crash();
+  assertEquals(files.readText("/a/cleaner-offset-checkpoint").includes("\nt 0 "), false);
+});
+
+Deno.test("cleaner offset: a truncation, repair, move or deletion cancels the compaction that would set it", async () => {
+  const changes: Record<string, (node: ReturnType<typeof nodeWithLog>) => unknown> = {
+    none() {},
+    truncation: ({ manager, log }) => manager.truncateTo(log, 2),
+    restart: ({ manager, log }) => manager.truncateFullyAndStartAt(log, 9),
+    repair: ({ manager, log }) => manager.restartCleaning(log),
+    move: ({ manager, log, b }) => manager.futures.create(log, b, 0),
+    deletion: ({ manager, log }) => manager.delete(log.partition),
+  };
+  for (const [name, change] of Object.entries(changes)) {
+    const node = nodeWithLog("", COMPACTED);
+    const { test, files, manager, log, a } = node;
+    await manager.start();
+    fill(test, log, "a=1", "a=2", "b=1");
+    const disk = Promise.withResolvers<void>();
+    files.diskDelay = disk.promise;
+    await pass(test);
+    const changing = change(node);
+    disk.resolve();
+    await Promise.all([changing, idle()]);
+    const expected = name === "none" ? [2, ["log compacted"]] : [undefined, []];
+    assertEquals([a.cleanedOffset(log), test.lines.map(({ message }) => message)], expected, name);
   }
 });

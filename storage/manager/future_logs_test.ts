@@ -1,9 +1,10 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import type { LogConfig } from "../log/log_config.ts";
+import { UNVERIFIED_MARKER } from "../log/remote_markers.ts";
 import { COMPACTED, fill, pass, texts } from "../testing/cleaned_node.ts";
 import { appendLayout } from "../testing/log_layout.ts";
-import { nodeWithLog } from "../testing/two_directories.ts";
+import { idle, nodeWithLog } from "../testing/two_directories.ts";
 import { copyChunk } from "./future_log.ts";
 
 /** Returns a node whose log has a complete and fsynced copy in /b. */
@@ -83,4 +84,43 @@ Deno.test("future logs: a log is not compacted while it is being copied", async 
   manager.futures.drop(log.partition);
   await pass(test);
   assertEquals(texts(log).length, 2);
+});
+
+Deno.test("future logs: the copy has the log's markers from the start, and is deleted with the log", () => {
+  const { test, manager, log, b } = nodeWithLog("0");
+  log.setMarker(UNVERIFIED_MARKER, true);
+  assert(manager.futures.create(log, b, 0).hasMarker(UNVERIFIED_MARKER));
+  manager.delete(log.partition);
+  assertEquals(manager.futures.of(log.partition), undefined);
+  assert(test.directoryNames("/b")[0].endsWith("-delete"));
+});
+
+Deno.test("future logs: the copy takes over the log's place and high watermark", async () => {
+  const { manager, futures, log, copy, b } = await copied();
+  log.raiseHighWatermark(2);
+  futures.replace(log);
+  assert(manager.get(log.partition) === copy);
+  assertEquals([manager.directoryIdOf(copy), copy.highWatermark, [...futures.all].length], [
+    b.id,
+    2,
+    0,
+  ]);
+});
+
+Deno.test("future logs: an fsync waits for that of the copy, and after the swap for the renames", async () => {
+  for (const isSwapped of [false, true]) {
+    const { files, futures, log, copy } = await copied();
+    const disk = Promise.withResolvers<void>();
+    files.diskDelay = disk.promise;
+    appendLayout({ files, log }, "2");
+    copyChunk(log, copy);
+    if (isSwapped) futures.replace(log);
+    else void futures.syncCopy(log, () => {});
+    await idle();
+    files.diskDelay = null;
+    const syncing = (isSwapped ? copy : log).sync();
+    assertEquals(await Promise.race([syncing, idle()]), undefined);
+    disk.resolve();
+    assertEquals(await syncing, 3);
+  }
 });

@@ -88,3 +88,16 @@ Deno.test("RetentionWork: waits for an uncached time index, and deletes nothing 
     assertEquals([log.logStartOffset, reported()], isClosed ? [0, []] : [1, [1]]);
   }
 });
+
+Deno.test("RetentionWork: a log is checked again after its time index was loaded", async () => {
+  const [{ clock, work }, test] = [retention(), expired(2)];
+  const log = await test.reopen({ highWatermark: 1 });
+  test.files.evict();
+  for (const offset of [1, 2]) {
+    log.raiseHighWatermark(offset);
+    work.enforceOn(log);
+    await idle();
+    clock.advance(0);
+    assertEquals(log.logStartOffset, offset);
+  }
+});

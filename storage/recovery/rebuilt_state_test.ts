@@ -54,6 +54,13 @@ Deno.test("recovery: state stays in memory only if the next recovery would cheap
     ["a known epoch", "0", {}, "indexes snapshot names", storeFirstEpoch],
     ["a replaced epoch", "0@1", {}, "indexes snapshot names", storeFirstEpoch],
     ["a new transaction index", "0:T1 1:A1", {}, RELISTED],
+    [
+      "a stray transaction index",
+      "0",
+      {},
+      RELISTED,
+      (test) => test.files.putText(test.file(0, ".txnindex"), "x"),
+    ],
     ["a removed snapshot", "0", {}, RELISTED, addStraySnapshot],
     ["a new inventory", "0|2", { ...knowing({}), logStartOffset: 2 }, RELISTED, removeSnapshots],
     ["the last segment", "0|1", last, ALL],
@@ -118,6 +125,7 @@ Deno.test("recovery: rebuilt indexes are written for closed segments, and fsynce
   for (const path of paths) test.files.putText(path, "");
   runRecovery(test, { recoveryPoint: 2 });
   assertEquals(written(), [true, true, true, false]);
+  assertEquals(test.files.openHandles, 0);
   test.files.crash();
   assertEquals(written(), [true, true, false, false]);
 });
@@ -184,4 +192,16 @@ Deno.test("recovery: a failed replay truncates only at its own fault, and only i
   assertThrows(() => runRecovery(test, job), CorruptBatchError);
   runRecovery(test, { ...job, ...REPLICATED, hasCompleteReplica: true });
   assertEquals(layoutOf(test), "?|");
+});
+
+Deno.test("recovery: a log without segments has nothing to rebuild", () => {
+  const test = killed("0");
+  const { corruption } = runRecovery(test, { ...STANDALONE, baseOffsets: [], scanned: [] });
+  assertEquals([corruption, snapshots(test)], [null, []]);
+});
+
+Deno.test("recovery: a truncation to the log start offset leaves no producer snapshot", () => {
+  const test = killed("0:P1?|1");
+  runRecovery(test, { ...STANDALONE, ...REPLICATED, hasCompleteReplica: true });
+  assertEquals([layoutOf(test), snapshots(test)], ["", []]);
 });

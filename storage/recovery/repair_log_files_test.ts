@@ -1,12 +1,12 @@
 /** The files that `log repair` leaves next to the segments. */
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { inventoriesAmong } from "../integrity/inventory.ts";
-import { corruptBatch, layoutOf } from "../testing/log_layout.ts";
+import { corruptBatch, layoutOf, parseBatches } from "../testing/log_layout.ts";
 import { MonitoredLog } from "../testing/monitored_log.ts";
 import { REPAIR_MARKERS } from "./corruption.ts";
-import { inspectLog } from "./inspect_log.ts";
-import { repairLog } from "./repair_log.ts";
+import { corruptSegments, inspectLog } from "./inspect_log.ts";
+import { finishSwaps, repairLog } from "./repair_log.ts";
 import { COPY_BYTES } from "./rewrite_segment.ts";
 
 /** Stops the node, which has found no copy of the `lost` segments, and repairs the log. */
@@ -23,6 +23,7 @@ Deno.test("repairLog: marks the log for replication, unless no replica has any o
     const markers = REPAIR_MARKERS.filter((name) => test.names.includes(name));
     assertEquals(markers, lost.length === 2 ? [] : REPAIR_MARKERS);
     assertEquals([layoutOf(test), inventoriesAmong(test.names)], ["0|1|3|5", []]);
+    assertEquals(test.files.openHandles, 0);
   }
 });
 
@@ -52,4 +53,36 @@ Deno.test("repairLog: durably saves a range up to one page after its last nonzer
   test.files.crash();
   const saved = test.files.readFile(path);
   assertEquals([saved[0], saved.length], [7, 1 + 4096]);
+});
+
+Deno.test("repairLog: a shortened segment is still found after an interrupted repair has removed the inventory", async () => {
+  const test = await MonitoredLog.of("0 1|2");
+  const { files, clock, log: { directory } } = test;
+  await test.log.close();
+  files.put(test.file(0, ".log"), parseBatches("0")[0].bytes);
+  files.failure = (operation) => operation === "rename" ? new Error("killed") : null;
+  assertThrows(() => repairLog(files, clock, inspectLog(files, directory)), Error, "killed");
+  assertEquals(
+    [inventoriesAmong(test.names), corruptSegments(inspectLog(files, directory)).length],
+    [[], 1],
+  );
+});
+
+Deno.test("finishSwaps: a compacted segment replaces its sources before the log is inspected", async () => {
+  const test = await MonitoredLog.of("0|1|2");
+  await test.log.close();
+  test.files.put(test.file(0, ".log.swap"), parseBatches("1")[0].bytes);
+  finishSwaps(test.files, test.log.directory, () => {});
+  assertEquals(layoutOf(test), "1|2");
+});
+
+Deno.test("repairLog: durably saves a malformed checkpoint that it replaces", async () => {
+  const test = await MonitoredLog.of("0");
+  const { files, clock, log: { directory } } = test;
+  await test.log.close();
+  for (const name of inventoriesAmong(test.names)) files.remove(test.path(name));
+  files.putText(test.path("leader-epoch-checkpoint"), "garbage");
+  const [path] = repairLog(files, clock, inspectLog(files, directory));
+  files.crash();
+  assertEquals(files.readText(path), "garbage");
 });

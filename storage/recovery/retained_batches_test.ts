@@ -1,11 +1,14 @@
 /** Which batches recovery keeps, given what it knows about the log and its other replicas. */
-import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { PAGE_BYTES } from "../../lib/testing/memory_file.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import { readInventories } from "../integrity/inventory.ts";
 import { RELATIVE_OFFSET_MAX } from "../segment/segment.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { corruptBatch, layoutOf, parseBatches } from "../testing/log_layout.ts";
 import { MonitoredLog } from "../testing/monitored_log.ts";
 import { killed, knowing, runRecovery } from "../testing/run_recovery.ts";
+import { LEADER_EPOCH_CHECKPOINT, readLeaderEpochs } from "../text_formats.ts";
 import type { RecoveryJob } from "./recovery.ts";
 
 const REPLICATED = { isReplicated: true };
@@ -137,4 +140,45 @@ Deno.test("recovery: a decreasing offset is not reported as a torn write", () =>
 Deno.test("recovery: a report lists ten lost ranges, and counts the offsets that are known", () => {
   const { reports: [report] } = runRecovery(withPages("._".repeat(12)));
   assertMatch(report, /missing offsets: 11 \(offset 1, .*, offset 19, 2 more ranges\)$/);
+});
+
+Deno.test("recovery: the inventory, indexes and snapshots do not describe batches that were removed", () => {
+  const cases = [["._.|.", {}], [".._|.", {}], ["._.|.", REPLICATED]] as const;
+  for (const [pattern, job] of cases) {
+    const test = withPages(pattern);
+    assert(test.files.exists(test.file(3, ".snapshot")));
+    const inventory = { generation: 100, segments: [{ baseOffset: 0 }, { baseOffset: 3 }] };
+    const { rewritten } = runRecovery(test, { ...job, ...knowing(inventory) });
+    const [{ segments, generation }] = readInventories(test.files, test.log.directory);
+    assertEquals([segments, generation, rewritten.includes(0)], [[{ baseOffset: 0 }], 101, true]);
+    assertEquals([test.files.exists(test.file(3, ".snapshot")), test.files.openHandles], [
+      false,
+      0,
+    ]);
+  }
+});
+
+Deno.test("recovery: a leader epoch that starts after a hole is kept, although a later segment has another", () => {
+  const test = withPages("._.|.");
+  for (const [base, page, epoch] of [[0, 2, 1], [3, 0, 2]]) {
+    const bytes = test.files.readFile(test.file(base, ".log"));
+    new BatchView(bytes.subarray(page * PAGE_BYTES)).leaderEpoch = epoch;
+    test.files.put(test.file(base, ".log"), bytes);
+  }
+  runRecovery(test);
+  const epochs = readLeaderEpochs(test.files, test.path(LEADER_EPOCH_CHECKPOINT));
+  assertEquals(epochs.map(({ startOffset }) => startOffset), [0, 2, 3]);
+});
+
+Deno.test("recovery: a gap that the only replica keeps is added to its inventory", () => {
+  const { repair } = runRecovery(killed("0|2"), knowing({ contiguousFrom: 0 }));
+  assertEquals(repair!.inventory!.contiguousFrom, 2);
+});
+
+Deno.test("recovery: a torn write does not return after a power failure", () => {
+  const test = killed("0 1?");
+  test.files.put(test.file(0, ".log"), test.files.readFile(test.file(0, ".log")));
+  runRecovery(test);
+  test.files.crash();
+  assertEquals(layoutOf(test), "0");
 });

@@ -112,7 +112,7 @@ Deno.test("Scavenger: the partitions of a topic durably share their topic ID fil
     }
     files.failure = (operation) => operation === "link" ? linkError : null;
     assertEquals(scavenger.freePartitionFile(false), isLinked ? BLOCK_BYTES : null);
-    assertEquals(scavenger.freePartitionFile(true), null);
+    assertEquals([scavenger.freePartitionFile(true), files.openHandles], [null, 0]);
     if (isLinked) files.crash();
     assertEquals(paths.map((path) => files.exists(path) ? files.readText(path) : null), ids);
   }
@@ -131,4 +131,10 @@ Deno.test("Scavenger: frees the checkpoints in order of value, but never a log s
   assertEquals(freedBy(files, () => scavenger.freeCheckpoint()), freed);
   files.putText(`/d/${starts}`, "0\n0\n");
   assertEquals(freedBy(files, () => scavenger.freeCheckpoint()), [starts]);
+});
+
+Deno.test("Scavenger: a link error that does not come from the file system is thrown", () => {
+  const { files, scavenger } = diskWith("t-0/partition.metadata", "t-1/partition.metadata");
+  files.failure = (operation) => operation === "link" ? new TypeError() : null;
+  assertThrows(() => scavenger.freePartitionFile(false), TypeError);
 });

@@ -37,6 +37,7 @@ export interface TestEnvironment {
   readonly clock?: ManualClock;
   /** The size limit of the tail cache (default: the broker's limit). */
   readonly tailBytesMax?: number;
+  readonly isCleanerDisabled?: boolean;
   /** Wraps or replaces the in-process compaction runner. */
   readonly runner?: (runner: CleaningRunner) => CleaningRunner;
   /** Creates a substitute for a recovery worker. */
@@ -98,7 +99,7 @@ export class TestManager {
       flushCheckIntervalMs: FLUSH_CHECK_MS,
       retentionCheckIntervalMs: RETENTION_CHECK_MS,
       initialTaskDelayMs: INITIAL_DELAY_MS,
-      cleaner: {
+      cleaner: environment.isCleanerDisabled ? null : {
         runner: environment.runner?.(inProcess) ?? inProcess,
         settings: () => this.cleanerSettings,
       },
