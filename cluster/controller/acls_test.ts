@@ -1,5 +1,5 @@
-import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { errorName } from "../../protocol/errors.ts";
+import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
+import { errorName, KafkaError } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -149,6 +149,33 @@ Deno.test("DeleteAcls: a mirror's copy can be deleted only after it is taken ove
   assertEquals([cluster.deleteAcl(ACL), cluster.image.acls.size], ["POLICY_VIOLATION", 1]);
   assertEquals([cluster.createAcl(ACL), cluster.image.acls.size], ["NONE", 1]);
   assertEquals(AclOwners.of(cluster.image)!.isInScope(ACL, id), false);
+  assertEquals(cluster.image.acls.has(id), false);
   assertEquals([cluster.deleteAcl(ACL), cluster.image.acls.size], ["NONE", 0]);
   assertEquals([cluster.createAcl(ACL), cluster.image.acls.size], ["NONE", 1]);
+});
+
+Deno.test("DeleteAcls: a mirror does not restore an ACL that was deleted here", () => {
+  const cluster = new MirrorController();
+  cluster.createAcl(ACL);
+  cluster.deleteAcl(ACL);
+  const owners = AclOwners.of(cluster.image)!;
+  assertEquals(owners.isInScope(ACL, owners.copyId(ACL)), false);
+});
+
+Deno.test("ACLs: one request creates or deletes at most 10,000, and has at most 200,000 matches", () => {
+  const cluster = new TestController();
+  const acl = { ...ACL, id: "", resourcePatternType: ACL.patternType };
+  const creations = Array.from(
+    { length: 10_001 },
+    (_, i) => ({ ...acl, id: `${i}`, resourceName: `${i}` }),
+  );
+  const create = () => cluster.submit((context) => createAcls({ creations }, context));
+  assertThrows(create, KafkaError, "10000 records");
+  const acls = new Map(creations.map((each) => [each.id, each]));
+  const all = { ...ANY, resourceNameFilter: null, principalFilter: null, hostFilter: null };
+  cluster.image = { ...cluster.image, acls };
+  const remove = () => cluster.submit((context) => deleteAcls({ filters: [all] }, context));
+  assertThrows(remove, KafkaError, "10000 records");
+  while (acls.size <= 200_000) acls.set(`${acls.size}`, acl);
+  assertThrows(remove, KafkaError, "200000 matches");
 });

@@ -5,6 +5,7 @@ import {
   AlterPartitionReassignmentsRequest,
 } from "../../protocol/messages/45_alter_partition_reassignments.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { LeaderRecoveryState, type PartitionImage } from "../image/metadata_image.ts";
 import { IsrRemoval } from "../isr_removal.ts";
 import {
@@ -269,4 +270,13 @@ Deno.test("AlterPartition: without a leader, an unwritable replica stays in the 
     assertEquals(propose(cluster, [], { recovery, sender: 2 }).error, "NONE");
     assertEquals(cluster.partition("t").elr, elr);
   }
+});
+
+Deno.test("AlterPartition: a member whose disk is offline may stay in the ISR, but cannot rejoin it", () => {
+  const cluster = clusterOf();
+  const { id: topicId, partitions: [{ directories }] } = cluster.image.topicsByName.get("t")!;
+  const change = { topicId, partitionId: 0, directories: directories.with(1, idOf(99)) };
+  cluster.apply([metadataRecord("PartitionChangeRecord", 2, change)]);
+  const errors = [[2, 1], [1], [2, 1]].map((isr) => propose(cluster, isr).error);
+  assertEquals(errors, ["NONE", "NONE", "INELIGIBLE_REPLICA"]);
 });

@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { silentLog } from "../../lib/logging/log_output.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { LeaderContact } from "../../raft/raft_listener.ts";
@@ -25,6 +25,8 @@ class Fixture {
   /** The number of submitted operations. */
   operations = 0;
   quorumContactAgeMs = 0;
+  probes = 0;
+  readonly logger = new LogRecorder();
   readonly controller = {
     isActive: true,
     links: this.cluster.links,
@@ -35,11 +37,17 @@ class Fixture {
     nodeId: 1,
     controller: this.controller,
     clock: this.clock,
-    logger: silentLog,
+    logger: this.logger,
     sessionMs: () => SESSION_MS,
     quorumContactMs: () => this.clock.monotonic() - this.quorumContactAgeMs,
-    isConnectionRefused: (id) => Promise.resolve(this.notListening.has(id)),
-    probeBroker: (id) => this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve(),
+    isConnectionRefused: (id) => {
+      this.probes++;
+      return Promise.resolve(this.notListening.has(id));
+    },
+    probeBroker: (id) => {
+      this.probes++;
+      return this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve();
+    },
     lastLeader: () => this.lastLeader,
   });
 
@@ -321,4 +329,54 @@ Deno.test("BrokerHeartbeatManager: new link reports start one handover at a time
   assertEquals([fixture.operations, fixture.cluster.partition("t").leader], [1, 2]);
   await fixture.advance(1_500);
   assertEquals([fixture.operations, fixture.cluster.partition("t").leader], [2, 3]);
+});
+
+Deno.test("BrokerHeartbeatManager: a former controller drops its sessions and reports, and stops all work", async () => {
+  const fixture = await new Fixture().activate();
+  const { manager, controller } = fixture;
+  fixture.heartbeat(2);
+  manager.connectionLost(3, fixture.epochOf(3));
+  await fixture.advance(1);
+  manager.onLinkReport(3, fixture.epochOf(3), [2]);
+  controller.isActive = false;
+  manager.handleLeaderChange({ leaderId: 2, epoch: 2 });
+  assertEquals([manager.isAlive(2), controller.links.isReachable(2, [3])], [false, true]);
+  const { probes } = fixture;
+  await fixture.advance(2_000);
+  assertEquals([fixture.operations, fixture.probes], [0, probes]);
+});
+
+Deno.test("BrokerHeartbeatManager: a link report expires unless it is repeated", async () => {
+  const fixture = await new Fixture().activate();
+  fixture.manager.onLinkReport(3, fixture.epochOf(3), [2]);
+  for (const [ms, isReachable] of [[3_000, false], [500, true]] as const) {
+    await fixture.advance(ms);
+    assertEquals(fixture.controller.links.isReachable(2, [3]), isReachable);
+  }
+});
+
+Deno.test("BrokerHeartbeatManager: a failed handover is logged unless leadership was lost", async () => {
+  for (
+    const [failure, lines] of [[new Error("no space"), 1], [
+      new KafkaError("NOT_CONTROLLER"),
+      0,
+    ]] as const
+  ) {
+    const fixture = await new Fixture().activate();
+    fixture.failure = failure;
+    fixture.manager.onLinkReport(3, fixture.epochOf(3), [2]);
+    await fixture.advance(500);
+    assertEquals(fixture.logger.lines.length, lines);
+  }
+});
+
+Deno.test("BrokerHeartbeatManager: only a check that is more than 500 ms late extends the sessions", () => {
+  for (const [lateMs, isAlive] of [[500, false], [501, true]] as const) {
+    const fixture = new Fixture();
+    fixture.heartbeat(2);
+    fixture.clock.jump(500 + lateMs);
+    fixture.clock.advance(0);
+    fixture.clock.jump(SESSION_MS - 1_000);
+    assertEquals(fixture.manager.isAlive(2), isAlive);
+  }
 });

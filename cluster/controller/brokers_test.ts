@@ -495,3 +495,20 @@ Deno.test("UnregisterBroker: an ELR member is replaced only if unclean election 
     assertEquals(cluster.partition("t").elr, elr);
   }
 });
+
+Deno.test("controlled shutdown: does not complete while the broker leads a partition", () => {
+  const cluster = new TestController({ brokers: [1, 2] });
+  const topicId = cluster.createTopic("t", [[1, 2]]);
+  cluster.heartbeat(1, { wantShutDown: true });
+  for (const leader of [1, 2]) {
+    cluster.apply([
+      metadataRecord("PartitionChangeRecord", 2, {
+        topicId,
+        leader,
+        isr: [leader],
+        partitionId: 0,
+      }),
+    ]);
+    assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, leader === 2);
+  }
+});

@@ -1,13 +1,17 @@
 import { PROTECT_INTERNAL_TOPICS, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { DeleteTopicsRequest } from "../../protocol/messages/20_delete_topics.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { topicPrefix } from "../../storage/remote/layout.ts";
 import { incarnationRecords } from "../image/incarnation.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
+import { ownershipOf } from "../image/mirror_ownership.ts";
+import { readOnlyModeRecord } from "../image/read_only_mode.ts";
 import { deletedTopicsOf } from "../image/topic_tombstones.ts";
 import { usedSchemaIdsOf } from "../image/used_schema_ids.ts";
+import { MirrorController } from "../testing/mirror_controller.ts";
 import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { deleteTopics } from "./delete_topics.ts";
 import { UNLIMITED } from "./operation.ts";
@@ -141,4 +145,37 @@ Deno.test("DeleteTopics: _schemas is deleted only without protection, and its ID
     assertEquals(usedSchemaIdsOf(cluster.image).isUnknown, !isProtected);
     assertEquals(deletedTopicsOf(cluster.image)(topicPrefix(SCHEMAS_TOPIC, id)), !isProtected);
   }
+});
+
+Deno.test("DeleteTopics: a mirror's copy of _schemas is unprotected, and is marked to be copied again", () => {
+  const cluster = new MirrorController();
+  cluster.config.setDynamic(new Map(), new Map([[PROTECT_INTERNAL_TOPICS, "true"]]));
+  cluster.addMirrorTopic(SCHEMAS_TOPIC);
+  assertEquals(remove(cluster, { name: SCHEMAS_TOPIC })[0][2], "NONE");
+  assertEquals(ownershipOf(cluster.image)!.deleted, [SCHEMAS_TOPIC]);
+  assertEquals(usedSchemaIdsOf(cluster.image).isUnknown, false);
+});
+
+Deno.test("DeleteTopics: a topic whose partitions exceed the mutation quota is kept", () => {
+  const cluster = new TestController();
+  cluster.createTopic("small");
+  cluster.createTopic("large", [[1], [1]]);
+  const request = requestOf(DeleteTopicsRequest, {
+    topics: [{ name: "large" }, { name: "small" }],
+  });
+  const quota = (partitions: number) => {
+    if (partitions > 1) throw new KafkaError("THROTTLING_QUOTA_EXCEEDED");
+  };
+  cluster.submit((context) => deleteTopics(request, context, quota));
+  assertEquals([...cluster.image.topicsByName.keys()], ["large"]);
+});
+
+Deno.test("DeleteTopics: a read-only cluster deletes its own topics, but not imported ones", () => {
+  const cluster = new TestController();
+  for (const name of ["imported", "own"]) cluster.createTopic(name);
+  const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: "imported" };
+  const config = { ...resource, name: "remote.storage.enable", value: "true" };
+  cluster.apply([readOnlyModeRecord(), metadataRecord("ConfigRecord", 0, config)]);
+  const results = remove(cluster, { name: "imported" }, { name: "own" });
+  assertEquals(results.map(([, , error]) => error), ["POLICY_VIOLATION", "NONE"]);
 });

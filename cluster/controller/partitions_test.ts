@@ -378,3 +378,22 @@ Deno.test("reassignments: an unclean cancellation compares logs if ELR is enable
     assertEquals([partition.leader, recoveryCandidates(partition)], [leader, candidates]);
   }
 });
+
+Deno.test("elections: the error names the unknown topic or partition", () => {
+  const topicPartitions = ["u", "t"].map((topic) => ({ topic, partitions: [9] }));
+  const request = requestOf(ElectLeadersRequest, { topicPartitions });
+  const { replicaElectionResults } = imbalancedCluster().submit((context) =>
+    electLeaders(request, context)
+  );
+  const messages = replicaElectionResults!.map((each) => each.partitionResult![0].errorMessage);
+  assertEquals(messages, ["No such topic as u", "No such partition as t-9"]);
+});
+
+Deno.test("elections: one request makes at most 10,000 changes", () => {
+  const partitions = { t: Array(10_001).fill(0) };
+  assertThrows(
+    () => elect(imbalancedCluster(), PREFERRED, partitions),
+    KafkaError,
+    "excessively large",
+  );
+});
