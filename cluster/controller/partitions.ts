@@ -205,6 +205,7 @@ function canceledReassignment(
   const replicas = partition.replicas.filter(isOriginalReplica);
   let isr = partition.isr.filter(isOriginalReplica);
   const uncleanAllowed = isUncleanElectionEnabled(topic.name, context);
+  let { leaderRecoveryState } = partition;
   // An eligible leader replica has all committed records, so electing it is clean.
   if (isr.length === 0 && !partition.elr.some(isOriginalReplica)) {
     if (!uncleanAllowed) {
@@ -217,10 +218,14 @@ function canceledReassignment(
     }
     const alive = replicas.filter((replica) => isActive(context.image, replica));
     // Several live replicas compare their logs instead.
-    if (alive.length < 2 || !isElrEnabled(context.image)) isr = [alive[0] ?? replicas[0]];
+    if (alive.length < 2 || !isElrEnabled(context.image)) {
+      isr = [alive[0] ?? replicas[0]];
+      // An election from this ISR would pass for a clean one, and skip the check of the remote log.
+      leaderRecoveryState = LeaderRecoveryState.RECOVERING;
+    }
   }
   const election = uncleanAllowed ? "unclean" : "online";
-  return { isr, replicas, removing: [], adding: [], election };
+  return { isr, replicas, removing: [], adding: [], election, leaderRecoveryState };
 }
 
 function reassignment(

@@ -376,6 +376,7 @@ Deno.test("reassignments: an unclean cancellation compares logs if ELR is enable
     reassign(cluster, { replicas: null });
     const partition = cluster.partition("t");
     assertEquals([partition.leader, recoveryCandidates(partition)], [leader, candidates]);
+    assertEquals(partition.leaderRecoveryState, LeaderRecoveryState.RECOVERING);
   }
 });
 
@@ -387,6 +388,21 @@ Deno.test("elections: the error names the unknown topic or partition", () => {
   );
   const messages = replicaElectionResults!.map((each) => each.partitionResult![0].errorMessage);
   assertEquals(messages, ["No such topic as u", "No such partition as t-9"]);
+});
+
+Deno.test("reassignments: after an unclean cancellation without a live replica, the next leader is recovering", () => {
+  for (const elr of [true, false]) {
+    const cluster = new TestController({ brokers: [1, 2, 3, 4], elr });
+    cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": "true" });
+    reassign(cluster, { replicas: [3, 4] });
+    joinIsr(cluster, "t", 0, [1, 2, 3]);
+    for (const id of [4, 1, 2, 3]) cluster.fence(id);
+    assertEquals(reassign(cluster, { replicas: null }), ["NONE", null]);
+    assertEquals(cluster.partition("t").isr, [1]);
+    cluster.heartbeat(1);
+    const { leader, leaderRecoveryState } = cluster.partition("t");
+    assertEquals([leader, leaderRecoveryState], [1, LeaderRecoveryState.RECOVERING]);
+  }
 });
 
 Deno.test("elections: one request makes at most 10,000 changes", () => {
