@@ -65,12 +65,13 @@ export class RemoteCoordinators {
       initialize: (key, stateEpoch, startOffset) =>
         this.add(brokerId, InitializeShareGroupState, key, { stateEpoch, startOffset }),
       read: async (key, leaderEpoch) => {
-        const { stateEpoch, startOffset, stateBatches } = await this
+        const { stateEpoch, startOffset, stateBatches, unknownTaggedFields } = await this
           .add<StoredState>(brokerId, ReadShareGroupState, key, { leaderEpoch });
         return {
           stateEpoch,
           startOffset,
           stateBatches: mergeBatches([], stateBatches, startOffset),
+          unknownTaggedFields,
         };
       },
       write: (key, update) =>

@@ -35,7 +35,7 @@ export interface StateBatch extends Tagged {
   readonly deliveryCount: number;
 }
 
-export interface StoredState {
+export interface StoredState extends Tagged {
   readonly stateEpoch: number;
   readonly startOffset: number;
   /** Sorted and disjoint. Offsets between the batches have never been delivered. */
@@ -46,6 +46,26 @@ export interface StateUpdate extends StoredState {
   readonly leaderEpoch: number;
   /** The number of acknowledged or archived records at or above the start offset; -1 if unknown. */
   readonly deliveryCompleteCount: number;
+}
+
+/** Kafka assigns its tags from 0. The field has an int32 and a flag. */
+const LOG_EPOCH_TAG = 15_902;
+const LOG_EPOCH_BYTES = 5;
+
+/**
+ * Encodes a state's log epoch: a leader epoch in which the log reached all of the state's offsets,
+ * or -1 if none is known (ADR 30). A rewind replaces a state that has an earlier log epoch.
+ */
+export function encodeLogEpoch(epoch: number, isRewind = false): Tagged {
+  if (epoch < 0) return {};
+  const data = Uint8Array.of(epoch >> 24, epoch >> 16, epoch >> 8, epoch, Number(isRewind));
+  return { unknownTaggedFields: [{ tag: LOG_EPOCH_TAG, data }] };
+}
+
+export function decodeLogEpoch(state: Tagged): { epoch: number; isRewind: boolean } {
+  const data = state.unknownTaggedFields?.find(({ tag }) => tag === LOG_EPOCH_TAG)?.data;
+  if (data === undefined || data.length < LOG_EPOCH_BYTES) return { epoch: -1, isRewind: false };
+  return { epoch: data[0] << 24 | data[1] << 16 | data[2] << 8 | data[3], isRewind: data[4] === 1 };
 }
 
 export type StateSummary = Omit<StateUpdate, "stateBatches">;
@@ -71,7 +91,7 @@ export interface ShareStatePersister {
   ): Promise<void>;
   /** Reads the state, and fences writers with a lower leader epoch. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<StoredState>;
-  /** Merges the update into the state. */
+  /** Merges the update into the state, unless it is a rewind. */
   write(key: SharePartitionKey, update: StateUpdate): Promise<void>;
   /** Succeeds for an unknown key. */
   delete(key: SharePartitionKey, check?: AttemptCheck): Promise<void>;

@@ -12,14 +12,23 @@ import {
   type AcquireLimits,
   lastWantedOffset,
 } from "../../../coordinator/share/partition/acquisition.ts";
-import type { AcquiredRange } from "../../../coordinator/share/partition/record_states.ts";
+import {
+  type AcquiredRange,
+  INT32_MAX,
+} from "../../../coordinator/share/partition/record_states.ts";
 import { type LockOwner, NO_DEADLINE } from "../../../coordinator/share/partition/runs.ts";
 import { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
-import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
+import {
+  decodeLogEpoch,
+  encodeLogEpoch,
+  type SharePartitionKey,
+  type StoredState,
+} from "../../../coordinator/share/persister.ts";
 import { sleep, type Timer } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { FINISHED_STATES, firstUnattempted } from "../../../protocol/share_records/stored_state.ts";
 import type { LogSlice } from "../../../storage/log/log_slice.ts";
 import type { ShareEnvironment } from "./environment.ts";
 import type { ShareGroupConfig } from "./group_config.ts";
@@ -68,6 +77,10 @@ export interface Delivery {
 
 /** "skipped" means that only aborted or deleted offsets were found, and that more may follow. */
 export type AcquireResult = Delivery | "skipped" | "unavailable" | "too large";
+
+function throwClientError(error: unknown): never {
+  throw toClientError(error);
+}
 
 export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSource {
   /** Null while the state is loading. */
@@ -126,9 +139,8 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     try {
       const stored = await stateReads.run(async () => {
         this.requireOpen();
-        return await options.persister.read(key, leaderEpoch).catch((error) => {
-          throw toClientError(error);
-        });
+        const state = await options.persister.read(key, leaderEpoch).catch(throwClientError);
+        return await this.rewindIfTruncated(state, leaderEpoch);
       });
       // An earlier leader has delivered nothing unless it has stored the start offset.
       if (leaderEpoch > 0 && stored.startOffset >= 0 && needsLease(options.image())) {
@@ -148,6 +160,30 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     this.schedule();
   }
 
+  /** Durably drops the state beyond the end of its log epoch, because other records reuse those offsets. */
+  private async rewindIfTruncated(stored: StoredState, leaderEpoch: number): Promise<StoredState> {
+    this.requireOpen();
+    const { environment: { options: { logger, persister } }, key, partition } = this;
+    const { epoch } = decodeLogEpoch(stored);
+    if (epoch < 0 || epoch >= leaderEpoch || partition.imported !== null) return stored;
+    const [from, to] = [firstUnattempted(stored), partition.epochEnd(epoch).endOffset];
+    if (to < 0 || to >= from) return stored;
+    // A write that fails may still be stored, so the warning precedes it.
+    logger.warn(
+      "the log was truncated below a share group's position; rewinding the group to deliver the new records",
+      { group: key.groupId, partition: partition.log.name, from, to },
+    );
+    const stateBatches = stored.stateBatches.filter(({ firstOffset }) => firstOffset < to)
+      .map((each) => ({ ...each, lastOffset: Math.min(each.lastOffset, to - 1) }));
+    const deliveryCompleteCount = stateBatches
+      .filter(({ deliveryState }) => FINISHED_STATES.includes(deliveryState))
+      .reduce((sum, each) => Math.min(sum + each.lastOffset - each.firstOffset + 1, INT32_MAX), 0);
+    const state = { ...stored, startOffset: Math.min(stored.startOffset, to), stateBatches };
+    const rewind = { leaderEpoch, deliveryCompleteCount, ...encodeLogEpoch(leaderEpoch, true) };
+    await persister.write(key, { ...state, ...rewind }).catch(throwClientError);
+    return state;
+  }
+
   private start(leaderEpoch: number, stored: StoredState, startOffset: number): void {
     const { environment, key, partition: { log, imported } } = this;
     const { clock, logger, persister, deadLetters } = environment.options;
@@ -161,6 +197,9 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
       get settings() {
         return environment.configOf(key.groupId);
       },
+      // An offset reset can lead beyond the log end, which is no truncation.
+      logEpochAt: (endOffset) =>
+        imported === null && endOffset <= this.partition.log.logEndOffset ? this.leaderEpoch : -1,
       onDue: this.schedule,
       onWritten: () => {
         this.lastUsedMs = clock.monotonic();

@@ -40,7 +40,7 @@ const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
 const RELEASED: Tagged = { unknownTaggedFields: encodeFailure(true, 0) };
 
-const INT32_MAX = 0x7fffffff;
+export const INT32_MAX = 0x7fffffff;
 
 export interface AcquiredRange extends OffsetRange, Tagged {
   readonly deliveryCount: number;

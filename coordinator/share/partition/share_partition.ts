@@ -12,7 +12,12 @@ import { invariant, InvariantError } from "../../../lib/invariant.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { DeadLetterRange, DeadLetterSink } from "../dead_letter_sink.ts";
-import type { SharePartitionKey, ShareStatePersister, StoredState } from "../persister.ts";
+import {
+  encodeLogEpoch,
+  type SharePartitionKey,
+  type ShareStatePersister,
+  type StoredState,
+} from "../persister.ts";
 import type { AcknowledgementBatch } from "./acknowledgements.ts";
 import type { AcquireLimits, LogBatches } from "./acquisition.ts";
 import { type AcquiredRange, type Conditions, RecordStates } from "./record_states.ts";
@@ -47,6 +52,8 @@ export interface SharePartitionHost {
   readonly persister: Pick<ShareStatePersister, "write">;
   readonly deadLetters: DeadLetterSink | null;
   readonly settings: ShareSettings;
+  /** Returns the log epoch of a state that ends at this offset, or -1. */
+  logEpochAt(endOffset: number): number;
   /** Called when the timer fires. The host must call `runDueWork`, which it may delay briefly. */
   onDue(): void;
   /** Called when a write has ended, after which records may be available or the state stale. */
@@ -215,7 +222,8 @@ export class SharePartition {
       const { startOffset, deliveryCompleteCount, stateBatches } = this.states.beginWrite();
       const update = { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
       invariant(startOffset >= this.storedStartOffset, "the start offset never decreases");
-      await host.persister.write(key, update);
+      const logEpoch = encodeLogEpoch(host.logEpochAt(this.states.endOffset));
+      await host.persister.write(key, { ...update, ...logEpoch });
       this.storedStartOffset = startOffset;
       this.confirmedMs = startMs;
     } catch (error) {

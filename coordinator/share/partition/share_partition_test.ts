@@ -85,6 +85,10 @@ class Host implements SharePartitionHost {
     return this.logger.lines.map(({ level }) => level);
   }
 
+  logEpochAt(): number {
+    return -1;
+  }
+
   onDue(): void {
     if (++this.wakeUps > 100) throw new Error("the timer fires without progress");
     this.partition.runDueWork();

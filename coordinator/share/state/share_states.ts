@@ -9,6 +9,8 @@ import type { ShareUpdateValue } from "../../../protocol/share_records/01_share_
 import { type ShareRecord, shareRecords } from "../../../protocol/share_records/mod.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import {
+  decodeLogEpoch,
+  encodeLogEpoch,
   type SharePartitionKey,
   type StateSummary,
   type StateUpdate,
@@ -89,6 +91,8 @@ function applyUpdate(value: ShareSnapshotValue, update: ShareUpdateValue): Share
     createTimestamp: value.createTimestamp,
     writeTimestamp: value.writeTimestamp,
     stateBatches: mergeBatches(value.stateBatches, update.stateBatches, startOffset),
+    // An update without a log epoch clears it, because it may describe records of a later epoch.
+    unknownTaggedFields: update.unknownTaggedFields,
   };
 }
 
@@ -235,11 +239,12 @@ export class ShareStates implements StateUsage<ShareRecord> {
     this.requirePartition(key);
     const { snapshotEpoch, stateEpoch, startOffset, deliveryCompleteCount, stateBatches } =
       state.value;
-    const response = { stateEpoch, startOffset, stateBatches };
+    const logEpoch = encodeLogEpoch(decodeLogEpoch(state.value).epoch);
+    const response = { stateEpoch, startOffset, stateBatches, ...logEpoch };
     if (leaderEpoch === NO_EPOCH || leaderEpoch === state.leaderEpochMax) {
       return { records: [], response };
     }
-    const fence = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount };
+    const fence = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, ...logEpoch };
     return { records: [this.recordOf(state, { ...fence, stateBatches: [] })], response };
   }
 
@@ -255,18 +260,26 @@ export class ShareStates implements StateUsage<ShareRecord> {
       );
     }
     const { value } = state;
+    const { epoch, isRewind } = decodeLogEpoch(update);
+    const storedEpoch = decodeLogEpoch(value).epoch;
+    // A repeated rewind is merged like any delayed write, so that it undoes no later progress.
+    const rewinds = isRewind && storedEpoch >= 0 && epoch > storedEpoch;
     // A delayed write must not lower the start offset: the ranges below it have been discarded, so
     // acknowledged records would be delivered again. At the same start offset, the count only grows.
     const isDelayed = (update.startOffset - value.startOffset ||
       update.deliveryCompleteCount - value.deliveryCompleteCount) < 0;
-    const { startOffset, deliveryCompleteCount } = isDelayed ? value : update;
-    const record = this.recordOf(state, {
+    const { startOffset, deliveryCompleteCount } = isDelayed && !rewinds ? value : update;
+    const change = {
       snapshotEpoch: value.snapshotEpoch,
       leaderEpoch: value.leaderEpoch,
       startOffset,
       deliveryCompleteCount,
       stateBatches: mergeBatches([], update.stateBatches, startOffset),
-    });
+      ...encodeLogEpoch(epoch < 0 ? NO_EPOCH : Math.max(epoch, storedEpoch)),
+    };
+    const record = rewinds
+      ? this.nextSnapshot(state.key, { ...value, ...change })
+      : this.recordOf(state, change);
     return { records: [record], response: undefined };
   }
 
@@ -275,7 +288,7 @@ export class ShareStates implements StateUsage<ShareRecord> {
     const { key, value, updatesSinceSnapshot } = state;
     invariant(
       update.startOffset >= value.startOffset,
-      "only initialization lowers the start offset",
+      "only initialization or a rewind lowers the start offset",
     );
     invariant(
       update.leaderEpoch >= value.leaderEpoch,
@@ -284,9 +297,13 @@ export class ShareStates implements StateUsage<ShareRecord> {
     if (updatesSinceSnapshot < this.options.updatesPerSnapshot()) {
       return { type: "ShareUpdate", key, value: update, valueVersion: 0 };
     }
+    return this.nextSnapshot(key, applyUpdate(value, update));
+  }
+
+  private nextSnapshot(key: SharePartitionKey, value: ShareSnapshotValue): ShareRecord {
     const timestamp = this.options.now();
     return snapshotRecord(key, {
-      ...applyUpdate(value, update),
+      ...value,
       snapshotEpoch: value.snapshotEpoch + 1,
       createTimestamp: timestamp,
       writeTimestamp: timestamp,

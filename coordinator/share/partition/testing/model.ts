@@ -157,6 +157,7 @@ export class ShareModel {
         isEnabled: () => reference.hasDeadLetters,
         write: (_, range) => call(deadLetterWrites, range),
       },
+      logEpochAt: () => 0,
       onDue: () => this.real.runDueWork(),
       onWritten: () => {},
     });
