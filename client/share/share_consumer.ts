@@ -60,6 +60,8 @@ export interface ShareConsumerOptions {
   readonly onLockLost?: (record: AcquiredRecord, error: LockLostError) => void;
   /** Called for each retriable error in the background. `receive` throws the other errors. */
   readonly onRetry?: (error: Error) => void;
+  /** Called when a topic has a new ID. The consumer continues with the new topic. */
+  readonly onRecreated?: (topic: string) => void;
 }
 
 export interface ReceiveOptions {
@@ -101,6 +103,8 @@ export class ShareConsumer implements AsyncDisposable {
   private readonly routingDue: Wakeup;
   /** By subject. */
   private readonly failing = new Map<string, Outage>();
+  /** By name. */
+  private readonly topicIds = new Map<string, string>();
   private areRoutesStale = false;
   /** The latest error that `receive` has not thrown yet. */
   private failure: Error | null = null;
@@ -346,6 +350,11 @@ export class ShareConsumer implements AsyncDisposable {
   private async route(assignment: Assignment): Promise<boolean> {
     const { brokers, topics } = await this.cluster.metadata(this.options.topics);
     if (this.isClosed) return true;
+    for (const { name, topicId, errorCode } of topics) {
+      if (name === null || errorCode !== 0) continue;
+      if ((this.topicIds.get(name) ?? topicId) !== topicId) this.options.onRecreated?.(name);
+      this.topicIds.set(name, topicId);
+    }
     const nodes = new Map(brokers.map(({ nodeId: id, host, port }) => [id, { id, host, port }]));
     const routes = new Map<ShareSession, SharePartition[]>();
     let isComplete = true;

@@ -133,6 +133,10 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       onAcquired: (records) => this.onAcquired(records),
       onLockLost: (record, error) => this.onLockLost(record, error),
       onRetry: (error) => this.report(error),
+      onRecreated: (name) =>
+        this.errors.reportUnlessRepeated(
+          new Error(`Topic ${name} was deleted and created again. Any unfinished jobs are lost.`),
+        ),
     });
     this.monitor.watch(() => this.waits());
     isolation.workers.add(this);

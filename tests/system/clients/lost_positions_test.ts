@@ -31,8 +31,6 @@ interface Case {
   readonly stops?: readonly Reader[];
   /** The readers that continue without a report. */
   readonly silent?: readonly Reader[];
-  /** The readers that are known to skip records. */
-  readonly unsupported?: readonly Reader[];
 }
 
 /** All pairs share the event loop with the brokers. */
@@ -47,8 +45,6 @@ const TRUNCATION: Case = {
     runUncleanElections(admin, [{ topic, partition: 0, running: [3], down: [2] }]),
   report: /truncated|diverged|reloading/,
   stops: ["stream", "mirror"],
-  // A share group's state has no leader epoch for its offsets; see "Lost positions" in docs/reference/limits.md.
-  unsupported: ["queue"],
   silent: ["consoleTail"],
 };
 
@@ -83,7 +79,7 @@ const CASES: Record<string, Case> = {
     change: (pair) => pair.delete().then(() => pair.create()),
     report: /recreated|created again|reloading|another topic ID/,
     stops: ["stream", "globalTable", "delayed", "mirror"],
-    silent: ["consoleTail", "queue"],
+    silent: ["consoleTail"],
   },
 };
 
@@ -238,9 +234,7 @@ Deno.test("every reader notices a lost position, and misses no record", async (t
     admins.use(new ClusterClient({ ...cluster.clientOptions, retryTimeoutMs: 60_000 }));
   const pairs = new Map(
     Object.entries(CASES).flatMap(([title, test], i) =>
-      (Object.keys(READERS) as Reader[]).filter((each) => !test.unsupported?.includes(each)).map((
-        reader,
-      ) =>
+      (Object.keys(READERS) as Reader[]).map((reader) =>
         [`${reader}: ${title}`, new Pair(reader, test, `${reader}${i}`, admin(), cluster)] as const
       )
     ),
