@@ -278,7 +278,10 @@ export class GroupReader {
       if (!isTransient(error)) throw error;
       this.options.warn(this.uncommittedMessage(error.message));
     } finally {
-      for (const { partition } of revoked) this.owned.delete(partition);
+      // A poll may have added a revoked partition meanwhile, which would fail every later commit.
+      for (const partition of this.owned.keys()) {
+        if (!retained.get(this.topic)?.includes(partition)) this.owned.delete(partition);
+      }
     }
   }
 

@@ -35,6 +35,9 @@ const FETCH_BACKOFF_MS = 100;
 /** How often a waiting poll checks for a new assignment or a failed heartbeat, in milliseconds. */
 const POLL_CHECK_MS = 100;
 
+/** How long fetches wait for the lookup of positions if they share its connections, which a long poll would block. */
+const LOOKUP_WAIT_MS_MAX = 2_000;
+
 /** The attempt limit for a commit that fails with a stale member epoch. */
 const COMMIT_ATTEMPTS_MAX = 5;
 const COMMIT_BACKOFF_MS = 100;
@@ -429,7 +432,8 @@ export class Consumer implements AsyncDisposable {
 
   private async fetch(deadlineMs: number) {
     const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
-    await this.tracker.update(toTopicPartitions(this.assigned).filter(isMissing));
+    const waitMs = this.options.fetchCluster ? 0 : LOOKUP_WAIT_MS_MAX;
+    await this.tracker.update(toTopicPartitions(this.assigned).filter(isMissing), waitMs);
     // A closed fetcher returns immediately, so polling it until the deadline would block the event loop.
     if (this.mode.kind === "none") return { fetched: [], remainingMs: 0 };
     const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());

@@ -2,7 +2,7 @@
  * Finds the start positions of a consumer, and replaces positions that the
  * log no longer has. Lookups run in the background, so that an offline partition does not block the others.
  */
-import { sleep } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import {
@@ -39,7 +39,7 @@ export interface PositionOptions {
   readonly initial: () => StartPosition | null;
   /**
    * Treats `initial` as `auto.offset.reset`: null makes a lost position an error, and any other value replaces a
-   * position past the log end whose point of divergence is unknown.
+   * position before the log start, or one past the log end whose point of divergence is unknown.
    */
   readonly usesResetPolicy?: boolean;
   /** A poll awaits it, and throws its error. If it returns, the partition continues at `resumeOffset`. */
@@ -69,6 +69,7 @@ const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, pa
 export class Positions {
   /** Removing a lookup discards its result. */
   private readonly lookups = new Map<string, FetchWait>();
+  private readonly failed = new WeakSet<FetchWait>();
   private readonly invalid = new Map<string, InvalidPosition & { readonly sinceMs: number }>();
   private readonly histories = new Map<string, History>();
   /** Each topic when it was subscribed; undefined if it did not exist. */
@@ -151,8 +152,9 @@ export class Positions {
     }
   }
 
-  /** Starts lookups for partitions without a position, and reports the losses and errors of earlier lookups. */
-  async update(missing: readonly TopicPartition[]): Promise<void> {
+  /** Starts lookups for partitions without a position, waits up to `waitMs` for them, and reports losses and errors. */
+  async update(missing: readonly TopicPartition[], waitMs: number): Promise<void> {
+    const started: Promise<void>[] = [];
     const idle = missing.filter((each) => !this.lookups.has(nameOf(each)));
     for (const [topic, partitions] of Map.groupBy(idle, ({ topic }) => topic)) {
       // The topic ID is read first. In the other order, an old offset could be paired with a new topic.
@@ -165,8 +167,11 @@ export class Positions {
           const offsets = await (committed ??= this.committed(partitions));
           return await this.findStart(each, found, offsets.get(nameOf(each)));
         });
-        void this.complete(each, lookup);
+        started.push(this.complete(each, lookup));
       }
+    }
+    if (waitMs > 0 && started.length > 0) {
+      await awaitWithTimeout(this.options.cluster.clock, waitMs, Promise.all(started));
     }
     while (this.reports.length > 0) await this.reports.shift()!();
   }
@@ -192,11 +197,16 @@ export class Positions {
         if (lost) this.history(at).start = { offset, topicId: lineage.topicId };
         this.invalid.delete(name);
         this.fetcher.seek(at, offset, lineage);
+      } catch (error) {
+        // Otherwise one outage would fail a poll for each partition, even after it has ended.
+        for (const [key, each] of this.lookups) if (this.failed.has(each)) this.lookups.delete(key);
+        throw error;
       } finally {
         if (isCurrent()) this.lookups.delete(name);
       }
     };
     const [result] = await Promise.allSettled([lookup]);
+    if (result.status === "rejected") this.failed.add(wait);
     if (result.status === "fulfilled" && result.value?.lost === undefined) await finish();
     else this.reports.push(finish);
   }
@@ -298,14 +308,10 @@ export class Positions {
         `${noResetPolicyError(invalid).message}; ${loss}`,
       );
     }
-    if (found.lost.reason !== "truncated" || invalid.divergedAt !== undefined) return found;
-    const offset = await resolvePosition(
-      cluster,
-      invalid.topic,
-      invalid.partition,
-      policy,
-      isolation,
-    );
-    return { ...found, offset: Math.min(offset, found.offset) };
+    const [{ topic, partition, divergedAt }, { reason }] = [invalid, found.lost];
+    if (reason === "recreated" || divergedAt !== undefined) return found;
+    const offset = await resolvePosition(cluster, topic, partition, policy, isolation);
+    const clamp = reason === "deleted" ? Math.max : Math.min;
+    return { ...found, offset: clamp(offset, found.offset) };
   }
 }

@@ -1,3 +1,4 @@
+import { deleteRecords } from "../../../client/admin/topics.ts";
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { type Assigned, Consumer, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
@@ -21,7 +22,7 @@ const LONG_MS = 20_000;
 class Fixture implements AsyncDisposable {
   private readonly members: { member: Consumer; cluster: ClusterClient }[] = [];
 
-  private constructor(readonly node: TestBroker, private readonly cluster: ClusterClient) {}
+  private constructor(readonly node: TestBroker, readonly cluster: ClusterClient) {}
 
   static async start(configs: Record<string, string> = {}): Promise<Fixture> {
     const node = await TestBroker.start(configs);
@@ -215,10 +216,12 @@ Deno.test("consumer: read_committed omits aborted records and stops at an open t
   assertEquals(await read(consumer, 2), ["last", "open"]);
 });
 
-Deno.test("consumer: the reset policy applies to an offset past the log end", async () => {
+Deno.test("consumer: the reset policy applies to an offset before the log start or past its end", async () => {
   await using fixture = await Fixture.start();
-  await fixture.produce({ 0: ["a", "b"] });
-  for (const [policy, expected] of [["beginning", 0], ["end", 2], [null, null]] as const) {
+  await fixture.produce({ 0: ["a", "b", "c"] });
+  await deleteRecords(fixture.cluster, "t", [{ partition: 0, offset: 1 }]);
+  const cases = [["beginning", 1], [{ offset: -1 }, 2], ["end", 3], [null, null]] as const;
+  for (const [policy, expected] of cases) {
     await using member = new Consumer({
       cluster: fixture.cluster,
       groupId: null,
@@ -227,8 +230,22 @@ Deno.test("consumer: the reset policy applies to an offset past the log end", as
       onPositionLost: ({ resumeOffset }) => Promise.reject(new Error(`resumes at ${resumeOffset}`)),
     });
     member.assign(new Map([["t", [0]]]));
-    await member.seek("t", 0, { offset: 9 });
-    const message = expected === null ? "no reset policy" : `resumes at ${expected}`;
-    await assertRejects(() => member.poll(LONG_MS), Error, message);
+    for (const offset of [0, 9]) {
+      await member.seek("t", 0, { offset });
+      const message = expected === null ? "no reset policy" : `resumes at ${expected}`;
+      await assertRejects(() => member.poll(LONG_MS), Error, message);
+    }
   }
+});
+
+Deno.test("consumer: even the shortest poll finds the positions, and reports a shared failure once", async () => {
+  await using fixture = await Fixture.start();
+  let policy: "end" | null = null;
+  const options = { cluster: fixture.cluster, groupId: null, onPositionLost() {} };
+  await using member = new Consumer({ ...options, initial: () => policy });
+  member.assign(new Map([["t", [0, 1]]]));
+  await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
+  policy = "end";
+  await member.poll(0);
+  assertEquals(member.positions.length, 2);
 });
