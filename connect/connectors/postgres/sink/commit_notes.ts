@@ -39,6 +39,8 @@ const NOTE = z.object({
     end: z.int(),
     /** The leader epoch of that record. */
     epoch: z.int().optional(),
+    /** The topic in which the epoch applies. A mirror has the same records with later epochs. */
+    topicId: z.string().optional(),
     restoreId: z.string().optional(),
   }),
 });
@@ -121,9 +123,12 @@ export class CommitNotes {
     await this.context.commit(...runs.map((run) => {
       const end = run.at(-1)!.origin.offset + 1;
       const epoch = this.context.leaderEpoch?.(run.at(-1)!.origin);
+      const topicId = this.context.topicId(run[0].origin);
       return {
         ...run[0].origin,
-        metadata: JSON.stringify({ postgresCommit: { xid, server, end, epoch, restoreId } }),
+        metadata: JSON.stringify({
+          postgresCommit: { xid, server, end, epoch, topicId, restoreId },
+        }),
       };
     }));
     await this.database.query("COMMIT");
@@ -133,7 +138,8 @@ export class CommitNotes {
     const skipped = this.skipping.get(nameOf(origin));
     return skipped !== undefined && origin.offset >= skipped.position.offset &&
       origin.offset < skipped.end &&
-      (this.context.leaderEpoch?.(origin) ?? -1) <= (skipped.epoch ?? Infinity);
+      (skipped.topicId !== this.context.topicId(origin) ||
+        (this.context.leaderEpoch?.(origin) ?? -1) <= (skipped.epoch ?? Infinity));
   }
 
   /** Returns false if the outcome is unknown, so that no record is lost. */

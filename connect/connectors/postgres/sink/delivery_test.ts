@@ -146,8 +146,8 @@ const numbered = (...offsets: number[]) => offsets.map((id) => sinkRecord(id, ro
 
 /** Opens a new task, which starts at the last position in `previous`. */
 async function resume(db: SinkDatabase, previous: TestSinkContext, config: RawConfig = {}) {
-  const { restore, leaderEpochs } = previous;
-  const context = Object.assign(new TestSinkContext(), { restore, leaderEpochs });
+  const { restore, leaderEpochs, topicId } = previous;
+  const context = Object.assign(new TestSinkContext(), { restore, leaderEpochs, topicId });
   const task = await debeziumSink.open(db.config(config), context);
   await task.assigned!(previous.commits.slice(-1));
   return Object.assign(task, { [Symbol.asyncDispose]: () => task.close() });
@@ -190,6 +190,15 @@ const RESTARTS: Cases = {
     await using task = await resume(db, context);
     await task.put([...numbered(0), sinkRecord(1, row(5, {}))]);
     assertEquals(await db.rows(), ["(0)", "(1)", "(5)"]);
+  },
+  async "a note skips its batch in a mirror, which has other leader epochs"(db) {
+    await db.reset(LOG);
+    const context = Object.assign(new TestSinkContext(), { leaderEpochs: [4, 4] });
+    await db.write({}, [[row(0, {}), row(1, {})]], { context });
+    Object.assign(context, { leaderEpochs: [9, 9, 9], topicId: () => "mirror-id" });
+    await using task = await resume(db, context);
+    await task.put(numbered(0, 1, 2));
+    assertEquals(await db.rows(), ["(0)", "(1)", "(2)"]);
   },
   async "a restored task fails if it could repeat inserts or reuse keys"(db) {
     const assign = async (config: RawConfig, offset: number) => {
