@@ -14,6 +14,8 @@ class Log implements AsyncDisposable {
   readonly broker = FakeBroker.listen();
   offsets = [0, 1, 2];
   topicId = "AAAAAAAAAAAAAAAAAAAAQA";
+  /** Raising it replaces every record. */
+  leaderEpoch = 0;
   /** Runs once, before the second fetch is served, and may replace its response. */
   onSecondFetch: () => "empty" | "throttled" | number | void = () => {};
 
@@ -33,15 +35,18 @@ class Log implements AsyncDisposable {
         const offset = timestamp === -1 ? this.offsets.at(-1)! + 1 : 0;
         return { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }] };
       })
-      .on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
+      .on(Fetch, ({ topics: [{ partitions: [{ fetchOffset, lastFetchedEpoch: epoch }] }] }) => {
         const fault = ++fetches === 2 || isOutOfRange ? this.onSecondFetch() : undefined;
         isOutOfRange = fault === ErrorCode.OFFSET_OUT_OF_RANGE;
         if (fault === "throttled") return { throttleTimeMs: 1, responses: [] };
         const baseOffset = this.offsets.find((offset) => offset >= fetchOffset)!;
-        const partition = fault === undefined
+        const { leaderEpoch } = this;
+        const partition = epoch >= 0 && epoch < leaderEpoch
+          ? { highWatermark: 3, divergingEpoch: { epoch, endOffset: 0 } }
+          : fault === undefined
           ? {
             highWatermark: this.offsets.at(-1)! + 1,
-            records: batchOf([`${baseOffset}`], { baseOffset }),
+            records: batchOf([`${baseOffset}`], { baseOffset, leaderEpoch }),
           }
           : { highWatermark: fetchOffset, errorCode: fault === "empty" ? 0 : fault };
         return { responses: [{ partitions: [{ partitionIndex: 0, ...partition }] }] };
@@ -73,6 +78,14 @@ for (const command of ["export", "consume"]) {
   Deno.test(`${command} fails if retention deletes records that it has not read`, async () => {
     await using log = new Log();
     log.onSecondFetch = () => ErrorCode.OFFSET_OUT_OF_RANGE;
+    const { code, err } = await log.read(command);
+    assertEquals(code, 1);
+    assertMatch(err, /offset 1 of t-0 is not in the log/);
+  });
+
+  Deno.test(`${command} fails if the log is truncated and refilled`, async () => {
+    await using log = new Log();
+    log.onSecondFetch = () => void log.leaderEpoch++;
     const { code, err } = await log.read(command);
     assertEquals(code, 1);
     assertMatch(err, /offset 1 of t-0 is not in the log/);

@@ -170,7 +170,7 @@ export class RunningTask {
   }
 
   /** The first source whose position is not in the log. */
-  get outOfRange(): Pick<Source, "input" | "committedOffset" | "cleanOffset"> | undefined {
+  get outOfRange(): Readonly<Source> | undefined {
     return this.sources.find(({ input }) => input.lost !== null);
   }
 

@@ -173,7 +173,7 @@ export class Tasks {
    */
   async requireNoGap(task: RunningTask): Promise<void> {
     const { applicationId } = this.context.layout;
-    const { input: { topic, lost, queue }, committedOffset, cleanOffset } = task.outOfRange!;
+    const { input: { topic, lost, queue }, committedOffset, cleanOffset, plan } = task.outOfRange!;
     const { offsets } = await fetchCommitted(this.cluster, applicationId, task.layout);
     // A zombie falls out of range when the new owner purges a repartition topic.
     if (offsets.get(topic) !== committedOffset) return;
@@ -181,16 +181,15 @@ export class Tasks {
     if (committedOffset === undefined && cleanOffset === queue.fetchOffset) return;
     const { reason, resumeOffset } = lost!;
     const loss = describeLoss(lost!);
-    // No committed result depends on the truncated records.
-    if (reason === "truncated" && (cleanOffset ?? Infinity) <= resumeOffset) {
+    // The records of a repartition topic are themselves the results of committed input.
+    const isUncommitted = plan.kind !== "repartition" && (cleanOffset ?? Infinity) <= resumeOffset;
+    if (reason === "truncated" && isUncommitted) {
       return this.context.reporter.warn(`truncated ${topic}`, () => loss);
     }
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `${
-        loss.replace("offset", "Offset")
-      }. To continue without the lost records, reset this partition's ` +
-        `offset in group ${applicationId} to ${resumeOffset}. To start over, call reset().`,
+      `Cannot read the input, because ${loss}. To continue without the lost records, reset ` +
+        `this partition's offset in group ${applicationId} to ${resumeOffset}. To start over, call reset().`,
     );
   }
 

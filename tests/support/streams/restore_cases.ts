@@ -208,7 +208,10 @@ export const RESTORE_CASES: Cases = {
     await f.sendKeys("aab");
     await f.deleteRecords(f.input, 4);
     const { message } = await f.failure(topology);
-    assertEquals(message.split(":")[0], `Offset 2 of ${f.input}-0 is out of range`);
+    assertEquals(
+      message.split(":")[0],
+      `Cannot read the input, because offset 2 of ${f.input}-0 is out of range`,
+    );
     await commitOffsets(f.cluster, f.id, [{ topic: f.input, partition: 0, offset: 4 }]);
     await f.start(topology);
     await f.expectOutput("a=1 b=1 b=2");
