@@ -11,7 +11,8 @@ const OFFSETS = { highWatermark: 9, lastStableOffset: 9, logStartOffset: 0 };
 
 /** Adds the aborted transactions to both batches, given the records of the second response. */
 function withSecondResponse(records: Uint8Array) {
-  const partitions = [{ ...OFFSETS, partitionIndex: 0, errorCode: 0, records }];
+  const divergingEpoch = { epoch: -1, endOffset: -1 };
+  const partitions = [{ ...OFFSETS, partitionIndex: 0, errorCode: 0, records, divergingEpoch }];
   const client = {
     topic: () => Promise.resolve({ topicId: "" }),
     sendToLeader: () => Promise.resolve({ errorCode: 0, responses: [{ partitions }] }),
