@@ -11,5 +11,4 @@ import "../../../metrics/family.ts";
 import "../../../metrics/series_limiter.ts";
 import "../../../protocol/dead_letter_headers.ts";
 import "../../../protocol/next_record.ts";
-import "../../../protocol/share_records/stored_state.ts";
 import "../lag/end_history.ts";

@@ -12,4 +12,3 @@ import "../../../protocol/group_records/08_consumer_group_current_member_assignm
 import "../../../protocol/group_records/10_share_group_member_metadata.ts";
 import "../../../protocol/group_records/11_share_group_metadata.ts";
 import "../../../protocol/group_records/12_share_group_target_assignment_metadata.ts";
-import "../../../protocol/group_records/13_share_group_target_assignment_member.ts";
