@@ -284,7 +284,7 @@ export function describeRequest(body: object): string {
 export function describeFailure(error: ConnectionError | DecodeError): string {
   if (error instanceof DecodeError) return `(cannot be decoded: ${error.message})`;
   if (error instanceof ReadTimeoutError) return NO_RESPONSE;
-  return error.message.startsWith("request timed out") ? NO_RESPONSE : CLOSED;
+  return error.message.includes("request timed out") ? NO_RESPONSE : CLOSED;
 }
 
 /** Describes the batch fields that a client can see, masking broker-assigned timestamps. */

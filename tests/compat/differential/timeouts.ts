@@ -15,8 +15,6 @@ const TIMED_CASES: Readonly<Record<string, RegExp>> = {
   groupTimeouts: /./,
   shareDelivery: / (lock expiry|renewed lock): /,
   shareGroups: / session timeout: /,
-  // A share-partition without a session must be loaded again within MaxWaitMs.
-  shareSessions: / session partitions: /,
   streamsGroups: / streams (timeouts|initial delay): /,
   throttling: /^(connections?|CreateTopics|CreatePartitions|DeleteTopics) |level 6$/,
   transactions: /^\S+ \S+ timeouts: /,

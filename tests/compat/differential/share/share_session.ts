@@ -139,7 +139,7 @@ export class ShareSession {
 
 /**
  * Loads the share-partitions of an empty queue. A response omits a share-partition that is still
- * loading when its wait ends.
+ * loading when its wait ends. Each has its own session, because Takhin unloads one that has none.
  */
 export async function load({ client, groupId, topicId, partitions }: Queue): Promise<void> {
   for (let index = 0; index < partitions; index++) {
@@ -147,7 +147,7 @@ export async function load({ client, groupId, topicId, partitions }: Queue): Pro
     await client.until(
       `loads partition ${index}`,
       ShareFetch,
-      { ...FETCH_DEFAULTS, groupId, memberId: "loader", topics },
+      { ...FETCH_DEFAULTS, groupId, memberId: `loader${index}`, topics },
       ({ errorCode, responses }) => errorCode !== 0 || responses.length > 0,
       { as: "loader" },
     );
