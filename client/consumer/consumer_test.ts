@@ -15,6 +15,8 @@ import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_grou
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { ClusterClient } from "../cluster.ts";
 import { Consumer, type ConsumerOptions } from "./consumer.ts";
+import { EpochRanges } from "./epoch_ranges.ts";
+import { fetchBatches } from "./fetch.ts";
 import type { LostPosition } from "./lost_position.ts";
 
 const topicId = randomUuid(systemRandom);
@@ -61,18 +63,20 @@ function start(options: Partial<ConsumerOptions> = {}) {
   };
 }
 
+/** An offset that compaction had removed before the leader copied the log. */
+const GAP = -1;
+
 /** Serves a log that is given as the leader epoch of each record. */
 function serveLog(broker: FakeBroker, epochs: readonly number[]): void {
   broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset, lastFetchedEpoch }] }] }) => {
     const endOffset = epochs.findLastIndex((each) => each <= lastFetchedEpoch) + 1;
-    const epoch = epochs[endOffset - 1];
+    const epoch = Math.max(...epochs.slice(0, endOffset));
+    let baseOffset = fetchOffset;
+    while (epochs[baseOffset] === GAP) baseOffset++;
     const data = lastFetchedEpoch >= 0 && (epoch < lastFetchedEpoch || endOffset < fetchOffset)
       ? { divergingEpoch: { epoch, endOffset } }
       : {
-        records: buildBatch([{ timestamp: 1 }], {
-          baseOffset: fetchOffset,
-          leaderEpoch: epochs[fetchOffset],
-        }),
+        records: buildBatch([{ timestamp: 1 }], { baseOffset, leaderEpoch: epochs[baseOffset] }),
       };
     return { responses: [{ topicId, partitions: [data] }] };
   });
@@ -101,6 +105,39 @@ Deno.test("consumer: a log that was truncated and refilled is reported at the fi
       test.losses,
       resumeOffset === 4 ? [] : [{ ...AT, offset: 4, reason: "truncated", resumeOffset }],
     );
+  }
+});
+
+const WITHOUT_EPOCH: readonly [after: number[], nextOffset: number, isTruncated: boolean][] = [
+  [[1, GAP, GAP, 9], 3, false],
+  [[1, GAP, GAP, GAP, 9], 4, false],
+  [[1, GAP, 9, 9], 2, true],
+  [[1, GAP, 2, 9], 2, true],
+  [[1, GAP, GAP, 2, 9], 3, true],
+];
+
+Deno.test("consumer: an epoch that compaction has removed is not a truncation", async () => {
+  for (const [after, nextOffset, isTruncated] of WITHOUT_EPOCH) {
+    await using test = start({ groupId: null });
+    const next = async () => (await test.consumer.poll(20_000))[0].record.offset;
+    serveLog(test.broker, [1, 3, 3]);
+    test.consumer.subscribe(["t"]);
+    for (const offset of [0, 1, 2]) assertEquals(await next(), offset);
+    serveLog(test.broker, after);
+    assertEquals([await next(), test.losses.length > 0], [nextOffset, isTruncated], `${after}`);
+  }
+});
+
+Deno.test("fetchBatches: an epoch that compaction has removed is not a truncation", async () => {
+  await using test = start({ groupId: null });
+  for (const [after, nextOffset, isTruncated] of WITHOUT_EPOCH) {
+    const epochs = new EpochRanges();
+    epochs.add(1, 3, 3);
+    serveLog(test.broker, after);
+    const fetch = () => fetchBatches(test.cluster, "t", new Map([[0, 3]]), { epochs });
+    if (isTruncated) await assertRejects(fetch, KafkaError, "offset 3 is out of range");
+    else await fetch();
+    assertEquals(epochs.before(nextOffset + 1) === 9, !isTruncated);
   }
 });
 

@@ -1,9 +1,10 @@
 /** Fetches raw record batches, with each partition's offsets and aborted transactions. */
 import { sleep } from "../../lib/async/clock.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
+import { batchesOf } from "../../protocol/records/read.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 import type { EpochRanges } from "./epoch_ranges.ts";
@@ -174,11 +175,41 @@ export async function fetchBatches(
       throw corruptRecordsError(position);
     }
     requireNoError(errorCode);
-    if (data.divergingEpoch.endOffset >= 0) throw offsetOutOfRangeError(position);
-    fetched.set(partition, toFetchedBatches(data, position));
-    epochs?.addBatches(fetched.get(partition)!.bytes, position.offset);
+    const [{ offset }, { endOffset }] = [position, data.divergingEpoch];
+    if (endOffset >= 0 && (endOffset < offset || !epochs)) throw offsetOutOfRangeError(position);
+    const batches = endOffset < 0
+      ? toFetchedBatches(data, position)
+      : await fetchAfterGap(cluster, position, offset - 1, epochs!.before(offset), options);
+    if (batches === null) throw offsetOutOfRangeError(position);
+    fetched.set(partition, batches);
+    epochs?.addBatches(batches.bytes, offset);
   }
   return fetched;
+}
+
+/**
+ * A replica that copies a compacted log lacks the epochs that have no record left, so it reports a divergence.
+ * Returns the next batches if the leader has no record from `gapStart` to the position, and then a later epoch.
+ */
+export async function fetchAfterGap(
+  cluster: ClusterClient,
+  { topic, partition, offset }: FetchPosition,
+  gapStart: number,
+  leaderEpoch: number,
+  options: FetchOptions,
+): Promise<FetchedBatches | null> {
+  const offsets = new Map([[partition, gapStart]]);
+  try {
+    const fetched = await fetchBatches(cluster, topic, offsets, { ...options, epochs: undefined });
+    const batches = fetched.get(partition);
+    if (batches === undefined) return null;
+    const [first] = batchesOf(batches.bytes);
+    return first?.baseOffset >= offset && first.leaderEpoch > leaderEpoch ? batches : null;
+  } catch (error) {
+    // The log has changed again, so the reported divergence stands.
+    if (codeOf(error) === ErrorCode.OFFSET_OUT_OF_RANGE) return null;
+    throw error;
+  }
 }
 
 /** A broker returns CORRUPT_MESSAGE only if it cannot repair the records. */

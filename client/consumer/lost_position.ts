@@ -1,7 +1,7 @@
 /** Decides why a leader rejected a position, and where the reader continues. */
 import { sleep } from "../../lib/async/clock.ts";
 import type { ClusterClient, TopicMetadata } from "../cluster.ts";
-import type { FetchPosition } from "./fetch.ts";
+import { fetchAfterGap, type FetchPosition } from "./fetch.ts";
 import type { InvalidPosition, Lineage } from "./lineage.ts";
 import { resolvePosition } from "./reader.ts";
 
@@ -34,6 +34,17 @@ export function describeLoss(lost: Omit<LostPosition, "resumeOffset">): string {
 export const isOfOtherTopic = (lineage: Lineage | undefined, topicId: string): boolean =>
   (lineage?.topicId ?? topicId) !== topicId;
 
+async function isEpochCompacted(
+  cluster: ClusterClient,
+  invalid: InvalidPosition,
+): Promise<boolean> {
+  const { leaderEpoch = -1, commonEpoch = leaderEpoch, divergedAt } = invalid;
+  if (divergedAt === undefined || commonEpoch >= leaderEpoch) return false;
+  const options = { bytesMax: 1, maxWaitMs: 0 };
+  const fetch = () => fetchAfterGap(cluster, invalid, divergedAt, leaderEpoch, options);
+  return await cluster.withRetries(fetch) !== null;
+}
+
 /** Returns null, after a backoff, if the leader may be stale. The caller then retries with fresh metadata. */
 export async function diagnose(
   cluster: ClusterClient,
@@ -56,7 +67,7 @@ export async function diagnose(
   if (offset < start) return { offset: start, topicId, lost: { offset, reason: "deleted" } };
   const end = divergedAt ?? await resolvePosition(cluster, topic, partition, "end");
   // The leader has the offset, and only lacks the epoch, for example after compaction or a migration.
-  if (offset <= end) return { offset, topicId };
+  if (offset <= end || await isEpochCompacted(cluster, invalid)) return { offset, topicId };
   const isStale = (current?.leaderEpoch ?? -1) < leaderEpoch &&
     cluster.clock.monotonic() < sinceMs + STALE_METADATA_MS_MAX;
   if (isStale) return await sleep(cluster.clock, RETRY_BACKOFF_MS).then(() => null);
