@@ -92,6 +92,8 @@ export class Campaign {
     const original = () => runner.run({ file, index, timeoutMs: BASELINE_TIMEOUT_MS });
     if ((await mutated(test.durationMs)).failure === undefined) return null;
     let control = await original();
+    // A crash or a hang has replaced the process, so one pass does not show that the test is repeatable.
+    if (control.failure === undefined) control = await original();
     if (control.failure !== undefined) {
       // The test may be unable to run twice in one process.
       await runner.reset();

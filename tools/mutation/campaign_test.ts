@@ -33,6 +33,7 @@ const CASES: readonly Case[] = [
   ["the tests fail once", "survived", (run) => run.earlier === 1],
   ["the tests break after their first run", "survived", (run) => run.earlier > 0],
   ["the tests cannot be repeated", "survived", (run) => run.sinceReset > 0],
+  ["each repetition crashes the process", "survived", (run) => run.sinceReset % 2 === 1],
   ["such a test fails with it too", "failed", (run) => run.sinceReset > 0 || run.isMutated],
 ];
 

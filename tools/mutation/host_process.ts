@@ -41,6 +41,7 @@ interface Running {
 
 export class HostProcess implements TestRunner {
   private running: Running | null = null;
+  private readonly closing = new AbortController();
 
   /** `root` contains the instrumented project. */
   constructor(private readonly root: string) {}
@@ -66,6 +67,12 @@ export class HostProcess implements TestRunner {
     return { failure, triggered, durationMs, isTimedOut: response === TIMED_OUT };
   }
 
+  /** Like `reset`, but current and later requests fail. */
+  close(): Promise<void> {
+    this.closing.abort(new Error("the mutation host is closed"));
+    return this.reset();
+  }
+
   /** Kills the process and its descendants, and deletes their temporary files. */
   async reset(): Promise<void> {
     if (this.running === null) return;
@@ -81,6 +88,7 @@ export class HostProcess implements TestRunner {
   }
 
   private async request(request: Request, timeoutMs: number): Promise<Response> {
+    this.closing.signal.throwIfAborted();
     const running = this.running ??= this.start();
     const { promise, resolve } = Promise.withResolvers<Response>();
     running.respond = resolve;
@@ -88,6 +96,7 @@ export class HostProcess implements TestRunner {
     running.child.stdin.write(`${JSON.stringify(request)}\n`);
     const response = await Promise.race([promise, running.exited.then(() => CRASHED)]);
     clearTimeout(timer);
+    this.closing.signal.throwIfAborted();
     if (response === TIMED_OUT || response === CRASHED) await this.reset();
     return response;
   }

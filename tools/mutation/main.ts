@@ -89,14 +89,14 @@ async function runStage(
   using copy = copyProject(fileURLToPath(ROOT), mutants);
   await using cleanup = new AsyncDisposableStack();
   const hosts = Array.from({ length }, () => new HostProcess(copy.path));
-  const stop = () => Promise.all(hosts.map((host) => host.reset()));
+  const stop = () => Promise.all(hosts.map((host) => host.close()));
   cleanup.defer(async () => void await stop());
   // The hosts have their own process groups, so a terminal's signal does not reach them.
   const onSignal = () => {
     stop();
     Deno.exit(130);
   };
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const) {
     Deno.addSignalListener(signal, onSignal);
     cleanup.defer(() => Deno.removeSignalListener(signal, onSignal));
   }
