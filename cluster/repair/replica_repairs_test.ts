@@ -210,6 +210,20 @@ Deno.test("repairs: a leader gives up only committed first segments of which not
   assertEquals(states(test), ["lost: offsets 0 to 1"], "corrupt bytes stay for the operator");
 });
 
+Deno.test("repairs: an erased compacted log waits for an unreachable replica outside the ISR", async () => {
+  const setup = { image: { leader: 1, isr: [1, 2] }, config: { compact: true, delete: false } };
+  const erased = "0? 1?|2? 3?|4? 5?";
+  for (const [copy, start, message] of [[INTACT, 0, REPAIRED], [erased, 6, LOST_START]] as const) {
+    const test = started(INTACT, [erased, null], setup);
+    await eraseSegments(test, 0, 2, 4);
+    await test.run(RETRY_MS);
+    assertEquals(test.log.logStartOffset, 0);
+    test.peers = [erased, copy];
+    await test.run(RETRY_MS);
+    assertEquals([test.log.logStartOffset, test.messages.at(-1)], [start, message]);
+  }
+});
+
 Deno.test("repairs: a lost start waits for a truncation, and is reported for a day after the last loss", async () => {
   const test = started(INTACT, NO_COPIES, LEADER);
   const endTruncation = startTruncation(test);
