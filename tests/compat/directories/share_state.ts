@@ -188,7 +188,9 @@ async function describeShareState(target: Target): Promise<string> {
     ...listed.groups,
     ...described.groups.flatMap(({ members, ...group }) => [group, ...members]),
     ...offsets.groups[0].topics.flatMap((topic) => topic.partitions),
-    ...stored.results.flatMap((topic) => topic.partitions),
+    // Only Takhin returns the log epoch, in a tagged field (ADR 30).
+    ...stored.results.flatMap((topic) => topic.partitions)
+      .map((partition) => ({ ...partition, unknownTaggedFields: undefined })),
   ];
   for (const item of items) {
     requireTrue(!("errorCode" in item) || item.errorCode === 0, JSON.stringify(item));
