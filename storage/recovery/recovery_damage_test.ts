@@ -37,7 +37,7 @@ const fail = (error: Error) => () => {
   throw error;
 };
 
-Deno.test("recovery damage: a replay may skip a corrupt batch only if it is known or can be repaired", () => {
+Deno.test("RecoveryDamage: a replay may skip a corrupt batch only if it is known or can be repaired", () => {
   const corrupt = fail(new CorruptBatchError("corrupt"));
   for (const job of [{}, { isReplicated: true, repair: undefined }]) {
     assertThrows(() => recoveryOf({}, job).damage.rebuildProducers(0, corrupt), CorruptBatchError);
@@ -53,7 +53,7 @@ Deno.test("recovery damage: a replay may skip a corrupt batch only if it is know
   });
 });
 
-Deno.test("recovery damage: rebuilt state is stale if its replay starts before a corrupt range ends", () => {
+Deno.test("RecoveryDamage: rebuilt state is stale if its replay starts before a corrupt range ends", () => {
   for (const [offset, ...expected] of [[1, 1, [10]], [2, null, []]] as const) {
     const { damage, segment } = recoveryOf();
     damage.startScan(0);
@@ -66,7 +66,7 @@ Deno.test("recovery damage: rebuilt state is stale if its replay starts before a
   }
 });
 
-Deno.test("recovery damage: known corruption and stale state each count as damage", () => {
+Deno.test("RecoveryDamage: known corruption and stale state are each reported", () => {
   for (const known of [KNOWN, { staleProducersFrom: 0 }]) assert(!recoveryOf(known).damage.isEmpty);
   const { damage } = recoveryOf({}, { isReplicated: true });
   assert(damage.isEmpty);
@@ -74,12 +74,12 @@ Deno.test("recovery damage: known corruption and stale state each count as damag
   assert(!damage.isEmpty);
 });
 
-Deno.test("recovery damage: only a closed segment's corruption is known, since a crash can tear the last", () => {
+Deno.test("RecoveryDamage: only a closed segment's corruption is known, since a crash can tear the last", () => {
   const { damage } = recoveryOf(KNOWN);
   assertEquals([0, 1, 2].map((at) => damage.startScan(at).isKnown), [false, true, false]);
 });
 
-Deno.test("recovery damage: after a crash, a scan checks the epochs that the inventory does not cover", () => {
+Deno.test("RecoveryDamage: after a crash, a scan checks the epochs that the inventory does not cover", () => {
   assertCases([
     [{ epochs: EPOCHS, fsyncedOffset: 10 }, {}, undefined],
     [{ epochs: EPOCHS, fsyncedOffset: 9 }, {}, 5],
@@ -89,7 +89,7 @@ Deno.test("recovery damage: after a crash, a scan checks the epochs that the inv
   ], ({ damage }) => damage.startScan(0).leaderEpochMax);
 });
 
-Deno.test("recovery damage: the inventory allows for a new gap only if it was not fsynced", () => {
+Deno.test("RecoveryDamage: the inventory allows for a new gap only if it was not fsynced", () => {
   assertCases([
     [{ fsyncedOffset: 8 }, {}, 10],
     [{ fsyncedOffset: 9 }, {}, undefined],
@@ -103,7 +103,7 @@ Deno.test("recovery damage: the inventory allows for a new gap only if it was no
   });
 });
 
-Deno.test("recovery damage: before batches are dropped, the inventory is limited to earlier segments", () => {
+Deno.test("RecoveryDamage: before batches are dropped, the inventory is limited to earlier segments", () => {
   const cases = [[false, 25, { purgedOffset: 3, fsyncedOffset: 10 }], [true, 5, {
     contiguousFrom: ANY_GAPS,
     fsyncedOffset: 5,
@@ -125,7 +125,7 @@ Deno.test("recovery damage: before batches are dropped, the inventory is limited
   }
 });
 
-Deno.test("recovery damage: a replay starts at offset 0 if compaction may have reached the segment", () => {
+Deno.test("RecoveryDamage: a replay starts at offset 0 if compaction may have reached the segment", () => {
   const job = { isCompacted: true, recoveryPoint: 11 };
   assertCases([
     [null, job, 0],
