@@ -25,4 +25,6 @@ export interface PeersReport {
   /** The time since the node last had all committed metadata, or null if it never had. */
   readonly metadataAgeMs: number | null;
   readonly problems: readonly (PeerProblem & { problem: string; remedy: string })[];
+  /** These cover the whole cluster. Earlier releases omit them. */
+  readonly placementProblems?: readonly { problem: string; remedy: string }[];
 }

@@ -15,6 +15,8 @@ export interface Environment {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
+  /** The kernel's boot ID, which identifies the machine (default: unknown). */
+  readonly bootId?: string | null;
   readonly logger: RootLog;
   /** Per-subsystem loggers that write to `logger`. */
   readonly areas: LogAreas<LogArea>;

@@ -49,6 +49,7 @@ export interface StartOptions {
   readonly lock?: (path: string) => FileLock | null;
   readonly clock?: Clock;
   readonly random?: Random;
+  readonly bootId?: Environment["bootId"];
   /** Opens listeners (default: the real network). */
   readonly listen?: Listen;
   /** Connects to other nodes (default: the real network). */
@@ -104,6 +105,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     random: options.random ?? systemRandom,
     logger,
     areas: new LogAreas(logger, LOG_AREAS),
+    bootId: options.bootId,
     listen: options.listen,
     connect: options.connect,
     resolve: options.resolve,

@@ -3,11 +3,11 @@ import { BrokerHeartbeatManager } from "../cluster/controller/broker_heartbeat_m
 import { PeriodicWork } from "../cluster/controller/periodic_work.ts";
 import { isActive } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
-import { randomUuid } from "../protocol/codec/uuid.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { ControllerChannel, type LocalHandler } from "../broker/dispatch/controller_channel.ts";
 import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
 import { BrokerLifecycle } from "../broker/lifecycle/lifecycle.ts";
+import { newIncarnationId } from "./monitoring/colocation.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";
@@ -69,7 +69,7 @@ export class NodeControl {
         );
         return liveVoters.length > raft.voters.length / 2;
       },
-      incarnationId: randomUuid(random),
+      incarnationId: newIncarnationId(random, environment.bootId),
       directories: logDirectories,
       metadataEnd: () => raft.highWatermark,
       caughtUpMs: () => raft.caughtUpMs,

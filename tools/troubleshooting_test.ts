@@ -22,6 +22,7 @@ const PROBLEM_SOURCES = [
   "health_problems",
   "budget_monitor",
   "clock_health",
+  "colocation",
   "disk_health",
   "transaction_health",
   "memory_monitor",

@@ -10,6 +10,7 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { createLogOutput, type LogOutput } from "../../lib/logging/log_output.ts";
 import { systemMemory, trimAfterGrowth } from "../../lib/os/memory_trim.ts";
+import { readProcFile } from "../../lib/os/proc_file.ts";
 import { notifyServiceManager } from "../../lib/os/service_manager.ts";
 import {
   isSingleNodeDirectory,
@@ -133,6 +134,7 @@ export async function runNode(
       config: configValues(rawConfig),
       logger,
       httpAddress: HTTP_ADDRESS,
+      bootId: readProcFile("/proc/sys/kernel/random/boot_id"),
     }, () => warnIfChanged(rawConfig, reread, logger));
     if (broker !== null) {
       announce(broker, config, logger);

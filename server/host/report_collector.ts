@@ -35,7 +35,7 @@ import { topicHistory } from "./topic_history.ts";
 const RESPONSE_MS_MAX = 1_000;
 
 /** Cluster-wide problems, which every node reports. */
-const CLUSTER_WIDE_PROBLEMS: ReadonlySet<string> = new Set(["noController", "withoutLeader"]);
+const CLUSTER_WIDE_PROBLEMS = new Set(["noController", "withoutLeader", "replicasColocated"]);
 
 export class ReportCollector implements ClusterReports {
   /** @param connect Creates a client with the node's permissions. */

@@ -6,6 +6,7 @@ import { guardOpIds } from "../../lib/os/op_id_guard.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { clockHealthInput } from "./clock_health.ts";
+import { findColocated } from "./colocation.ts";
 import { connectHealthInput, connectWithoutNames } from "./connect_health.ts";
 import { diskHealthInput } from "./disk_health.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
@@ -79,6 +80,7 @@ export function* healthInput(view: NodeView) {
   const { state, services, eventLoop } = view;
   const { image, nodeId, clusterId, logs } = services;
   const partitions = yield* partitionCounts(view);
+  const colocated = yield* findColocated(image);
   const budgets = yield* view.budgets.collect(view);
   const tiering = view.tiering();
   const tieredStorage = tiering && (yield* tieringHealthInput(tiering));
@@ -98,6 +100,7 @@ export function* healthInput(view: NodeView) {
     },
     peers: services.peerProblems(),
     partitions,
+    colocated,
     directories,
     disks: diskHealthInput(view),
     repairs: repairHealthInput(view),
@@ -140,6 +143,7 @@ export function withoutNames(facts: NodeHealthInput): NodeHealthInput {
   const peers = facts.peers.map((each) =>
     each.address === null ? each : { ...each, address: null, error: "see the node's log" }
   );
+  const colocated = { ...facts.colocated, partitions: [] };
   const redacted = { directories, repairs, transactions, tieredStorage, deadLetters, connect };
-  return { ...facts, ...redacted, reloadFailures, peers };
+  return { ...facts, ...redacted, reloadFailures, peers, colocated };
 }

@@ -2,6 +2,7 @@
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { clockProblems } from "./clock_health.ts";
+import { colocationProblems } from "./colocation.ts";
 import { diskProblems } from "./disk_health.ts";
 import { connectProblems } from "./connect_health.ts";
 import type { NodeHealthInput } from "./health_input.ts";
@@ -42,6 +43,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...facts.peers.map(describePeerProblem),
     ...controllerProblems(facts),
     ...partitionProblems(facts),
+    ...colocationProblems(facts.colocated),
     ...deadLetterProblems(facts),
     ...facts.connect === null ? [] : connectProblems(facts.connect),
     ...memoryProblems(facts.memory),

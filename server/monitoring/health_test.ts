@@ -76,6 +76,7 @@ const healthy: NodeHealthInput = {
     offlineHere: 0,
   },
   directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
+  colocated: { count: 0, partitions: [] },
   disks: [],
   fullCopies: 0,
   repairs: {
@@ -162,6 +163,14 @@ Deno.test("health: lost records are reported, with names only for callers who ma
   assertMatch(findHealthProblems(facts)[0].problem, /: orders-0 \(offsets 0 to 29\) and 2 more\.$/);
   const text = JSON.stringify([hidden, findHealthProblems(hidden)]);
   assert(!text.includes("orders"), text);
+});
+
+Deno.test("health: colocated replicas are reported, with names only for callers who may see them", () => {
+  const facts = { ...healthy, colocated: { count: 3, partitions: ["a-0", "b-1"] } };
+  assertEquals([facts, withoutNames(facts)].map((each) => findHealthProblems(each)[0].problem), [
+    "3 partitions have all replicas on one machine: a-0, b-1 and others.",
+    "3 partitions have all replicas on one machine.",
+  ]);
 });
 
 Deno.test("http: an embedded node listens only if configured, with optional dedicated metrics and health addresses", async () => {

@@ -2,6 +2,7 @@
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { PeerProblem, PeersReport } from "../../protocol/node_report.ts";
 import type { Problem } from "../../services/host.ts";
+import { colocationProblems, findColocated } from "./colocation.ts";
 
 export function describePeerProblem({ peer, kind, error, durationMs }: PeerProblem): Problem {
   const values = { peer, seconds: Math.round(durationMs / 1000) };
@@ -44,7 +45,8 @@ export function describePeerProblem({ peer, kind, error, durationMs }: PeerProbl
 }
 
 /** The report for `cluster status`. It needs no HTTP listener. */
-export function peersReport({ nodeId, raft, clock, peerProblems }: Services): PeersReport {
+export async function peersReport(services: Services): Promise<PeersReport> {
+  const { nodeId, raft, clock, peerProblems, scheduler, image } = services;
   const ageMs = clock.monotonic() - raft.caughtUpMs;
   return {
     nodeId,
@@ -53,5 +55,6 @@ export function peersReport({ nodeId, raft, clock, peerProblems }: Services): Pe
       const { problem, remedy } = describePeerProblem(each);
       return { ...each, problem, remedy };
     }),
+    placementProblems: colocationProblems(await scheduler.run(findColocated(image))),
   };
 }

@@ -20,6 +20,7 @@ export interface PeerStatus {
   /** Running nodes whose metadata is older than that of the others. */
   readonly staleNodes: readonly number[];
   readonly peerProblems: readonly (PeersReport["problems"][number] & { node: number })[];
+  readonly placementProblems: NonNullable<PeersReport["placementProblems"]>;
 }
 
 const ageOf = ({ metadataAgeMs }: PeersReport): number => metadataAgeMs ?? Number.MAX_VALUE;
@@ -59,6 +60,7 @@ export function peerStatus(
     faultyNodes: findFaultyNodes(links, reportingNodes, down),
     staleNodes: stale.map(({ nodeId }) => nodeId),
     peerProblems,
+    placementProblems: reports.find((each) => each.placementProblems)?.placementProblems ?? [],
   };
 }
 
@@ -85,4 +87,7 @@ export function printPeerStatus(status: PeerStatus, nodes: readonly ClusterNode[
   }
   const more = peerProblems.length - SHOWN_MAX;
   if (more > 0) printLine(`\nand ${more} more (--json shows all)`);
+  for (const { problem, remedy } of status.placementProblems) {
+    printLine(`\n${printable(problem)}\n  ${printable(remedy)}`);
+  }
 }

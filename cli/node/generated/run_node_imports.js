@@ -615,6 +615,7 @@ import "../../../server/monitoring/budget_monitor.ts";
 import "../../../server/monitoring/build_report.ts";
 import "../../../server/monitoring/client_report.ts";
 import "../../../server/monitoring/clock_health.ts";
+import "../../../server/monitoring/colocation.ts";
 import "../../../server/monitoring/connect_health.ts";
 import "../../../server/monitoring/disk_health.ts";
 import "../../../server/monitoring/event_loop_monitor.ts";

@@ -54,6 +54,11 @@ const CHINESE: Readonly<Record<string, Translation>> = {
       : `磁盘已有 ${seconds} 秒无响应。`,
     remedy: "请检查磁盘和内核日志。磁盘恢复响应后，节点会自动恢复。",
   }),
+  replicasColocated: (values) => ({
+    message: `${partitionCount(values)}的所有副本都位于同一台机器上。`,
+    remedy:
+      "请将 broker.rack 设为所在机器的名称，逐个重启 Broker，再运行 takhin cluster rebalance。",
+  }),
   replicaCopying: (values) => ({
     message: `此节点正在完整复制 ${partitionCount(values)}的日志。`,
     remedy:
