@@ -9,6 +9,7 @@ import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { cluster } from "./cluster.ts";
 import { containers } from "./containers.ts";
 import { Guest } from "./guest.ts";
+import { instances } from "./instances.ts";
 import { power } from "./power.ts";
 import { server } from "./server.ts";
 import { upgrade } from "./upgrade.ts";
@@ -16,7 +17,14 @@ import { upgrade } from "./upgrade.ts";
 /** Returns checks that run in order. The guest has the bundle and `deploy/` in `/root`. */
 type Part = (guest: Guest) => Readonly<Record<string, Check>>;
 
-const PARTS: Readonly<Record<string, Part>> = { containers, server, cluster, power, upgrade };
+const PARTS: Readonly<Record<string, Part>> = {
+  containers,
+  server,
+  cluster,
+  instances,
+  power,
+  upgrade,
+};
 
 const running = new Set<Guest>();
 
