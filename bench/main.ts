@@ -26,7 +26,7 @@ import { KAFKA, RAW, TAKHIN } from "./results.ts";
 import { type Plan, Runner } from "./runner.ts";
 
 const OPTIONS = {
-  full: { summary: "Run all parts except those marked + (40 to 75 minutes)." },
+  full: { summary: "Run all parts except those marked + (60 to 95 minutes)." },
   rounds: {
     value: "N",
     letter: "r",
@@ -40,7 +40,10 @@ const OPTIONS = {
     value: "N",
     summary: "Scale each workload to N percent, for trial runs only (default: 100).",
   },
-  minutes: { value: "N", summary: "Duration of soak (default: 2) or faults (default: 40)." },
+  minutes: {
+    value: "N",
+    summary: "Duration of soak (default: 2), secured-overload (5) or faults (40).",
+  },
   partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
   "kafka-home": {
     value: "DIR",
@@ -63,6 +66,7 @@ const ROUNDS = 3;
 const QUICK_ROUNDS = 2;
 const QUICK_PERCENT = 12;
 const SOAK_MINUTES = 2;
+const OVERLOAD_MINUTES = 5;
 const SCALE_PARTITIONS = 10_000;
 const SCALE_PARTITIONS_MIN = 100;
 
@@ -142,6 +146,7 @@ function plan(args: Arguments): Plan {
     scale: percent / 100,
     rounds,
     soakMinutes,
+    overloadMinutes: args.integer("minutes", 1) ?? OVERLOAD_MINUTES,
     faultMinutes: args.integer("minutes", 1) ?? FAULT_RUN_MINUTES,
     partitions,
     checkouts: otherCheckouts(args),

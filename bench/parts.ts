@@ -40,6 +40,9 @@ import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
 import { scrape } from "./scrape/scrape.ts";
+import { securedCosts } from "./secured/costs.ts";
+import { securedOverload } from "./secured/overload.ts";
+import { secured } from "./secured/secured.ts";
 import { delayedJobResults } from "./share/delayed_jobs.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
@@ -94,6 +97,13 @@ const standalone = (summary: string, standalone: StandalonePart, ...flags: Flag[
   entry(summary, { standalone }, flags);
 
 export const PARTS: Readonly<Record<string, PartEntry>> = {
+  secured: part("three nodes with TLS, SASL and ACLs", secured, "comparesCheckouts"),
+  "secured-overload": part("the same nodes at twice the sustainable load", securedOverload),
+  "secured-costs": part(
+    "CPU per GiB by replication factor, with and without TLS",
+    securedCosts,
+    "extra",
+  ),
   memory: part(
     "resident memory when idle and under load",
     memory,

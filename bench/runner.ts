@@ -12,7 +12,8 @@ import type { Section, TextSection } from "./result_types.ts";
 import { KAFKA, Results, TAKHIN } from "./results.ts";
 
 export interface Plan
-  extends Pick<PartContext, "quick" | "only" | "scale" | "rounds" | "soakMinutes"> {
+  extends
+    Pick<PartContext, "quick" | "only" | "scale" | "rounds" | "soakMinutes" | "overloadMinutes"> {
   readonly parts: readonly string[];
   readonly full: boolean;
   readonly faultMinutes: number;

@@ -1,6 +1,7 @@
 /** A broker under test, which runs as a separate process and listens on loopback. */
 import { ClientConnection, ConnectionError } from "../../peers/connection.ts";
 import { ClusterClient, requireNoError } from "../../client/cluster.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
@@ -31,6 +32,10 @@ export type Configs = Readonly<Record<string, string>>;
 /** Returns additional broker configs for a directory. `listeners` adds to the default listener. */
 export type Settings = (directory: string) => Configs;
 
+/** Returns the listener that `Broker` connects to. It is also the inter-broker listener. */
+export const defaultListener = (configs: Configs, port: number): string =>
+  `${configs["inter.broker.listener.name"] ?? "PLAINTEXT"}://127.0.0.1:${port}`;
+
 /** A broker implementation and how to launch it. */
 export interface BrokerKind {
   readonly name: string;
@@ -54,6 +59,7 @@ export class Broker {
     private readonly launchedMs: number,
     /** The time from launch to the first Metadata response that lists a broker. */
     readonly startMs: number,
+    private readonly connect?: Connect,
   ) {}
 
   /** Starts a broker in a prepared directory and waits until it responds. Throws `ProgramError`. */
@@ -61,14 +67,14 @@ export class Broker {
     kind: BrokerKind,
     directory: string,
     port = freePort(),
-    timeoutMs = START_MS_MAX,
+    { timeoutMs = START_MS_MAX, connect }: { timeoutMs?: number; connect?: Connect } = {},
   ): Promise<Broker> {
     const command = withOutputFile(directory, kind.command(directory, port));
     const launched = performance.now();
     const process = new RunningProgram(kind.name, command, kind.spawnOptions);
     Broker.processes.add(process);
     process.exited.then(() => Broker.processes.delete(process));
-    while (!await isResponding(port)) {
+    while (!await isResponding(port, connect)) {
       if (process.hasExited) {
         throw new ProgramError(`${kind.name} exited during startup; see the logs in ${directory}`);
       }
@@ -80,7 +86,8 @@ export class Broker {
       }
       await sleep(POLL_INTERVAL_MS);
     }
-    return new Broker(kind.name, port, directory, process, launched, performance.now() - launched);
+    const startMs = performance.now() - launched;
+    return new Broker(kind.name, port, directory, process, launched, startMs, connect);
   }
 
   /** Kills every broker that is still running, so that a failed part does not affect the next. */
@@ -102,6 +109,8 @@ export class Broker {
       bootstrapServers: this.address,
       clientId: "takhin-bench",
       requestTimeoutMs: TOPIC_TIMEOUT_MS,
+      retryTimeoutMs: TOPIC_TIMEOUT_MS,
+      connect: this.connect,
     });
     return await use(client);
   }
@@ -184,10 +193,15 @@ export class Broker {
 }
 
 /** Returns whether the port responds to Metadata with at least one broker. */
-async function isResponding(port: number): Promise<boolean> {
+async function isResponding(port: number, connect?: Connect): Promise<boolean> {
   let connection: ClientConnection;
   try {
-    connection = await ClientConnection.connect({ host: "127.0.0.1", port, clientId: "bench" });
+    connection = await ClientConnection.connect({
+      host: "127.0.0.1",
+      port,
+      clientId: "bench",
+      connect,
+    });
   } catch (error) {
     if (error instanceof ConnectionError) return false;
     throw error;

@@ -1,12 +1,13 @@
 /** A cluster of three brokers under test. Each is a separate process on loopback. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { portOf } from "../../server/local_cluster/node_configs.ts";
 import { addTopic, produceRecords } from "../../tests/support/topics.ts";
 import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 
-const NODES = 3;
+export const NODES = 3;
 
 /** The log files of Takhin and Kafka, and the controllers' messages for a fenced broker. */
 const LOG_FILES = ["output.log", "server.log"];
@@ -19,7 +20,7 @@ export interface PlannedNode {
   readonly port: number;
 }
 
-/** Prepares the directories of a new cluster and reserves its ports. */
+/** Prepares the directories of a new cluster and reserves its ports. An override of `listeners` adds to them. */
 export async function planNodes(
   kind: BrokerKind,
   directory: string,
@@ -33,7 +34,12 @@ export async function planNodes(
     const { "takhin.shutdown.redirect.ms": _, ...portable } = otherConfigs;
     const [clients, controllers] = listeners.split(",");
     const id = Number(configs["node.id"]);
-    const settings = { ...portable, ...overridesOf(id), "listeners": controllers };
+    const { listeners: added, ...overrides } = overridesOf(id);
+    const settings = {
+      ...portable,
+      ...overrides,
+      "listeners": added ? `${added},${controllers}` : controllers,
+    };
     const node = {
       id,
       kind: kind.with(() => settings),
@@ -59,11 +65,16 @@ export class BrokerCluster implements AsyncDisposable {
   ) {}
 
   /** Starts a new cluster in an empty directory. Throws `ProgramError`. */
-  static async start(kind: BrokerKind, directory: string): Promise<BrokerCluster> {
-    const { nodes, reserved } = await planNodes(kind, directory);
+  static async start(
+    kind: BrokerKind,
+    directory: string,
+    overridesOf?: (id: number) => Configs,
+    connect?: Connect,
+  ): Promise<BrokerCluster> {
+    const { nodes, reserved } = await planNodes(kind, directory, overridesOf);
     const launched = performance.now();
     const started = await Promise.allSettled(
-      nodes.map(({ kind, directory, port }) => Broker.start(kind, directory, port)),
+      nodes.map(({ kind, directory, port }) => Broker.start(kind, directory, port, { connect })),
     );
     const brokers = started.flatMap((each) => each.status === "fulfilled" ? [each.value] : []);
     try {
@@ -95,12 +106,17 @@ export class BrokerCluster implements AsyncDisposable {
   }
 
   /** Returns how often a controller has fenced a broker so far. */
-  async fencings(): Promise<number> {
+  fencings(): Promise<number> {
+    return this.countInLogs(FENCED);
+  }
+
+  /** `pattern` must have the `g` flag. */
+  async countInLogs(pattern: RegExp): Promise<number> {
     let count = 0;
     for (const { directory } of this.nodes) {
       for await (const { name } of Deno.readDir(directory)) {
         if (!LOG_FILES.includes(name)) continue;
-        count += (await Deno.readTextFile(joinPath(directory, name))).match(FENCED)?.length ?? 0;
+        count += (await Deno.readTextFile(joinPath(directory, name))).match(pattern)?.length ?? 0;
       }
     }
     return count;

@@ -7,10 +7,10 @@ import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { formatStorage, KAFKA_MAIN } from "../../tests/support/processes/kafka.ts";
 import { singleNodeConfigs, writeProperties } from "../../tests/support/processes/node_site.ts";
-import { freePort, HOST } from "../../tests/support/processes/ports.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
 import { outputOf } from "../../tests/support/processes/run.ts";
 import { ProgramError } from "../../tests/support/processes/spawn.ts";
-import type { BrokerKind, Configs, Settings } from "./broker.ts";
+import { type BrokerKind, type Configs, defaultListener, type Settings } from "./broker.ts";
 
 /** The default `KAFKA_JVM_PERFORMANCE_OPTS` of `kafka-run-class.sh`. */
 const JVM_OPTIONS = [
@@ -51,7 +51,7 @@ function properties(
   const defaults = singleNodeConfigs(port, freePort(), joinPath(directory, "data"));
   // For a node in a multi-node cluster, the settings already include the controller listener.
   const isMultiNode = "controller.quorum.voters" in settings;
-  const first = isMultiNode ? `PLAINTEXT://${HOST}:${port}` : defaults.listeners;
+  const first = isMultiNode ? defaultListener(settings, port) : defaults.listeners;
   return { ...defaults, "listeners": `${first},${listeners}`.replace(/,$/, ""), ...settings };
 }
 

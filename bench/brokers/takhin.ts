@@ -1,7 +1,7 @@
 /** Launches Takhin from a checkout with the same command and permissions as `deno task start`. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { sourceCommand, startArguments, TAKHIN_ENV } from "../../tests/support/processes/takhin.ts";
-import type { BrokerKind, Settings } from "./broker.ts";
+import { type BrokerKind, defaultListener, type Settings } from "./broker.ts";
 
 /** Returns a launcher for the checkout in `project`. */
 export function takhin(
@@ -18,7 +18,7 @@ export function takhin(
     command(directory, port) {
       const { listeners = "", ...otherConfigs } = settings(directory);
       const configs = {
-        "listeners": `PLAINTEXT://127.0.0.1:${port},${listeners}`.replace(/,$/, ""),
+        "listeners": `${defaultListener(otherConfigs, port)},${listeners}`.replace(/,$/, ""),
         "log.dirs": joinPath(directory, "data"),
         ...otherConfigs,
       };

@@ -46,8 +46,12 @@ export async function requireRdkafka(): Promise<void> {
 
 /**
  * Compiles a C file against librdkafka and returns the executable's path. Throws `ProgramError`.
+ * The build above lacks TLS, so `needsTls` links the system's library, which comes with kcat.
  */
-export async function compileWithRdkafka(source: string): Promise<string> {
+export async function compileWithRdkafka(
+  source: string,
+  { needsTls = false } = {},
+): Promise<string> {
   await requireRdkafka();
   const program = joinPath(BUILD_DIRECTORY, source.split("/").at(-1)!.replace(/\.c$/, ""));
   const library = joinPath(SOURCES, "src");
@@ -60,7 +64,7 @@ export async function compileWithRdkafka(source: string): Promise<string> {
     "-o",
     program,
     source,
-    joinPath(library, "librdkafka.a"),
+    needsTls ? "-l:librdkafka.so.1" : joinPath(library, "librdkafka.a"),
     ...libraries,
   ]);
   return program;

@@ -24,6 +24,7 @@ export interface PartContext {
   /** Selects the workloads whose name contains this string. */
   readonly only: string;
   readonly soakMinutes: number;
+  readonly overloadMinutes: number;
   /** Returns warmed-up brokers that consecutive parts share. Parts must delete their topics. */
   readonly warmBrokers: () => Promise<readonly Broker[]>;
   /** Use this during a write-heavy measurement; see `page_cache.ts`. */

@@ -60,7 +60,10 @@ export class Nodes implements AsyncDisposable {
 
   async start(id: number): Promise<void> {
     const { kind, directory, port } = this.node(id);
-    this.running.set(id, await Broker.start(kind, directory, port, START_TIMEOUT_MS));
+    this.running.set(
+      id,
+      await Broker.start(kind, directory, port, { timeoutMs: START_TIMEOUT_MS }),
+    );
   }
 
   async stop(id: number, method: "stop" | "kill"): Promise<void> {

@@ -1,0 +1,95 @@
+/** Runs three `floor_node.ts` processes, and is their producer and consumer. */
+import { Buffer } from "node:buffer";
+import { joinPath } from "../../lib/fs/files.ts";
+import type { Socket } from "../../lib/net/sockets.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
+import { RunningProgram } from "../../tests/support/processes/running_program.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
+import { NODES } from "../brokers/cluster.ts";
+import { Histogram } from "../histogram.ts";
+import { RAW } from "../results.ts";
+import {
+  CHUNK_BYTES_MAX,
+  connectAs,
+  LENGTH_BYTES,
+  readFrame,
+  request,
+  Role,
+} from "./floor_protocol.ts";
+import { type Contender, type Measured, startWindow, type Workload } from "./workload.ts";
+
+const COMMAND = [Deno.execPath(), "run", "-A", joinPath(PROJECT, "bench/secured/floor_node.ts")];
+
+interface Leader {
+  readonly pid: number;
+  readonly path: string;
+  readonly producer: Socket;
+  readonly consumer: Socket;
+}
+
+export class Floor implements Contender {
+  readonly name = RAW;
+  readonly pids: readonly number[];
+
+  private constructor(private readonly leaders: readonly Leader[]) {
+    this.pids = leaders.map(({ pid }) => pid);
+  }
+
+  /** `running` owns the processes and the connections. */
+  static async start(directory: string, running: AsyncDisposableStack): Promise<Floor> {
+    const ports = Array.from({ length: NODES }, freePort);
+    const nodes = await Promise.all(ports.map(async (port) => {
+      const path = joinPath(directory, `floor-${port}`);
+      const args = [path, port, ...ports.filter((each) => each !== port)].map(String);
+      const node = running.use(new RunningProgram("the floor", [...COMMAND, ...args]));
+      await node.waitForLine(/^listening/);
+      return { pid: node.pid, path, port };
+    }));
+    const leaders: Leader[] = [];
+    for (const { port, ...node } of nodes) {
+      const open = async (role: number) =>
+        running.adopt(await connectAs(role, port), (socket) => socket.close());
+      leaders.push({
+        ...node,
+        consumer: await open(Role.CONSUMER),
+        producer: await open(Role.PRODUCER),
+      });
+    }
+    return new Floor(leaders);
+  }
+
+  /** Measures one window. Each leader has one batch in flight: a full chunk in bulk, or else one record. */
+  async run(workload: Workload): Promise<Measured> {
+    const latencies = new Histogram();
+    await this.send(workload, workload.warmupSeconds, latencies);
+    const endWindow = startWindow(this.pids, 0);
+    const warmupRecords = latencies.count;
+    latencies.reset();
+    await this.send(workload, workload.seconds, latencies);
+    const windows = [endWindow(latencies.count)];
+    for (const { path } of this.leaders) await Deno.truncate(path);
+    const [p50, p99] = [0.5, 0.99].map((quantile) => latencies.at(quantile) / 1000);
+    return { windows, records: warmupRecords + latencies.count, p50, p99 };
+  }
+
+  private async send(
+    { recordBytes, recordsPerSecond, lingerMs }: Workload,
+    seconds: number,
+    latencies: Histogram,
+  ): Promise<void> {
+    const batchRecords = isFinite(recordsPerSecond) ? 1 : Math.floor(CHUNK_BYTES_MAX / recordBytes);
+    const startMs = performance.now();
+    await Promise.all(this.leaders.map(async ({ producer, consumer }, first) => {
+      const frame = Buffer.alloc(LENGTH_BYTES + batchRecords * recordBytes);
+      frame.writeUInt32BE(frame.length - LENGTH_BYTES);
+      for (let i = first; performance.now() < startMs + seconds * 1000; i += NODES) {
+        const dueMs = startMs + i * 1000 / recordsPerSecond;
+        const waitMs = dueMs + lingerMs - performance.now();
+        if (waitMs > 0) await sleep(waitMs);
+        await Promise.all([request(producer, frame), readFrame(consumer, frame)]);
+        latencies.record((performance.now() - dueMs) * 1000, batchRecords);
+      }
+    }));
+  }
+}
