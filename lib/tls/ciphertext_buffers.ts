@@ -1,6 +1,6 @@
 /**
  * Buffers for encrypted records, shared by a thread's connections. Allocating and collecting one per
- * write costs as much as the encryption (ADR 28).
+ * read or write costs as much as the encryption (ADR 28).
  */
 
 /** The maximum payload of a TLS record. */
@@ -14,28 +14,33 @@ export const RECORD_OVERHEAD_BYTES = 256;
 /** The most plaintext that one buffer is taken for. */
 export const PLAINTEXT_BYTES_MAX = 256 * 1024;
 
-/** Shorter plaintext gets a buffer of matching size, so that a stalled connection holds little. */
-const POOLED_PLAINTEXT_BYTES_MIN = RECORD_BYTES / 2;
+/** The plaintext that the smallest buffer holds. An idle connection has one. */
+export const PLAINTEXT_BYTES_MIN = 2 * 1024;
 
-/** The most free buffers of each size. With the five sizes, that is 2 MiB in total. */
-const FREE_BUFFERS_MAX = 4;
+/** The most free buffers of each size. That is 4 MiB in total. */
+const FREE_BUFFERS_MAX = 8;
 
-/** By their length, which holds a power of two of records. */
-const free = new Map<number, Uint8Array<ArrayBuffer>[]>();
+/** By size class. Each holds twice the plaintext of the previous one. */
+const free: Uint8Array<ArrayBuffer>[][] = Array.from(
+  { length: sizeClassOf(PLAINTEXT_BYTES_MAX) + 1 },
+  () => [],
+);
+
+function sizeClassOf(plaintextBytes: number): number {
+  return 32 - Math.clz32((plaintextBytes - 1) / PLAINTEXT_BYTES_MIN);
+}
 
 /** Returns a buffer with unspecified contents, for the records of that much plaintext. */
 export function takeCiphertextBuffer(plaintextBytes: number): Uint8Array<ArrayBuffer> {
-  if (plaintextBytes < POOLED_PLAINTEXT_BYTES_MIN) {
-    return new Uint8Array(plaintextBytes + RECORD_OVERHEAD_BYTES);
-  }
-  const records = 2 ** Math.ceil(Math.log2(Math.ceil(plaintextBytes / RECORD_BYTES)));
-  const length = records * (RECORD_BYTES + RECORD_OVERHEAD_BYTES);
-  if (!free.has(length)) free.set(length, []);
-  return free.get(length)!.pop() ?? new Uint8Array(length);
+  const sizeClass = sizeClassOf(plaintextBytes);
+  const bytes = PLAINTEXT_BYTES_MIN << sizeClass;
+  return free[sizeClass].pop() ??
+    new Uint8Array(bytes + Math.ceil(bytes / RECORD_BYTES) * RECORD_OVERHEAD_BYTES);
 }
 
 /** Offers a buffer for reuse. No socket operation may still be using it. */
 export function releaseCiphertextBuffer(buffer: Uint8Array<ArrayBuffer>): void {
-  const buffers = free.get(buffer.length);
-  if (buffers !== undefined && buffers.length < FREE_BUFFERS_MAX) buffers.push(buffer);
+  // With the overhead, its length falls into the next class.
+  const buffers = free[sizeClassOf(buffer.length) - 1];
+  if (buffers.length < FREE_BUFFERS_MAX) buffers.push(buffer);
 }

@@ -96,7 +96,8 @@ const SYMBOLS = {
   BIO_free: pointerToInt,
   BIO_read: transfer,
   BIO_write: transfer,
-  BIO_ctrl_pending: { parameters: ["pointer"], result: "usize" },
+  /** Returns a `size_t`, which is always small here. Its lower half needs no bigint. */
+  BIO_ctrl_pending: pointerToInt,
   SSL_new: pointerToPointer,
   SSL_free: free,
   SSL_set_bio: { parameters: ["pointer", "pointer", "pointer"], result: "void" },
@@ -107,6 +108,7 @@ const SYMBOLS = {
   SSL_ctrl: { parameters: ["pointer", "i32", "i64", "buffer"], result: "i64" },
   SSL_do_handshake: pointerToInt,
   SSL_read: transfer,
+  SSL_pending: pointerToInt,
   SSL_write: transfer,
   SSL_shutdown: pointerToInt,
   SSL_get_error: { parameters: ["pointer", "i32"], result: "i32" },

@@ -5,8 +5,10 @@
 import { isIP } from "node:net";
 import { systemClock } from "../async/clock.ts";
 import { schedulerOf } from "../async/scheduler.ts";
+import { SocketWriter } from "../net/socket_writer.ts";
 import {
   PLAINTEXT_BYTES_MAX,
+  PLAINTEXT_BYTES_MIN,
   RECORD_BYTES,
   RECORD_OVERHEAD_BYTES,
   releaseCiphertextBuffer,
@@ -31,8 +33,7 @@ type Buffer = Uint8Array<ArrayBuffer>;
 const WANT_READ = 2;
 const ZERO_RETURN = 6;
 
-/** The read buffer sizes for idle and busy connections. */
-const IDLE_BYTES = 2 * 1024;
+/** The read buffer size after a read that predicts a large one. */
 const BUSY_BYTES = 64 * 1024;
 
 /** `BIO_set_mem_eof_return(3)` */
@@ -66,22 +67,36 @@ const ADVICE: Readonly<Record<number, string>> = {
   64: WRONG_HOST,
 };
 
+const from = (bytes: Uint8Array, at: number): Buffer =>
+  (at === 0 ? bytes : bytes.subarray(at)) as Buffer;
+
+/** A large read predicts another one. */
+function nextReadBytes(lastBytes: number): number {
+  if (lastBytes > BUSY_BYTES) return PLAINTEXT_BYTES_MAX;
+  return lastBytes > PLAINTEXT_BYTES_MIN / 2 ? BUSY_BYTES : PLAINTEXT_BYTES_MIN;
+}
+
 export class OpensslSocket implements SecuredSocket {
   /** Null once the connection is closed. */
   private ssl: Pointer | null;
   private incoming: Pointer;
   private readonly outgoing: Pointer;
   /**
-   * The read buffer. OpenSSL reads it in place, so it must not be changed or dropped until OpenSSL
-   * asks for more input.
+   * The buffer that `incoming` reads in place, which must not be changed or dropped until it is
+   * consumed. Null if `incoming` has a copy of its bytes.
    */
-  private encrypted: Buffer = new Uint8Array(0);
+  private encrypted: Buffer | null = null;
+  private isIncomingWritable = true;
+  /** The bytes in `incoming`. */
+  private unreadBytes = 0;
+  /** Set if `SSL_read` is known to have nothing to return. Asking it costs as much as a small read. */
+  private needsInput = false;
   private lastReadBytes: number;
   private controlRecords = 0;
   private bytesWithoutData = 0;
   private excessBytes = 0;
-  /** Resolves when all queued records have been sent. */
-  private sending: Promise<void> = Promise.resolve();
+  /** Sends records in the order in which they were encrypted. */
+  private readonly writer: SocketWriter;
   private peerRole: "client" | "server" = "client";
   private verifiesPeer = true;
   peer: SecuredSocket["peer"] = null;
@@ -100,6 +115,7 @@ export class OpensslSocket implements SecuredSocket {
     library.SSL_set_bio(ssl, incoming, this.outgoing);
     library.BIO_write(incoming, hello as Buffer, hello.length);
     this.lastReadBytes = hello.length;
+    this.writer = new SocketWriter(transport);
   }
 
   get localAddr() {
@@ -143,6 +159,7 @@ export class OpensslSocket implements SecuredSocket {
     while (this.ssl !== null) {
       library.ERR_clear_error();
       const done = library.SSL_do_handshake(this.ssl);
+      this.unreadBytes = library.BIO_ctrl_pending(this.incoming);
       const error = done === 1 ? 0 : library.SSL_get_error(this.ssl, done);
       const reason = error === 0 || error === WANT_READ ? "" : this.failure();
       if (reason !== "") {
@@ -190,7 +207,7 @@ export class OpensslSocket implements SecuredSocket {
     if (certificate === null) return null;
     const stream = library.BIO_new(library.BIO_s_mem())!;
     library.i2d_X509_bio(stream, certificate);
-    const der = new Uint8Array(Number(library.BIO_ctrl_pending(stream)));
+    const der = new Uint8Array(library.BIO_ctrl_pending(stream));
     library.BIO_read(stream, der, der.length);
     library.BIO_free(stream);
     library.X509_free(certificate);
@@ -202,71 +219,104 @@ export class OpensslSocket implements SecuredSocket {
    * the stream.
    */
   private async receive(): Promise<boolean> {
-    const { library } = this;
-    // A large read predicts another one.
-    const size = this.lastReadBytes > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
-    if (this.encrypted.length !== size) this.encrypted = new Uint8Array(size);
-    const { encrypted } = this;
+    if (this.encrypted !== null) releaseCiphertextBuffer(this.encrypted);
+    this.encrypted = null;
+    const buffer = takeCiphertextBuffer(nextReadBytes(this.lastReadBytes));
     let length = 0;
     try {
-      length = await this.transport.read(encrypted) ?? 0;
+      length = await this.transport.read(buffer) ?? 0;
     } catch (error) {
       if (this.ssl !== null) throw error;
     }
     if (this.ssl === null || length === 0) return false;
-    this.lastReadBytes = length;
-    this.encrypted = encrypted; // Keeps it alive even if a concurrent read has replaced it.
-    const incoming = library.BIO_new_mem_buf(encrypted, length);
-    if (incoming === null) throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
-    // The end of this buffer means that more input is needed, not that the stream has ended.
-    library.BIO_ctrl(incoming, SET_EOF_RETURN, -1n, null);
-    library.SSL_set0_rbio(this.ssl, incoming); // Frees the previous one.
-    this.incoming = incoming;
+    if (length > PLAINTEXT_BYTES_MIN) this.readInPlace(buffer, length);
+    else this.readCopy(buffer, length);
+    this.lastReadBytes = this.unreadBytes = length;
+    this.needsInput = false;
     return true;
+  }
+
+  private readInPlace(buffer: Buffer, length: number): void {
+    this.replaceIncoming(this.library.BIO_new_mem_buf(buffer, length), false);
+    // The end of this buffer means that more input is needed, not that the stream has ended.
+    this.library.BIO_ctrl(this.incoming, SET_EOF_RETURN, -1n, null);
+    this.encrypted = buffer;
+  }
+
+  /** Copying a few bytes costs less than creating a BIO for them. */
+  private readCopy(buffer: Buffer, length: number): void {
+    const { library } = this;
+    if (!this.isIncomingWritable) this.replaceIncoming(library.BIO_new(library.BIO_s_mem()), true);
+    if (library.BIO_write(this.incoming, buffer, length) !== length) throw this.lastError();
+    releaseCiphertextBuffer(buffer);
+  }
+
+  private replaceIncoming(incoming: Pointer | null, isWritable: boolean): void {
+    if (incoming === null) throw this.lastError();
+    this.library.SSL_set0_rbio(this.ssl, incoming); // Frees the previous one.
+    this.incoming = incoming;
+    this.isIncomingWritable = isWritable;
+  }
+
+  private lastError(): TlsError {
+    return new TlsError(`TLS failed: ${readErrorReason(this.library)}`);
   }
 
   async read(target: Uint8Array): Promise<number | null> {
     const { library } = this;
     let at = 0;
     while (this.ssl !== null) {
+      if (this.needsInput) {
+        if (at > 0 || !await this.receive()) break;
+        continue;
+      }
       // The error queue is shared, so another connection's errors would be attributed to this one.
       library.ERR_clear_error();
-      const rest = target.subarray(at) as Buffer;
-      const available = Number(library.BIO_ctrl_pending(this.incoming));
-      const length = library.SSL_read(this.ssl, rest, rest.length);
-      const consumed = available - Number(library.BIO_ctrl_pending(this.incoming));
-      this.bytesWithoutData += consumed;
-      if (length > 0) {
-        this.excessBytes = Math.max(0, this.excessBytes + this.bytesWithoutData - 2 * length);
-        this.controlRecords = this.bytesWithoutData = 0;
+      let length: number;
+      do {
+        length = this.readRecord(from(target, at));
+        if (length <= 0) break;
         at += length;
         if (at === target.length) return at;
+      } while (!this.needsInput && this.excessBytes <= EXCESS_BYTES_MAX);
+      if (length > 0) {
         if (this.excessBytes > EXCESS_BYTES_MAX) await this.yield();
         continue;
       }
       const error = library.SSL_get_error(this.ssl, length);
-      if (error === WANT_READ) {
-        const isFlood = this.controlRecords > CONTROL_RECORDS_MAX ||
-          this.bytesWithoutData > BYTES_WITHOUT_DATA_MAX;
-        if (isFlood) {
-          throw new TlsError(`too many TLS records without data (${this.bytesWithoutData} bytes)`);
-        }
-        if (consumed < available) {
-          this.controlRecords++;
-          await this.yield();
-          continue;
-        }
-        if (at > 0) return at;
-        // Send any pending response to a key update request.
-        if (Number(library.BIO_ctrl_pending(this.outgoing)) > 0) await this.flush();
-        if (!await this.receive()) return null;
-        continue;
-      }
-      if (at > 0) return at;
-      if (error === ZERO_RETURN) return null;
-      throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
+      if (error === WANT_READ) await this.afterNoPlaintext();
+      else if (at > 0 || error === ZERO_RETURN) break;
+      else throw this.lastError();
     }
     return at > 0 ? at : null;
+  }
+
+  /** Decrypts at most one record, and returns the result of `SSL_read`. */
+  private readRecord(target: Buffer): number {
+    const { library, ssl, unreadBytes } = this;
+    const length = library.SSL_read(ssl, target, target.length);
+    if (unreadBytes > 0) this.unreadBytes = library.BIO_ctrl_pending(this.incoming);
+    this.bytesWithoutData += unreadBytes - this.unreadBytes;
+    if (length <= 0) return length;
+    this.excessBytes = Math.max(0, this.excessBytes + this.bytesWithoutData - 2 * length);
+    this.controlRecords = this.bytesWithoutData = 0;
+    // OpenSSL does not read ahead, so all that it can hold is the rest of this record.
+    this.needsInput = this.unreadBytes === 0 &&
+      (length < target.length || library.SSL_pending(ssl) === 0);
+    return length;
+  }
+
+  /** Handles a control record or a partial record. */
+  private afterNoPlaintext(): Promise<void> {
+    const { controlRecords, bytesWithoutData } = this;
+    if (controlRecords > CONTROL_RECORDS_MAX || bytesWithoutData > BYTES_WITHOUT_DATA_MAX) {
+      throw new TlsError(`too many TLS records without data (${bytesWithoutData} bytes)`);
+    }
+    this.needsInput = this.unreadBytes === 0;
+    // Send any pending response to a key update request.
+    if (this.needsInput) return this.flush();
+    this.controlRecords++;
+    return this.yield();
   }
 
   private async yield(): Promise<void> {
@@ -283,13 +333,11 @@ export class OpensslSocket implements SecuredSocket {
     // One record at a time, so that OpenSSL's memory buffer stays small.
     for (let at = 0; at < length; at += RECORD_BYTES) {
       if (this.ssl === null) throw new TlsError("the connection is closed");
-      const chunk = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
-      if (library.SSL_write(this.ssl, chunk, chunk.length) !== chunk.length) {
-        throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
-      }
-      ciphertextLength += this.readEncrypted(ciphertext.subarray(ciphertextLength));
+      const count = Math.min(RECORD_BYTES, length - at);
+      if (library.SSL_write(this.ssl, from(bytes, at), count) !== count) throw this.lastError();
+      ciphertextLength += this.readEncrypted(from(ciphertext, ciphertextLength));
     }
-    const sent = this.send(ciphertext.subarray(0, ciphertextLength));
+    const sent = this.writer.write(ciphertext.subarray(0, ciphertextLength));
     // Short records can overflow `ciphertext`, so flush the remainder.
     await (ciphertextLength < ciphertext.length ? sent : Promise.all([sent, this.flush()]));
     releaseCiphertextBuffer(ciphertext);
@@ -303,23 +351,11 @@ export class OpensslSocket implements SecuredSocket {
 
   private async flush(): Promise<void> {
     if (this.ssl === null) return;
-    const pending = Number(this.library.BIO_ctrl_pending(this.outgoing));
+    const pending = this.library.BIO_ctrl_pending(this.outgoing);
     if (pending === 0) return;
     const ciphertext = new Uint8Array(pending);
     this.readEncrypted(ciphertext);
-    await this.send(ciphertext);
-  }
-
-  /** Sends records in the order in which they were encrypted. */
-  private send(ciphertext: Uint8Array): Promise<void> {
-    const sent = this.sending.then(async () => {
-      for (let at = 0; at < ciphertext.length;) {
-        at += await this.transport.write(ciphertext.subarray(at));
-      }
-    });
-    // The caller gets this error through `sent`, and later sends fail independently.
-    this.sending = sent.catch(() => {});
-    return sent;
+    await this.writer.write(ciphertext);
   }
 
   setNoDelay(on?: boolean): void {
