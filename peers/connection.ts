@@ -3,8 +3,9 @@
  * correlation ID. It serves inter-node traffic, tools and tests; applications should use a Kafka
  * client library.
  */
-import { type Clock, systemClock, type Timer } from "../lib/async/clock.ts";
-import { SerialQueue } from "../lib/async/serial_queue.ts";
+import { type Clock, systemClock } from "../lib/async/clock.ts";
+import { Deadline } from "../lib/async/deadline.ts";
+import { SocketWriter } from "../lib/net/socket_writer.ts";
 import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import { nextCorrelationId } from "../protocol/counters.ts";
@@ -12,6 +13,7 @@ import { foreignResponse } from "../protocol/foreign_response.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { ConnectionClosedError, ConnectionError } from "./connection_error.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
+import { ResponseBuffer } from "./response_buffer.ts";
 import { type Authenticate, type RenewableSocket, SaslSession } from "./sasl_session.ts";
 
 /** The maximum size of a response, in bytes. */
@@ -26,6 +28,11 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
  * milliseconds.
  */
 const READ_GRACE_MS = 20;
+
+/** A response up to this size takes one read, together with its size. */
+const READ_AHEAD_BYTES = 2048;
+
+const SIZE_BYTES = 4;
 
 export { ConnectionError };
 
@@ -53,19 +60,32 @@ function isSelfConnect({ localAddr, remoteAddr }: SessionSocket): boolean {
   return localAddr.port === remoteAddr.port && localAddr.hostname === remoteAddr.hostname;
 }
 
+const firstInt32 = (bytes: Uint8Array): number =>
+  bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3];
+
 /** No data arrived within a request's read timeout, although the connection appears to be open. */
 export class ReadTimeoutError extends ConnectionError {}
 
 interface Pending {
   readonly resolve: (frame: Uint8Array) => void;
   readonly reject: (error: Error) => void;
+  readonly startMs: number;
+  readonly readTimeoutMs: number;
+  /** When the grace period of the latest silence ends. */
+  graceEndMs: number;
 }
 
 export class ClientConnection {
   private readonly pending = new Map<number, Pending>();
   private readonly writer = new Writer(1024);
   private correlationId = 0;
-  private readonly writes = new SerialQueue();
+  private readonly writes: SocketWriter;
+  private readonly responses = new ResponseBuffer();
+  private readonly clock: Clock;
+  private readonly requestTimeoutMs: number;
+  /** One timer for all requests, because setting one costs as much as sending a request. */
+  private readonly timeoutCheck: Deadline;
+  private timeoutCheckMs = Infinity;
   private failure: Error | null = null;
   /** When data last arrived, on the monotonic clock. */
   lastReceivedMs = -Infinity;
@@ -80,6 +100,10 @@ export class ClientConnection {
     startMs: number,
   ) {
     const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options;
+    this.clock = clock;
+    this.requestTimeoutMs = requestTimeoutMs;
+    this.timeoutCheck = new Deadline(clock, () => this.checkTimeouts());
+    this.writes = new SocketWriter(socket);
     const { sessionMs, authenticate } = socket;
     if (sessionMs !== undefined && authenticate !== undefined) {
       const reauthenticate = () => this.reauthenticate(authenticate);
@@ -166,7 +190,7 @@ export class ClientConnection {
     body: Draft<Message<Q>>,
   ): Promise<void> {
     const { bytes } = this.encodeRequest(api, version, body);
-    return this.session?.send(() => this.write(bytes)) ?? this.write(bytes);
+    return this.session?.send(() => this.writes.write(bytes)) ?? this.writes.write(bytes);
   }
 
   private encodeRequest<Q extends Fields>(
@@ -188,108 +212,93 @@ export class ClientConnection {
     session = this.session,
   ): Promise<Uint8Array> {
     if (this.failure !== null) return Promise.reject(this.failure);
-    const settled = session === null ? null : Promise.withResolvers<void>();
-    return new Promise((resolve, reject) => {
-      const timer = this.startTimeouts(readTimeoutMs);
-      this.pending.set(correlationId, {
-        resolve(frame) {
-          timer.cancel();
-          settled?.resolve();
-          resolve(frame);
-        },
-        reject(error) {
-          timer.cancel();
-          settled?.resolve();
-          reject(error);
-        },
-      });
-      const written = session?.send(() => this.write(bytes), settled!.promise) ?? this.write(bytes);
-      written.catch((error) => this.fail(error));
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+    const startMs = this.clock.monotonic();
+    this.pending.set(correlationId, {
+      resolve,
+      reject,
+      startMs,
+      readTimeoutMs,
+      graceEndMs: -Infinity,
     });
+    this.checkBy(startMs + Math.min(this.requestTimeoutMs, readTimeoutMs), startMs);
+    const written = session === null
+      ? this.writes.write(bytes)
+      : session.send(() => this.writes.write(bytes), Promise.allSettled([promise]));
+    written.catch((error) => this.fail(error));
+    return promise;
   }
 
-  /** Fails the connection if the request timeout or the read timeout expires. */
-  private startTimeouts(readTimeoutMs: number): Timer {
-    const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = this.options;
-    const { host, port } = this.options;
-    const deadlineMs = clock.monotonic() + requestTimeoutMs;
-    let sinceMs = clock.monotonic();
-    let isInGracePeriod = false;
-    const check = () => {
-      const nowMs = clock.monotonic();
-      const silentSinceMs = Math.max(this.lastReceivedMs, this.mutedUntilMs);
-      if (silentSinceMs > sinceMs) {
-        sinceMs = silentSinceMs;
-        isInGracePeriod = false;
-      }
-      if (nowMs >= deadlineMs) {
-        this.fail(
+  private checkBy(dueMs: number, nowMs: number): void {
+    if (dueMs >= this.timeoutCheckMs) return;
+    this.timeoutCheckMs = dueMs;
+    this.timeoutCheck.set(dueMs - nowMs);
+  }
+
+  /** Fails the connection if the request timeout or the read timeout of a request has expired. */
+  private checkTimeouts(): void {
+    const { requestTimeoutMs, options: { host, port } } = this;
+    const nowMs = this.clock.monotonic();
+    this.timeoutCheckMs = Infinity;
+    for (const request of this.pending.values()) {
+      const { startMs, readTimeoutMs } = request;
+      if (nowMs >= startMs + requestTimeoutMs) {
+        return this.fail(
           new ConnectionError(`${host}:${port}: request timed out after ${requestTimeoutMs} ms`),
         );
-      } else if (nowMs < sinceMs + readTimeoutMs) timer = scheduleCheck();
-      else if (isInGracePeriod) {
-        this.fail(
+      }
+      let silenceEndMs = Math.max(startMs, this.lastReceivedMs, this.mutedUntilMs) + readTimeoutMs;
+      if (nowMs >= silenceEndMs) {
+        if (request.graceEndMs < silenceEndMs) request.graceEndMs = nowMs + READ_GRACE_MS;
+        silenceEndMs = request.graceEndMs;
+      }
+      if (nowMs >= silenceEndMs) {
+        return this.fail(
           new ReadTimeoutError(`${host}:${port}: no data received for ${readTimeoutMs} ms`),
         );
-      } else {
-        isInGracePeriod = true;
-        timer = clock.schedule(READ_GRACE_MS, check);
       }
-    };
-    const scheduleCheck = () =>
-      clock.schedule(Math.min(deadlineMs, sinceMs + readTimeoutMs) - clock.monotonic(), check);
-    let timer = scheduleCheck();
-    return { cancel: () => timer.cancel() };
-  }
-
-  /** Serializes writes so that frames do not interleave. */
-  private write(bytes: Uint8Array): Promise<void> {
-    return this.writes.run(async () => {
-      for (let sent = 0; sent < bytes.length;) {
-        sent += await this.socket.write(bytes.subarray(sent));
-      }
-    });
+      this.checkBy(Math.min(startMs + requestTimeoutMs, silenceEndMs), nowMs);
+    }
   }
 
   private async readAll(): Promise<void> {
-    const length = new Uint8Array(4);
-    const view = new DataView(length.buffer);
+    const ahead = new Uint8Array(READ_AHEAD_BYTES);
     const address = `${this.options.host}:${this.options.port}`;
     let responseCount = 0;
+    const received = (count: number | null): number => {
+      if (count === null) throw new ConnectionClosedError(address, responseCount);
+      this.lastReceivedMs = this.clock.monotonic();
+      return count;
+    };
     try {
-      while (await this.fill(length)) {
-        const size = view.getInt32(0);
+      for (let length = 0;; responseCount++) {
+        while (length < SIZE_BYTES) {
+          length += received(await this.socket.read(length === 0 ? ahead : ahead.subarray(length)));
+        }
+        const size = firstInt32(ahead);
         if (size < 4 || size > RESPONSE_BYTES_MAX) {
           const foreign = responseCount === 0 ? foreignResponse(size) : null;
           throw new ConnectionError(
             `${address} ${foreign ?? `sent an invalid response size: ${size} bytes`}`,
           );
         }
-        const frame = this.options.allocate?.(size) ?? new Uint8Array(size);
-        if (!await this.fill(frame)) break;
-        responseCount++;
+        const frame = this.options.allocate?.(size) ?? this.responses.take(size);
+        const end = Math.min(length, SIZE_BYTES + size);
+        frame.set(ahead.subarray(SIZE_BYTES, end));
+        if (end < length) ahead.copyWithin(0, end, length);
+        length -= end;
+        for (let filled = end - SIZE_BYTES; filled < size;) {
+          filled += received(await this.socket.read(frame.subarray(filled)));
+        }
         this.deliver(frame);
       }
-      throw new ConnectionClosedError(address, responseCount);
     } catch (error) {
       this.fail(error instanceof Error ? error : new Error(String(error)));
     }
   }
 
-  /** Returns false if the connection closes before `target` is full. */
-  private async fill(target: Uint8Array): Promise<boolean> {
-    const { clock = systemClock } = this.options;
-    for (let filled = 0; filled < target.length;) {
-      const read = await this.socket.read(target.subarray(filled));
-      if (read === null) return false;
-      filled += read;
-      this.lastReceivedMs = clock.monotonic();
-    }
-    return true;
-  }
-
   private deliver(frame: Uint8Array): void {
-    const correlationId = new DataView(frame.buffer, frame.byteOffset).getInt32(0);
+    const correlationId = firstInt32(frame);
     const pending = this.pending.get(correlationId);
     if (pending === undefined) {
       throw new ConnectionError(`received a response with unknown correlation ID ${correlationId}`);
@@ -304,6 +313,7 @@ export class ClientConnection {
     this.failure = error instanceof ConnectionError
       ? error
       : new ConnectionError(`connection to ${host}:${port} failed: ${error.message}`);
+    this.timeoutCheck.cancel();
     this.socket.close();
     for (const { reject } of this.pending.values()) reject(this.failure);
     this.pending.clear();

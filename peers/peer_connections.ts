@@ -38,7 +38,7 @@ const SOFTWARE = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
  * A node handles the requests of a connection one at a time. APIs that can block, on a long poll, a disk
  * or lagging replicas, get a dedicated connection to avoid head-of-line blocking.
  */
-const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
+const DEDICATED_APIS: ReadonlySet<number> = new Set(
   [
     Fetch,
     AddPartitionsToTxn,
@@ -53,10 +53,14 @@ const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
     WriteShareGroupState,
     DeleteShareGroupState,
     ReadShareGroupStateSummary,
-  ].map((
-    { key, name },
-  ) => [key, name]),
+  ].map(({ key }) => key),
 );
+
+/** Above the keys in `DEDICATED_APIS`, none of which is 0. */
+const LINKS_PER_NODE = 128;
+
+const linkKey = (nodeId: number, apiKey: number): number =>
+  nodeId * LINKS_PER_NODE + (DEDICATED_APIS.has(apiKey) ? apiKey : 0);
 
 /**
  * APIs that get a read timeout: a healthy node responds to them quickly, and they are safe to
@@ -123,7 +127,7 @@ interface Link {
 }
 
 export class PeerConnections {
-  private readonly links = new Map<string, Link>();
+  private readonly links = new Map<number, Link>();
   private isClosed = false;
 
   constructor(private readonly options: PeerConnectionsOptions) {}
@@ -141,7 +145,7 @@ export class PeerConnections {
   ): Promise<Decoded<Message<S>>> {
     const link = this.linkTo(to, api);
     const { clock, healthOf } = this.options;
-    const connection = await this.connectionOf(link, api).catch((error) => {
+    const connection = link.connection ?? await this.connectionOf(link, api).catch((error) => {
       throw unreachable(to, error);
     });
     const startMs = clock.monotonic();
@@ -165,8 +169,8 @@ export class PeerConnections {
     }
   }
 
-  private connectionOf({ connection, opening }: Link, { key }: Api): Promise<PeerConnection> {
-    const waitMs = connection === null ? this.options.connectWaitMs?.(key) : undefined;
+  private connectionOf({ opening }: Link, { key }: Api): Promise<PeerConnection> {
+    const waitMs = this.options.connectWaitMs?.(key);
     if (waitMs === undefined) return opening;
     return awaitWithTimeout(this.options.clock, waitMs, opening).then((opened) =>
       opened ?? Promise.reject(new Error(`still connecting after ${waitMs} ms`))
@@ -179,8 +183,7 @@ export class PeerConnections {
 
   private linkTo(to: number, { key }: Api): Link {
     if (this.isClosed) throw new PeerUnreachableError("this node is shutting down");
-    const name = `${to} ${DEDICATED_APIS.get(key) ?? ""}`;
-    const existing = this.links.get(name);
+    const existing = this.links.get(linkKey(to, key));
     if (existing?.connection === null && existing.address !== this.options.addressOf?.(to)) {
       existing.abort(new Error("the node's address changed while connecting"));
     }
@@ -190,7 +193,7 @@ export class PeerConnections {
         : !existing.connection.isClosed);
     if (isUsable) return existing;
     const link = this.open(to, existing?.readTimeoutMs ?? this.initialReadTimeoutMs);
-    this.links.set(name, link);
+    this.links.set(linkKey(to, key), link);
     return link;
   }
 

@@ -121,9 +121,13 @@ function byTopic<T>(
   all: Iterable<FollowedPartition>,
   each: (followed: FollowedPartition) => T,
 ): { topic: string; topicId: string; partitions: T[] }[] {
-  const topics = Map.groupBy(all, ({ partition }) => partition.topicId);
-  return Array.from(
-    topics,
-    ([topicId, followed]) => ({ topic: "", topicId, partitions: followed.map(each) }),
-  );
+  // `Map.groupBy` is several times slower for the few partitions of a typical request.
+  const topics = new Map<string, { topic: string; topicId: string; partitions: T[] }>();
+  for (const followed of all) {
+    const { topicId } = followed.partition;
+    const topic = topics.get(topicId);
+    if (topic !== undefined) topic.partitions.push(each(followed));
+    else topics.set(topicId, { topic: "", topicId, partitions: [each(followed)] });
+  }
+  return topics.size === 0 ? [] : [...topics.values()];
 }

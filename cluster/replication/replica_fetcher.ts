@@ -14,6 +14,7 @@ import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { ResponseBuffer } from "../../peers/response_buffer.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
@@ -270,6 +271,8 @@ export class ReplicaFetcher implements PartitionWatcher {
         ...request,
       });
       await this.responseQueue.run(() => this.handleResponse(response, number));
+      const records = response.responses[0]?.partitions[0]?.records;
+      if (records) ResponseBuffer.release(records);
     } catch (error) {
       this.leaderFailed(error, number);
     }
@@ -363,12 +366,13 @@ export class ReplicaFetcher implements PartitionWatcher {
       }
       const start = earlierStartOffset(log, records);
       if (start !== null) {
+        const retained = { ...data, records: records!.slice() };
         return this.truncate(followed, start, async () => {
           await logs.truncateFullyAndStartAt(log, start);
           // Append this batch now: its base offset is below the leader's log start offset, so it
           // cannot be fetched again.
-          if (this.isFollowing(followed) && admitGaps(followed, data)) {
-            partition.appendFetched(data);
+          if (this.isFollowing(followed) && admitGaps(followed, retained)) {
+            partition.appendFetched(retained);
           }
         });
       }
