@@ -208,6 +208,10 @@ function readPartition(
       });
     }
     const isReplicating = params.replicaId >= 0 && info.slice !== null;
+    if (isReplicating && !pass.isProbe && info.slice!.byteLength > 0) {
+      const follower = partition.follower(params.replicaId);
+      if (follower !== undefined) follower.sentOffset = fetchOffset;
+    }
     return {
       partition: requested,
       errorCode: ErrorCode.NONE,
@@ -236,7 +240,7 @@ function readPartition(
  */
 function needsVerifying(partition: Partition, offset: number, { replicaId }: FetchParams): boolean {
   if (replicaId < 0) return partition.topic.startsWith("_");
-  return partition.follower(replicaId)?.endOffset === offset ||
+  return partition.follower(replicaId)?.sentOffset === offset ||
     !partition.image!.isr.includes(replicaId);
 }
 

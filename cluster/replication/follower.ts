@@ -32,6 +32,8 @@ export class Follower {
   brokerEpoch: number | null = null;
   /** The log directory of the follower's replica, according to the metadata. */
   directoryId: string = UNASSIGNED_DIRECTORY;
+  /** The fetch offset for which it was last sent records. */
+  sentOffset = UNKNOWN_OFFSET;
   /** When its log end offset last changed. */
   lastProgressMs = -Infinity;
   /** When the leader last wrote records while the follower had all earlier ones. */
