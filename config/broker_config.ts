@@ -116,6 +116,7 @@ export class BrokerConfig {
   private readonly canonical = new Map<string, { text: string; value: string }>();
   /** Numbers parsed since the last change, cached because some are read on every request. */
   private readonly numbers = new Map<string, number>();
+  private readonly texts = new Map<string, string | null>();
 
   private readonly defaults: ConfigValues;
 
@@ -132,6 +133,7 @@ export class BrokerConfig {
     this.dynamicDefault = dynamicDefault;
     this.dynamicBroker = dynamicBroker;
     this.numbers.clear();
+    this.texts.clear();
     for (const listener of this.listeners) listener();
   }
 
@@ -209,7 +211,9 @@ export class BrokerConfig {
 
   /** Returns a string value, or null if the key is unset. */
   text(name: BrokerTextName): string | null {
-    return this.canonicalText(name);
+    let text = this.texts.get(name);
+    if (text === undefined) this.texts.set(name, text = this.canonicalText(name));
+    return text;
   }
 
   /** Returns a string value, or an empty string if the key is unset. */

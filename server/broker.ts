@@ -17,6 +17,7 @@ import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
 import { onLoadFailure } from "../lib/os/lazy_module.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
 import { type Scheduler, schedulerOf } from "../lib/async/scheduler.ts";
+import { Timeouts } from "../lib/async/timeouts.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
@@ -81,6 +82,7 @@ export class Broker {
   private readonly replicas: ReplicaManager;
   private readonly coordinators: NodeCoordinators;
   private readonly waitingFetches: WaitingFetches;
+  private readonly timeouts: Timeouts;
   private readonly quotas: NodeQuotas;
   private readonly monitoring: Monitoring;
   private readonly monitored: MonitoredComponents;
@@ -126,6 +128,7 @@ export class Broker {
     this.nodeDisks = this.createNodeDisks();
     this.replicas = this.createReplicaManager();
     this.coordinators = this.createCoordinators();
+    this.timeouts = new Timeouts(clock);
     this.waitingFetches = new WaitingFetches(clock, this.replicas);
     this.quotas = new NodeQuotas({ config, specs, clock, logger: areas.of("quota") });
     security.follow(this.metadata.loader);
@@ -290,6 +293,7 @@ export class Broker {
       counts: this.monitoring.counts,
       metadata: this.metadata,
       waitingFetches: this.waitingFetches,
+      timeouts: this.timeouts,
       quotas: this.quotas.managers,
       authorization: this.security.authorization,
       serviceHost: () => this.serviceHost,
@@ -634,6 +638,7 @@ export class Broker {
     await this.coordinators.close();
     // Fetches no longer wait after this, so consumers would spin if the drain did not start immediately.
     this.waitingFetches.stop();
+    this.timeouts.stop();
     this.services.lazyShareLeader.stop();
     await this.server.drain("broker");
     this.tiering?.stop();
@@ -679,6 +684,7 @@ export class Broker {
     this.server.closeAll();
     this.quotas.close();
     this.waitingFetches.stop();
+    this.timeouts.stop();
     this.services.lazyShareLeader.stop();
     this.coordinators.abandon();
     this.control.stop();

@@ -6,6 +6,7 @@ import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Scheduler } from "../lib/async/scheduler.ts";
+import type { Timeouts } from "../lib/async/timeouts.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
@@ -63,6 +64,7 @@ export interface NodeComponents {
   readonly peerProblems: Services["peerProblems"];
   readonly coordinators: NodeCoordinators;
   readonly waitingFetches: WaitingFetches;
+  readonly timeouts: Timeouts;
   readonly quotas: QuotaManagers;
   readonly counts: NodeCounters;
   readonly authorization: NodeSecurity["authorization"];
@@ -124,6 +126,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
       sessionsMax: () => config.number("max.incremental.fetch.session.cache.slots"),
     }),
     waitingFetches,
+    timeouts: parts.timeouts,
     remoteOffsets: (partitions, position) =>
       fetchRemoteOffsets(partitions, position, services, parts.brokers),
     producerIds,

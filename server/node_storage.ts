@@ -79,7 +79,8 @@ export function createLogManager(
     cipher,
     logger: areas.of("storage"),
     directories,
-    defer: queueMicrotask,
+    // The runtime's `queueMicrotask` makes two native calls.
+    defer: (run) => void Promise.resolve().then(run),
     openFilesMax,
     tailBytesMax: TAIL_BYTES_MAX,
     writebackBacklogMs: config.number("takhin.log.writeback.backlog.ms"),

@@ -15,6 +15,7 @@ import type { LogAreas } from "../../lib/logging/log_areas.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerProblem } from "../../protocol/node_report.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
+import type { Timeouts } from "../../lib/async/timeouts.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
@@ -86,6 +87,7 @@ export interface Services {
   readonly transactionMonitor: TransactionMonitor;
   readonly fetchSessions: FetchSessions;
   readonly waitingFetches: WaitingFetches;
+  readonly timeouts: Timeouts;
   /** Queries the partitions' leaders. Partitions whose leader does not respond are omitted. */
   readonly remoteOffsets: (of: PartitionsByTopic, position: LogPosition) => Promise<OffsetsByTopic>;
   readonly producerIds: ProducerIds;

@@ -108,9 +108,9 @@ function respondAfterAcks(
   );
   if (isDone) return buildResponse(appends, context);
   const writes = appends.map(({ appended }) => appended).filter((write) => write !== null);
-  const { logs, clock, counts } = context.services;
+  const { logs, timeouts, counts } = context.services;
   counts.unacknowledged++;
-  return waitForAcks(writes, acks, timeoutMs, logs, clock).then((codes) => {
+  return waitForAcks(writes, acks, timeoutMs, logs, timeouts).then((codes) => {
     counts.unacknowledged--;
     const hasFailed = codes.some((code) => code !== ErrorCode.NONE);
     return buildResponse(hasFailed ? withAckErrors(appends, codes) : appends, context);

@@ -30,7 +30,7 @@ export function waitForAcks(
   acks: number,
   timeoutMs: number,
   logs: LogManager,
-  clock: Clock,
+  clock: Pick<Clock, "schedule">,
 ): Promise<number[]> {
   const resultOf = acks === ACKS_ALL ? acksAllResult : acksOneResult;
   return new Promise((resolve) => {
@@ -91,7 +91,7 @@ class WaitingWrites {
     for (const { result } of this.writes) if (result === null) this.pendingCount++;
   }
 
-  start(clock: Clock, timeoutMs: number): void {
+  start(clock: Pick<Clock, "schedule">, timeoutMs: number): void {
     if (this.pendingCount === 0) this.finish();
     else this.timer = clock.schedule(timeoutMs, () => this.finish());
   }

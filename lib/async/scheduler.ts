@@ -40,8 +40,8 @@ export const ASYNC_MS_MAX = 3;
  */
 export const YIELDS_MAX = 8;
 
-/** The number of yields before the first clock read. Requests for a single item finish within it. */
-const UNTIMED_YIELDS = 2;
+/** The number of yields before the first clock read. Replicating one record, and the previous high watermark, fits. */
+const UNTIMED_YIELDS = 4;
 
 /** Async functions do their work in microtasks, so a resumed caller is charged for this many rounds of them. */
 const CHARGED_MICROTASKS = 16;

@@ -11,6 +11,7 @@ import type { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { Scheduler } from "../../../lib/async/scheduler.ts";
+import { Timeouts } from "../../../lib/async/timeouts.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
 import { codeOf } from "../../../protocol/errors.ts";
@@ -109,6 +110,7 @@ export class ReplicaNode {
         random: new SeededRandom(brokerEpoch),
         sessionsMax: () => 100,
       }),
+      timeouts: new Timeouts(clock),
       waitingFetches: new WaitingFetches(clock, this.replicas),
       get image() {
         return image();

@@ -1,0 +1,47 @@
+/**
+ * Timers that are almost always canceled soon, such as request timeouts. A timer of the runtime costs as
+ * much as sending a request, so only those that outlive a shared timer get one.
+ */
+import type { Clock, Timer } from "./clock.ts";
+
+const SHARED_MS = 1_000;
+
+interface Timeout extends Timer {
+  readonly dueMs: number;
+  readonly run: () => void;
+  timer: Timer | null;
+}
+
+export class Timeouts implements Pick<Clock, "schedule"> {
+  private readonly unarmed = new Set<Timeout>();
+  private shared: Timer | null = null;
+  private isStopped = false;
+
+  constructor(private readonly clock: Clock) {}
+
+  schedule(delayMs: number, run: () => void): Timer {
+    const { clock, unarmed } = this;
+    if (delayMs <= SHARED_MS || this.isStopped) return clock.schedule(delayMs, run);
+    const cancel = () => unarmed.delete(timeout) || timeout.timer?.cancel();
+    const timeout: Timeout = { dueMs: clock.monotonic() + delayMs, run, timer: null, cancel };
+    unarmed.add(timeout);
+    this.shared ??= clock.schedule(SHARED_MS, () => this.arm());
+    return timeout;
+  }
+
+  /** Cancels the shared timer. Timeouts still expire. */
+  stop(): void {
+    this.isStopped = true;
+    this.shared?.cancel();
+    this.arm();
+  }
+
+  private arm(): void {
+    const { clock, unarmed } = this;
+    this.shared = null;
+    for (const each of unarmed) {
+      each.timer = clock.schedule(each.dueMs - clock.monotonic(), each.run);
+    }
+    unarmed.clear();
+  }
+}
