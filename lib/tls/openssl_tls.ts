@@ -36,6 +36,10 @@ const ZERO_RETURN = 6;
 /** The read buffer size after a read that predicts a large one. */
 const BUSY_BYTES = 64 * 1024;
 
+/** The most connections of a thread with a larger read buffer, which they keep while their peer sends nothing. */
+export const BULK_READERS_MAX = 64;
+let bulkReaders = 0;
+
 /** `BIO_set_mem_eof_return(3)` */
 const SET_EOF_RETURN = 130;
 
@@ -70,12 +74,6 @@ const ADVICE: Readonly<Record<number, string>> = {
 const from = (bytes: Uint8Array, at: number): Buffer =>
   (at === 0 ? bytes : bytes.subarray(at)) as Buffer;
 
-/** A large read predicts another one. */
-function nextReadBytes(lastBytes: number): number {
-  if (lastBytes > BUSY_BYTES) return PLAINTEXT_BYTES_MAX;
-  return lastBytes > PLAINTEXT_BYTES_MIN / 2 ? BUSY_BYTES : PLAINTEXT_BYTES_MIN;
-}
-
 export class OpensslSocket implements SecuredSocket {
   /** Null once the connection is closed. */
   private ssl: Pointer | null;
@@ -92,6 +90,7 @@ export class OpensslSocket implements SecuredSocket {
   /** Set if `SSL_read` is known to have nothing to return. Asking it costs as much as a small read. */
   private needsInput = false;
   private lastReadBytes: number;
+  private isBulkReader = false;
   private controlRecords = 0;
   private bytesWithoutData = 0;
   private excessBytes = 0;
@@ -221,7 +220,7 @@ export class OpensslSocket implements SecuredSocket {
   private async receive(): Promise<boolean> {
     if (this.encrypted !== null) releaseCiphertextBuffer(this.encrypted);
     this.encrypted = null;
-    const buffer = takeCiphertextBuffer(nextReadBytes(this.lastReadBytes));
+    const buffer = takeCiphertextBuffer(this.nextReadBytes());
     let length = 0;
     try {
       length = await this.transport.read(buffer) ?? 0;
@@ -234,6 +233,19 @@ export class OpensslSocket implements SecuredSocket {
     this.lastReadBytes = this.unreadBytes = length;
     this.needsInput = false;
     return true;
+  }
+
+  /** A large read predicts another one. */
+  private nextReadBytes(): number {
+    this.setBulkReader(this.lastReadBytes > BUSY_BYTES && this.ssl !== null);
+    if (this.isBulkReader) return PLAINTEXT_BYTES_MAX;
+    return this.lastReadBytes > PLAINTEXT_BYTES_MIN / 2 ? BUSY_BYTES : PLAINTEXT_BYTES_MIN;
+  }
+
+  private setBulkReader(isWanted: boolean): void {
+    if (this.isBulkReader) bulkReaders--;
+    this.isBulkReader = isWanted && bulkReaders < BULK_READERS_MAX;
+    if (this.isBulkReader) bulkReaders++;
   }
 
   private readInPlace(buffer: Buffer, length: number): void {
@@ -264,10 +276,14 @@ export class OpensslSocket implements SecuredSocket {
 
   async read(target: Uint8Array): Promise<number | null> {
     const { library } = this;
+    if (target.length === 0) return 0;
     let at = 0;
     while (this.ssl !== null) {
       if (this.needsInput) {
-        if (at > 0 || !await this.receive()) break;
+        if (at > 0) break;
+        // Responses to control records, such as a rejected renegotiation, must not accumulate.
+        if (library.BIO_ctrl_pending(this.outgoing) > 0) await this.flush();
+        else if (!await this.receive()) break;
         continue;
       }
       // The error queue is shared, so another connection's errors would be attributed to this one.
@@ -307,14 +323,13 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   /** Handles a control record or a partial record. */
-  private afterNoPlaintext(): Promise<void> {
+  private afterNoPlaintext(): Promise<void> | void {
     const { controlRecords, bytesWithoutData } = this;
     if (controlRecords > CONTROL_RECORDS_MAX || bytesWithoutData > BYTES_WITHOUT_DATA_MAX) {
       throw new TlsError(`too many TLS records without data (${bytesWithoutData} bytes)`);
     }
     this.needsInput = this.unreadBytes === 0;
-    // Send any pending response to a key update request.
-    if (this.needsInput) return this.flush();
+    if (this.needsInput) return;
     this.controlRecords++;
     return this.yield();
   }
@@ -374,6 +389,7 @@ export class OpensslSocket implements SecuredSocket {
     const closeNotify = new Uint8Array(RECORD_OVERHEAD_BYTES);
     const length = this.readEncrypted(closeNotify);
     this.ssl = null;
+    this.setBulkReader(false);
     this.context.freeConnection(ssl);
     // Best effort: the close_notify alert is sent only if the socket accepts it immediately.
     const send = async () => await this.transport.write(closeNotify.subarray(0, length));
