@@ -58,8 +58,6 @@ export interface ClusterOptions {
   readonly random?: Random;
   /** Opens connections (default: the operating system's network). */
   readonly connect?: Connect;
-  /** See `ConnectionOptions`. */
-  readonly allocate?: (size: number) => Uint8Array;
   /**
    * Opens connections for a client inside a broker's process. They must fail automatically once the
    * other broker is fenced, because such a client does not poll the metadata to find that out.
@@ -133,13 +131,13 @@ export class ClusterClient {
 
   private async connect(address: Address): Promise<PeerConnection> {
     if (this.closed) throw new ConnectionError("the client is closed");
-    const { clientId = "takhin", requestTimeoutMs, clock, connect, open, allocate } = this.options;
+    const { clientId = "takhin", requestTimeoutMs, clock, connect, open } = this.options;
     if (open !== undefined) return await open(address);
     const attempt = new AbortController();
     const options = { clientId, requestTimeoutMs, clock, connect, signal: attempt.signal };
     this.attempts.add(attempt);
     try {
-      const connection = await ClientConnection.connect({ ...address, ...options, allocate });
+      const connection = await ClientConnection.connect({ ...address, ...options });
       return this.options.wrap?.(connection) ?? connection;
     } finally {
       this.attempts.delete(attempt);

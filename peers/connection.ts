@@ -48,8 +48,6 @@ export interface ConnectionOptions {
   readonly clock?: Clock;
   /** Defaults to `Deno.connect`. */
   readonly connect?: Connect;
-  /** Returns the array that a response is read into. Its decoded byte fields are views of that array. */
-  readonly allocate?: (size: number) => Uint8Array;
 }
 
 /**
@@ -59,6 +57,9 @@ export interface ConnectionOptions {
 function isSelfConnect({ localAddr, remoteAddr }: SessionSocket): boolean {
   return localAddr.port === remoteAddr.port && localAddr.hostname === remoteAddr.hostname;
 }
+
+/** A SASL session keeps a promise of the last request, which must not retain the response. */
+const discard = () => {};
 
 const firstInt32 = (bytes: Uint8Array): number =>
   bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3];
@@ -80,7 +81,7 @@ export class ClientConnection {
   private readonly writer = new Writer(1024);
   private correlationId = 0;
   private readonly writes: SocketWriter;
-  private readonly responses = new ResponseBuffer();
+  private responses = new ResponseBuffer();
   private readonly clock: Clock;
   private readonly requestTimeoutMs: number;
   /** One timer for all requests, because setting one costs as much as sending a request. */
@@ -224,7 +225,7 @@ export class ClientConnection {
     this.checkBy(startMs + Math.min(this.requestTimeoutMs, readTimeoutMs), startMs);
     const written = session === null
       ? this.writes.write(bytes)
-      : session.send(() => this.writes.write(bytes), Promise.allSettled([promise]));
+      : session.send(() => this.writes.write(bytes), promise.then(discard, discard));
     written.catch((error) => this.fail(error));
     return promise;
   }
@@ -240,6 +241,8 @@ export class ClientConnection {
     const { requestTimeoutMs, options: { host, port } } = this;
     const nowMs = this.clock.monotonic();
     this.timeoutCheckMs = Infinity;
+    // A check follows the last request, so an idle connection keeps no buffer, even one that is released later.
+    if (this.pending.size === 0) this.responses = new ResponseBuffer();
     for (const request of this.pending.values()) {
       const { startMs, readTimeoutMs } = request;
       if (nowMs >= startMs + requestTimeoutMs) {
@@ -282,7 +285,7 @@ export class ClientConnection {
             `${address} ${foreign ?? `sent an invalid response size: ${size} bytes`}`,
           );
         }
-        const frame = this.options.allocate?.(size) ?? this.responses.take(size);
+        const frame = this.responses.take(size);
         const end = Math.min(length, SIZE_BYTES + size);
         frame.set(ahead.subarray(SIZE_BYTES, end));
         if (end < length) ahead.copyWithin(0, end, length);
@@ -314,6 +317,7 @@ export class ClientConnection {
       ? error
       : new ConnectionError(`connection to ${host}:${port} failed: ${error.message}`);
     this.timeoutCheck.cancel();
+    this.responses = new ResponseBuffer();
     this.socket.close();
     for (const { reject } of this.pending.values()) reject(this.failure);
     this.pending.clear();

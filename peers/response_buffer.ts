@@ -30,6 +30,7 @@ export class ResponseBuffer {
       this.smallUses = 8 * size < spare.byteLength ? this.smallUses + 1 : 0;
       if (this.smallUses <= SMALL_USES_MAX) return new Uint8Array(spare, 0, size);
     }
+    this.smallUses = 0;
     const paddedBytes = spare === null ? 0 : Math.min(2 * size, PADDED_BYTES_MAX);
     const buffer = new ArrayBuffer(Math.max(size, paddedBytes));
     owners.set(buffer, this);

@@ -36,7 +36,7 @@ export interface SaslSessionOptions {
 export class SaslSession {
   private readonly requests = new SerialQueue();
   /** A broker responds in order, so no request is in flight once this has settled. */
-  private lastResponse: Promise<unknown> = Promise.resolve();
+  private lastResponse: Promise<void> = Promise.resolve();
   private renewalDueMs: number;
   private renewedMs = -Infinity;
 
@@ -49,7 +49,7 @@ export class SaslSession {
    * Calls `write`, in order, once the broker will read the request within a valid session. `settled` must resolve
    * when the request has its response or has failed.
    */
-  send(write: () => Promise<void>, settled?: Promise<unknown>): Promise<void> {
+  send(write: () => Promise<void>, settled?: Promise<void>): Promise<void> {
     const { clock, requestTimeoutMs } = this.options;
     return this.requests.run(async () => {
       // Behind a long poll, the broker could read this request only after the session has expired.

@@ -20,8 +20,6 @@ export interface SourceOptions {
   readonly random?: Random;
   /** Opens plain connections (default: the operating system's network). */
   readonly connect?: Connect;
-  /** See `ConnectionOptions`. */
-  readonly allocate?: (size: number) => Uint8Array;
   readonly requestTimeoutMs?: number;
   readonly retryTimeoutMs?: number;
 }
@@ -62,6 +60,5 @@ export function openSource(options: SourceOptions): ClusterClient {
     clock,
     random,
     verify,
-    allocate: options.allocate,
   });
 }

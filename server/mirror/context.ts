@@ -25,7 +25,7 @@ export interface MirrorContext {
    * credentials change.
    */
   readonly openSource: (
-    options?: Pick<SourceOptions, "connect" | "allocate" | "requestTimeoutMs" | "retryTimeoutMs">,
+    options?: Pick<SourceOptions, "connect" | "requestTimeoutMs" | "retryTimeoutMs">,
   ) => ClusterClient;
   /** Opens a client of this cluster, which the caller closes. Only brokers have one. */
   readonly openLocal: (clientId: string) => ClusterClient;

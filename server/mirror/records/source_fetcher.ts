@@ -10,10 +10,12 @@ import {
 } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
+import { ResponseBuffer } from "../../../peers/response_buffer.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
+import type { Decoded } from "../../../protocol/schema/schema.ts";
 import { type CopyContext, messageOf, type PartitionCopy, type SentAt } from "./partition_copy.ts";
 import { SourceSession } from "./source_session.ts";
 
@@ -28,8 +30,6 @@ const WATCH_INTERVAL_MS = 2000;
 /** Fetches that are closer together than this get an error while a topic is re-created and refilled. */
 const UNIDENTIFIED_MS_MAX = 3 * FETCH_WAIT_MS;
 const IDLE_ENTRIES_PER_STEP = 32;
-/** The client's own requests, which can outlast a round, have smaller responses. */
-const REUSED_BYTES_MIN = 256 * 1024;
 
 /** The last version that identifies topics by name. */
 const TOPIC_NAMES_VERSION_MAX = 12;
@@ -67,9 +67,6 @@ export class SourceFetcher {
   private woken = Promise.withResolvers<void>();
   private watchAtMs = 0;
   private fetchesByName = false;
-  private buffer = new Uint8Array(0);
-  /** Whether no response uses `buffer`. */
-  private isBufferFree = true;
 
   constructor(
     private readonly context: CopyContext,
@@ -79,7 +76,6 @@ export class SourceFetcher {
     const { connect = Deno.connect } = context.environment;
     let connections = 0;
     this.client = context.openSource({
-      allocate: (size) => this.allocate(size),
       connect: (options) =>
         options.hostname === node.host && options.port === node.port && ++connections > 1
           ? Promise.reject(new ConnectionError("the connection was lost"))
@@ -106,23 +102,11 @@ export class SourceFetcher {
     this.woken.resolve();
   }
 
-  /** A new buffer for each response would cost more CPU than the copy itself, in page faults and collections. */
-  private allocate(size: number): Uint8Array {
-    const bytesMax = 2 * this.owner.responseBytesMax;
-    if (!this.isBufferFree || size < REUSED_BYTES_MIN || size > bytesMax) {
-      return new Uint8Array(size);
-    }
-    if (size > this.buffer.length) this.buffer = new Uint8Array(Math.min(2 * size, bytesMax));
-    this.isBufferFree = false;
-    return this.buffer.subarray(0, size);
-  }
-
   private async run(): Promise<void> {
     try {
       while (!this.isClosed && this.copies.size > 0) {
         this.woken = Promise.withResolvers();
         const delayMs = await this.round();
-        this.isBufferFree = true;
         if (delayMs > 0) await awaitWithTimeout(this.context.clock, delayMs, this.woken.promise);
       }
     } catch (error) {
@@ -176,8 +160,19 @@ export class SourceFetcher {
     if (this.fetchesByName) await this.identifyTopics(copies, sentAt);
     const outOfRange: PartitionCopy[] = [];
     const hasMore = await scheduler.run(this.deliver(sentAt, outOfRange));
+    this.release(response);
     if (outOfRange.length > 0) await this.findRanges(outOfRange);
     return hasMore ? 0 : LINGER_MS + copies.length * LINGER_MS_PER_PARTITION;
+  }
+
+  /** Reuses the memory of a response, unless its first batch exceeded the size limit (KIP-74). */
+  private release({ responses }: Decoded<typeof Fetch.response>): void {
+    for (const { partitions } of responses) {
+      const records = partitions.find(({ records }) => records?.length)?.records;
+      if (!records) continue;
+      if (records.length <= this.owner.responseBytesMax) ResponseBuffer.release(records);
+      return;
+    }
   }
 
   /** Before Kafka 3.1, a fetch has no topic IDs, so after a pause it can return a re-created topic. */

@@ -120,10 +120,11 @@ export const CLIENT_BUGS: Readonly<Record<string, PlantedBug & Partial<Variant>>
   "a dead connection is used until the request timeout": {
     plant: overrideMethod(
       ClientConnection.prototype,
-      (self) => self["startTimeouts"],
-      (start) =>
-        function (readTimeoutMs) {
-          return start.call(this, isInClientProcess() ? Infinity : readTimeoutMs);
+      (self) => self["exchange"],
+      (exchange) =>
+        function (request, readTimeoutMs, session) {
+          const timeoutMs = isInClientProcess() ? Infinity : readTimeoutMs;
+          return exchange.call(this, request, timeoutMs, session);
         },
     ),
     symptom: /an idle producer failed/,
