@@ -12,6 +12,7 @@ import {
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
 import { waitForDeletions } from "../handlers/shared/delayed_delete_records.ts";
@@ -72,6 +73,35 @@ Deno.test("replication: followers replicate a write without waiting for a timer"
   await cluster.run(1000);
   assertEquals(cluster.watermarks, [2, 2, 2]);
   assert(cluster.logger.lines.every(({ level }) => level !== "error" && level !== "warn"));
+});
+
+Deno.test("replication: the leader verifies records for an in-sync follower only if it fetches them again", async () => {
+  const cluster = await ThreeNodeCluster.started();
+  for (const epoch of ["first", "second"]) {
+    const { leader } = cluster.partition;
+    let verified = 0;
+    cluster.of(leader).log.verify = ({ byteLength }) => void (verified += Math.sign(byteLength));
+    // The record arrives between two fetches of the same offset.
+    cluster.blockLink(3, leader);
+    await cluster.run(500, 100);
+    cluster.append(leader, "new");
+    cluster.heal();
+    await cluster.runUntilIdle();
+    assertEquals([verified, cluster.values(3).at(-1)], [0, "new"], epoch);
+
+    cluster.delayResponse = (_from, to, response) => {
+      const { responses } = response as Decoded<typeof FetchResponse>;
+      const records = responses[0]?.partitions[0].records;
+      if (to === 3 && verified === 0 && records?.length) records[records.length - 1] ^= 1;
+      return null;
+    };
+    cluster.append(leader, "rejected");
+    await cluster.run(50);
+    assertEquals([verified, cluster.values(3).at(-1)], [1, "rejected"], epoch);
+    cluster.delayResponse = () => null;
+    cluster.forceLeaderChange(leader);
+    await cluster.run(1000, 100);
+  }
 });
 
 Deno.test("replication: a killed follower does not block writes, and rejoins the ISR after a restart", async () => {

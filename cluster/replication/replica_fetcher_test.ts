@@ -3,6 +3,8 @@ import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
+import { textBatch } from "../../storage/testing/batches.ts";
+import { valuesIn } from "../../storage/testing/test_log.ts";
 import { OVERSHOOT_BYTES_MIN } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { recordTimers } from "../testing/record_timers.ts";
@@ -324,5 +326,22 @@ Deno.test("ReplicaFetcher: a congested disk pauses a partition after its append,
     written.resolve(true);
     await node.run();
     assertEquals(node.fetchOffsets, { 0: endOffset });
+  }
+});
+
+Deno.test("ReplicaFetcher: reuses one response buffer, which its logs do not refer to", async () => {
+  const { node, log } = await following();
+  const logs = [log, (await node.follow()).log];
+  await node.respond();
+  node.buffers.clear();
+  // The first batch bypasses the tail cache.
+  const values = [600_000, 10, 20_000, 1].map((length, i) => String(i).repeat(length));
+  for (const [baseOffset, value] of values.entries()) {
+    const records = textBatch([value], { baseOffset, leaderEpoch: 0 });
+    await node.respond({ records }, { records, partitionIndex: 1 });
+  }
+  assertEquals([node.buffers.size, node.problems], [1, []]);
+  for (const each of logs) {
+    assertEquals(valuesIn(each.read(0, Infinity, each.logEndOffset, true)), values);
   }
 });

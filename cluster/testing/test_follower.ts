@@ -2,6 +2,8 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { Scheduler } from "../../lib/async/scheduler.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { ResponseBuffer } from "../../peers/response_buffer.ts";
+import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import type { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
@@ -10,6 +12,7 @@ import {
   AlterPartitionResponse,
 } from "../../protocol/messages/56_alter_partition.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
 import type { LogConfig } from "../../storage/log/log_config.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
@@ -53,6 +56,21 @@ export interface ReplicaSetup extends LogContents {
 /** Returns the leader's offset for a ListOffsets timestamp, or null for an error. */
 export type OffsetLookup = (timestamp: number) => number | null;
 
+/** Overwrites a response as soon as it is released, which exposes any view that is still in use. */
+class OverwrittenBuffer extends ResponseBuffer {
+  constructor() {
+    super();
+    let spare = this["spare"];
+    Object.defineProperty(this, "spare", {
+      get: () => spare,
+      set(buffer: typeof spare) {
+        spare = buffer;
+        if (buffer !== null) new Uint8Array(buffer).fill(0xff);
+      },
+    });
+  }
+}
+
 export class TestFollower {
   readonly logs = new TestManager();
   readonly logger = new LogRecorder();
@@ -73,6 +91,9 @@ export class TestFollower {
   listOffsetsRequests = 0;
   /** ListOffsets responses wait for this promise. */
   lookupDelay: Promise<void> | null = null;
+  /** The buffers that responses were read into. */
+  readonly buffers = new Set<ArrayBufferLike>();
+  private readonly responses = new OverwrittenBuffer();
   private readonly partitions: Partition[] = [];
   private session: Record<number, number> = {};
 
@@ -121,14 +142,23 @@ export class TestFollower {
     this.fetches.push({
       leader,
       request,
-      respond(data = [], fields) {
+      respond: (data = [], fields) => {
         const partitions = data.map((each) => ({ logStartOffset: 0, ...each }));
         const responses = [{ topicId: TEST_TOPIC_ID, partitions }];
-        resolve(requestOf(FetchResponse, { sessionId: 7, responses, ...fields }));
+        resolve(this.receive({ sessionId: 7, responses, ...fields }));
       },
       fail: () => reject(new Error("connection lost")),
     });
     return promise;
+  }
+
+  private receive(response: Response): Decoded<typeof FetchResponse> {
+    const version = parseVersions(FetchResponse.versions).max;
+    const bytes = encodeBytes(FetchResponse, version, response);
+    const frame = this.responses.take(bytes.length);
+    frame.set(bytes);
+    this.buffers.add(frame.buffer);
+    return decodeBytes(FetchResponse, version, frame);
   }
 
   private async listOffsets({ topics: [topic] }: Decoded<typeof ListOffsets.request>) {
