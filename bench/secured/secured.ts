@@ -43,22 +43,21 @@ const paced = (recordsPerSecond: number, shape: Partial<Workload>): Workload => 
 
 const UNBATCHED = { recordBytes: 500, lingerMs: 5 };
 const LIGHT = paced(200, { ...UNBATCHED, seconds: 5 });
-const SMALL = paced(100_000, { recordBytes: 100, inFlight: 100_000, warmupSeconds: 1, seconds: 3 });
+const SMALL = paced(100_000, { recordBytes: 100, inFlight: 100_000, warmupSeconds: 2, seconds: 5 });
 
 /** Bulk is last, so that its files are deleted before their writeback can disturb another workload. */
 const WORKLOADS = [paced(1000, { ...UNBATCHED, seconds: 2.5 }), LIGHT, SMALL, BULK];
 
 const LOW_LATENCY = {
   recordBytes: 100,
-  lingerMs: 3,
-
+  lingerMs: 1,
   // Once it falls behind, the idempotent producer of librdkafka 2.0 takes most of a core.
   clientConfigs: { "enable.idempotence": "false" },
   seconds: 2,
 };
 const LADDER = {
   name: "low latency",
-  steps: [200, 1000, 5000, 20_000, 100_000].map((rate) => paced(rate, LOW_LATENCY)),
+  steps: [50, 100, 200, 500, 5000].map((rate) => paced(rate, LOW_LATENCY)),
 };
 const P99_MS_MAX = 10;
 
