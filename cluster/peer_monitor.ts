@@ -2,7 +2,8 @@
 import type { Partition } from "./replicas/partition.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { backoffMs } from "../lib/async/backoff.ts";
-import { type Clock, every, type Timer } from "../lib/async/clock.ts";
+import type { Clock, Timer } from "../lib/async/clock.ts";
+import { aboutEvery } from "../lib/async/periodic.ts";
 import type { Scheduler } from "../lib/async/scheduler.ts";
 import type { Steps } from "../lib/async/steps.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
@@ -96,7 +97,7 @@ export class PeerMonitor {
       return socket;
     };
     this.connectSocket = toAnyAddress(dial, clock, (host) => this.hosts.addresses(host));
-    this.timer = every(clock, CHECK_INTERVAL_MS, () => this.check());
+    this.timer = aboutEvery(clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
   healthOf({ id, kind, address }: PeerListener): ListenerHealth {

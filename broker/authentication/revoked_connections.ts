@@ -1,7 +1,8 @@
 /** Closes Kafka connections whose SASL credential was revoked, or whose client certificate has expired (ADR 18). */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
@@ -71,7 +72,7 @@ export class RevokedConnections {
     this.watches.set(watch.client, watch);
     if (this.timer !== null) return;
     this.saveUsers();
-    this.timer = every(clock, REVOCATION_POLL_MS, () => this.poll());
+    this.timer = aboutEvery(clock, REVOCATION_POLL_MS, () => this.poll());
   }
 
   private saveUsers(): void {

@@ -3,7 +3,8 @@
  * and drains them at shutdown.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { awaitWithTimeout, type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
@@ -240,7 +241,7 @@ export class Server {
     for (const listener of this.listeners) {
       if (role === undefined || listener.spec.role === role) this.acceptAll(listener);
     }
-    this.idleCheck ??= every(this.options.clock, IDLE_CHECK_MS, () => this.closeIdle());
+    this.idleCheck ??= aboutEvery(this.options.clock, IDLE_CHECK_MS, () => this.closeIdle());
   }
 
   private async acceptAll(listener: OpenListener): Promise<void> {

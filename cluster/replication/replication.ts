@@ -4,6 +4,7 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { isOnlineDirectory } from "../directory_ids.ts";
@@ -141,7 +142,7 @@ export class Replication implements PartitionHost {
       every(clock, this.lagMsMax() / 2, () => {
         this.scans.run("shrink ISRs", (partition) => partition.maybeShrinkIsr());
       }),
-      every(clock, SESSION_CHECK_MS, () => this.checkSession()),
+      aboutEvery(clock, SESSION_CHECK_MS, () => this.checkSession()),
     ];
   }
 

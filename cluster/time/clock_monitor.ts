@@ -1,5 +1,6 @@
 /** Polls other brokers for their time, and logs when the system clock is distrusted. */
-import { every, type Timer } from "../../lib/async/clock.ts";
+import type { Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
@@ -40,7 +41,7 @@ export class ClockMonitor {
 
   /** Call it once the metadata is loaded, and before anything can expire. */
   start(): void {
-    this.timer = every(this.options.clock, CHECK_INTERVAL_MS, () => this.check());
+    this.timer = aboutEvery(this.options.clock, CHECK_INTERVAL_MS, () => this.check());
     this.check();
   }
 

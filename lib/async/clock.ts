@@ -130,7 +130,7 @@ export async function awaitWithTimeout<T>(
 }
 
 /** Calls `run` every `periodMs` milliseconds until canceled. */
-export function every(clock: Clock, periodMs: number, run: () => void): Timer {
+export function every(clock: Pick<Clock, "schedule">, periodMs: number, run: () => void): Timer {
   let timer = clock.schedule(periodMs, tick);
   let canceled = false;
   function tick() {

@@ -2,7 +2,8 @@
  * Returns freed native memory to the kernel. glibc retains it otherwise, such as the 10 MiB that the
  * optimizing compiler uses while a node warms up.
  */
-import { type Clock, every, type Timer } from "../async/clock.ts";
+import type { Clock, Timer } from "../async/clock.ts";
+import { aboutEvery } from "../async/periodic.ts";
 import { linuxLibc } from "./libc.ts";
 
 export const CHECK_INTERVAL_MS = 2_000;
@@ -28,7 +29,7 @@ export const systemMemory: NativeMemory = {
 export function trimAfterGrowth(clock: Clock, memory: NativeMemory): Timer {
   let trimmedBytes = 0;
   let earliestMs = -Infinity;
-  return every(clock, CHECK_INTERVAL_MS, async () => {
+  return aboutEvery(clock, CHECK_INTERVAL_MS, async () => {
     const startMs = clock.monotonic();
     if (startMs < earliestMs) return;
     const bytes = memory.residentBytes();

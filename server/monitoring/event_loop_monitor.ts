@@ -1,5 +1,6 @@
 /** Measures event loop load: the idle ratio and the timer delay. */
-import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { aboutEvery, periodEndMs } from "../../lib/async/periodic.ts";
 import { threadCpuMs } from "../../lib/os/process_usage.ts";
 import { LatencyHistogram } from "../../metrics/durations.ts";
 import { CounterStore } from "../../metrics/counter_store.ts";
@@ -21,13 +22,13 @@ export class EventLoopMonitor {
 
   constructor(private readonly clock: Clock) {
     this.atMs = clock.monotonic();
-    this.dueMs = this.atMs + TICK_MS;
-    this.timer = every(clock, TICK_MS, () => {
+    this.dueMs = periodEndMs(clock, TICK_MS);
+    this.timer = aboutEvery(clock, TICK_MS, () => {
       const nowMs = clock.monotonic();
       const delayMs = Math.max(0, nowMs - this.dueMs);
       this.delays.record(delayMs);
       this.recentMs[this.ticks++ % RECENT_TICKS] = delayMs;
-      this.dueMs = nowMs + TICK_MS;
+      this.dueMs = periodEndMs(clock, TICK_MS);
     });
   }
 

@@ -1,5 +1,6 @@
 /** Warns before the heap is full, and keeps the producer state within its budget. */
-import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { runToCompletion } from "../../lib/async/steps.ts";
 import type { BudgetUsage } from "../../lib/budget_usage.ts";
@@ -94,7 +95,7 @@ export class MemoryMonitor {
     const { clock, logger } = options;
     this.heapWarning = new RateLimitedWarning("the heap is almost full", logger, clock);
     this.evictionWarning = new RateLimitedWarning("evicted idle producers", logger, clock);
-    this.timer = every(clock, CHECK_INTERVAL_MS, () => void this.check());
+    this.timer = aboutEvery(clock, CHECK_INTERVAL_MS, () => void this.check());
   }
 
   private async check(): Promise<void> {

@@ -3,6 +3,7 @@
  * directories are never accessed.
  */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import type { Steps } from "../../lib/async/steps.ts";
@@ -85,7 +86,7 @@ export class LogMaintenance {
   ): Timer {
     const { clock, scheduler } = this.context;
     let isRunning = false;
-    return every(clock, intervalMs, () => {
+    return aboutEvery(clock, intervalMs, () => {
       if (isRunning) return;
       const running = scheduler.run(this.visitAll(logs(), visit), "background");
       isRunning = running instanceof Promise;

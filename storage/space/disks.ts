@@ -1,6 +1,7 @@
 /** Watches the disks of a node's directories for lack of space and for stalled I/O. */
-import { every, type Timer } from "../../lib/async/clock.ts";
+import { type Timer } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
+import { aboutEvery } from "../../lib/async/periodic.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   DirectorySpace,
@@ -87,7 +88,7 @@ export class Disks {
       this.disks.push({ space, watchdog, prefix: joinPath(path, "") });
       space.open();
     }
-    this.timer = every(options.clock, CHECK_INTERVAL_MS, () => this.check());
+    this.timer = aboutEvery(options.clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
   private check(): void {
