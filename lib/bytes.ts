@@ -47,3 +47,15 @@ export function copyRange(
     for (let i = start; i < end; i++) target[at++] = source[i];
   } else target.set(end - start === source.length ? source : source.subarray(start, end), at);
 }
+
+const SLAB_BYTES = 16 * 1024;
+let slab = new Uint8Array(0);
+let slabUsed = 0;
+
+/** Copies bytes that are needed only briefly. Short copies share an allocation, and any of them retains it. */
+export function temporaryCopy(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > SLAB_BYTES / 8) return bytes.slice();
+  if (slabUsed + bytes.length > slab.length) [slab, slabUsed] = [new Uint8Array(SLAB_BYTES), 0];
+  slab.set(bytes, slabUsed);
+  return slab.subarray(slabUsed, slabUsed += bytes.length);
+}

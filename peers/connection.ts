@@ -5,6 +5,7 @@
  */
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { Deadline } from "../lib/async/deadline.ts";
+import { temporaryCopy } from "../lib/bytes.ts";
 import { SocketWriter } from "../lib/net/socket_writer.ts";
 import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
@@ -204,7 +205,7 @@ export class ClientConnection {
     writer.reset();
     const header = { correlationId, clientId: this.options.clientId ?? null };
     encodeFrame(api, version, header, body, writer);
-    return { bytes: writer.copy(), correlationId };
+    return { bytes: temporaryCopy(writer.finish()), correlationId };
   }
 
   private exchange(

@@ -2,6 +2,7 @@
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { boundedTopicName } from "../../storage/topic_partition.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
+import { partitionKey } from "../../protocol/partition_key.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import type { Follower } from "../../cluster/replication/follower.ts";
 
@@ -15,7 +16,8 @@ const NO_EPOCH = -1;
 
 /** Returns the key of a partition: by topic ID if the request uses IDs, otherwise by topic name. */
 export function fetchKey(topicId: string, topic: string | null, partition: number): string {
-  return `${topicId === ZERO_UUID ? boundedTopicName(topic ?? "") : topicId}/${partition}`;
+  if (topicId !== ZERO_UUID) return partitionKey(topicId, partition);
+  return `${boundedTopicName(topic ?? "")}/${partition}`;
 }
 
 /** Normalizes any negative epoch to `NO_EPOCH`. */

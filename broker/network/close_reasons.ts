@@ -1,5 +1,6 @@
 /** Classifies and logs the reasons for closing a connection. */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { TlsError } from "../../lib/tls/tls_settings.ts";
 import type { Client } from "./client.ts";
 import { FrameError } from "./frame_reader.ts";
 
@@ -13,7 +14,7 @@ export class CloseConnectionError extends Error {
 /** Whether a client or the network can cause this error. Any other error is a bug. */
 function isExpected(error: Error): boolean {
   return error instanceof CloseConnectionError || error instanceof FrameError ||
-    Object.hasOwn(Deno.errors, error.name);
+    error instanceof TlsError || Object.hasOwn(Deno.errors, error.name);
 }
 
 export function logCloseReason(logger: LogOutput, client: Client, error: unknown): void {

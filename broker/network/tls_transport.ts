@@ -1,7 +1,6 @@
 /** The TLS transport. It does not support sendfile, which would bypass encryption. */
 import type { Socket } from "../../lib/net/sockets.ts";
 import { NoHandshakeError } from "../../lib/tls/tls_server.ts";
-import { TlsError } from "../../lib/tls/tls_settings.ts";
 import { CloseConnectionError, type Transport } from "./connection.ts";
 
 export class TlsTransport implements Transport {
@@ -20,12 +19,11 @@ export class TlsTransport implements Transport {
     }, () => {}); // A failure is reported by `read`.
   }
 
-  async read(target: Uint8Array): Promise<number | null> {
-    try {
-      if (this.secured !== null) return await this.secured.read(target);
-    } catch (error) {
-      throw error instanceof TlsError ? new CloseConnectionError(error.message) : error;
-    }
+  read(target: Uint8Array): Promise<number | null> {
+    return this.secured?.read(target) ?? this.readAfterHandshake(target);
+  }
+
+  private async readAfterHandshake(target: Uint8Array): Promise<number | null> {
     try {
       await new Promise((resolve, reject) => {
         this.abortRead = reject;

@@ -1,5 +1,6 @@
 /** The fetch state of a partition that this broker follows in one leader epoch. */
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
+import { partitionKey } from "../../protocol/partition_key.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import type { Partition } from "../replicas/partition.ts";
 
@@ -30,7 +31,7 @@ export class FollowedPartition {
   readonly key: string;
 
   constructor(readonly partition: Partition, readonly leaderEpoch: number) {
-    this.key = `${partition.topicId}/${partition.index}`;
+    this.key = partitionKey(partition.topicId, partition.index);
   }
 
   get isRequested(): boolean {

@@ -4,6 +4,7 @@
  */
 import { nextSessionEpoch } from "../../protocol/counters.ts";
 import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
+import { partitionKey } from "../../protocol/partition_key.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
 
 const NO_SESSION = 0;
@@ -54,7 +55,7 @@ export class FollowerSession {
   }
 
   find(topicId: string, index: number): FollowedPartition | undefined {
-    return this.members.get(`${topicId}/${index}`);
+    return this.members.get(partitionKey(topicId, index));
   }
 
   /** Adds a partition or marks it as changed, so that it is fetched from its log end offset. */

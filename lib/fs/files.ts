@@ -269,8 +269,11 @@ class SystemFile implements FileHandle {
 
   writeAt(bytes: Uint8Array, position: number): void {
     this.cachedRanges?.recordAccess(position, bytes.length);
-    let done = 0;
-    while (done < bytes.length) {
+    // libc is cheaper for a segment's small writes. The runtime repeats a failed one, since it reports `errno`.
+    const count = this.hasSystemDescriptor
+      ? linuxLibc()!.pwrite(this.fd, bytes, BigInt(bytes.length), BigInt(position))
+      : 0;
+    for (let done = Math.max(0, count); done < bytes.length;) {
       done += writeSync(this.fd, bytes, done, bytes.length - done, position + done);
     }
   }

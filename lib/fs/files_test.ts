@@ -395,3 +395,20 @@ Deno.test("memory files: zeros after a power failure start at the synced size or
   const zeros = new Set(found.map((content) => content.indexOf(0)));
   assertEquals([...zeros].sort((a, b) => a - b), [-1, 6, 4096, 8192]);
 });
+
+Deno.test("systemFiles: a write through libc keeps a large position, and reports its error", () => {
+  const path = Deno.makeTempFileSync();
+  const files = [systemFiles.openExisting(path), systemFiles.openRead(path)];
+  const [writable, readOnly] = files;
+  try {
+    // Only Linux uses libc, once the descriptor is verified. Elsewhere, the file may not be sparse.
+    const position = files.every(({ descriptor }) => descriptor !== null) ? 2 ** 32 + 1 : 1;
+    writable.writeAt(Uint8Array.of(1, 2, 3).subarray(1), position);
+    const read = new Uint8Array(4);
+    assertEquals([readOnly.readAt(read, position - 1), ...read], [3, 0, 2, 3, 0]);
+    assertThrows(() => readOnly.writeAt(read, 0));
+  } finally {
+    for (const file of files) file.close();
+    Deno.removeSync(path);
+  }
+});

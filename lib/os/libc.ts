@@ -45,6 +45,8 @@ function loadLinux(path: string) {
     closeInBackground: { name: "close", parameters: ["i32"], result: "i32", nonblocking: true },
     fstatfs: { parameters: ["i32", "buffer"], result: "i32" },
     pread: { parameters: ["i32", "buffer", "usize", "i64"], result: "isize", nonblocking: true },
+    // Linux writes less than 2 GiB per call, so the result needs no bigint.
+    pwrite: { parameters: ["i32", "buffer", "usize", "i64"], result: "i32" },
     posix_fadvise: { parameters: ["i32", "i64", "i64", "i32"], result: "i32" },
     getpagesize: { parameters: [], result: "i32" },
     mmap: { parameters: ["isize", "usize", "i32", "i32", "i32", "i64"], result: "isize" },

@@ -117,6 +117,8 @@ const SYMBOLS = {
   SSL_get1_peer_certificate: pointerToPointer,
   i2d_X509_bio: pointersToInt,
   ERR_clear_error: { parameters: [], result: "void" },
+  /** Error codes have 32 bits. */
+  ERR_peek_error: { parameters: [], result: "i32" },
   ERR_get_error: { parameters: [], result: "u64" },
   ERR_error_string_n: { parameters: ["u64", "buffer", "usize"], result: "void" },
 } as const satisfies Deno.ForeignLibraryInterface;

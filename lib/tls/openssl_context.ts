@@ -16,7 +16,7 @@ export type Pointer = NonNullable<Deno.PointerValue>;
 
 /** `SSL_CTX_ctrl(3)`: commands and values. */
 const Ctrl = { MODE: 33, SESSION_CACHE_MODE: 44, CHAIN_CERT: 89, MIN: 123, MAX: 124 } as const;
-const RELEASE_BUFFERS = 0x10n;
+export const RELEASE_BUFFERS = 0x10n;
 const VERSIONS = { "TLSv1.2": 0x0303n, "TLSv1.3": 0x0304n } as const;
 
 /** `SSL_CTX_set_options(3)`: no renegotiation, no session tickets, and server cipher preference. */

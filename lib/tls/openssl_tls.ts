@@ -15,7 +15,13 @@ import {
   takeCiphertextBuffer,
 } from "./ciphertext_buffers.ts";
 import { type Libssl, libssl } from "./libssl.ts";
-import { cString, OpensslContext, type Pointer, readErrorReason } from "./openssl_context.ts";
+import {
+  cString,
+  OpensslContext,
+  type Pointer,
+  readErrorReason,
+  RELEASE_BUFFERS,
+} from "./openssl_context.ts";
 import type { Socket } from "../net/sockets.ts";
 import { closeSocket } from "./tls_stream.ts";
 import {
@@ -39,6 +45,11 @@ const BUSY_BYTES = 64 * 1024;
 /** The most connections of a thread with a larger read buffer, which they keep while their peer sends nothing. */
 export const BULK_READERS_MAX = 64;
 let bulkReaders = 0;
+
+/** OpenSSL allocates 17 KiB per record, except for this many connections, which keep two such buffers. */
+const RETAINERS_MAX = 64;
+const RETAINER_WRITES_MIN = 256;
+let retainers = 0;
 
 /** `BIO_set_mem_eof_return(3)` */
 const SET_EOF_RETURN = 130;
@@ -91,6 +102,8 @@ export class OpensslSocket implements SecuredSocket {
   private needsInput = false;
   private lastReadBytes: number;
   private isBulkReader = false;
+  private retainsBuffers = false;
+  private writes = 0;
   private controlRecords = 0;
   private bytesWithoutData = 0;
   private excessBytes = 0;
@@ -270,6 +283,11 @@ export class OpensslSocket implements SecuredSocket {
     this.isIncomingWritable = isWritable;
   }
 
+  /** The error queue is shared, so another connection's errors would be attributed to this one. */
+  private clearErrors(): void {
+    if (this.library.ERR_peek_error() !== 0) this.library.ERR_clear_error();
+  }
+
   private lastError(): TlsError {
     return new TlsError(`TLS failed: ${readErrorReason(this.library)}`);
   }
@@ -286,8 +304,7 @@ export class OpensslSocket implements SecuredSocket {
         else if (!await this.receive()) break;
         continue;
       }
-      // The error queue is shared, so another connection's errors would be attributed to this one.
-      library.ERR_clear_error();
+      this.clearErrors();
       let length: number;
       do {
         length = this.readRecord(from(target, at));
@@ -344,7 +361,8 @@ export class OpensslSocket implements SecuredSocket {
     const length = Math.min(bytes.length, PLAINTEXT_BYTES_MAX);
     const ciphertext = takeCiphertextBuffer(length);
     let ciphertextLength = 0;
-    library.ERR_clear_error();
+    if (!this.retainsBuffers && ++this.writes >= RETAINER_WRITES_MIN) this.tryRetainBuffers();
+    this.clearErrors();
     // One record at a time, so that OpenSSL's memory buffer stays small.
     for (let at = 0; at < length; at += RECORD_BYTES) {
       if (this.ssl === null) throw new TlsError("the connection is closed");
@@ -357,6 +375,14 @@ export class OpensslSocket implements SecuredSocket {
     await (ciphertextLength < ciphertext.length ? sent : Promise.all([sent, this.flush()]));
     releaseCiphertextBuffer(ciphertext);
     return length;
+  }
+
+  private tryRetainBuffers(): void {
+    this.writes = 0;
+    if (this.ssl === null || retainers === RETAINERS_MAX) return;
+    this.library.SSL_ctrl(this.ssl, CLEAR_MODE, RELEASE_BUFFERS, null);
+    this.retainsBuffers = true;
+    retainers++;
   }
 
   /** Moves encrypted output to `target` and returns its length. */
@@ -390,6 +416,7 @@ export class OpensslSocket implements SecuredSocket {
     const length = this.readEncrypted(closeNotify);
     this.ssl = null;
     this.setBulkReader(false);
+    if (this.retainsBuffers) retainers--;
     this.context.freeConnection(ssl);
     // Best effort: the close_notify alert is sent only if the socket accepts it immediately.
     const send = async () => await this.transport.write(closeNotify.subarray(0, length));
