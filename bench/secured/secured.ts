@@ -57,7 +57,7 @@ const LOW_LATENCY = {
 };
 const LADDER = {
   name: "low latency",
-  steps: [50, 100, 200, 500, 5000].map((rate) => paced(rate, LOW_LATENCY)),
+  steps: [50, 100, 200, 500, 100_000].map((rate) => paced(rate, LOW_LATENCY)),
 };
 const P99_MS_MAX = 10;
 
