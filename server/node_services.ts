@@ -76,8 +76,7 @@ export interface NodeComponents {
 }
 
 export function nodeServices(parts: NodeComponents): NodeServices {
-  const { nodeId, clusterId, config, scheduler, logs, replicas, waitingFetches, quotas, counts } =
-    parts;
+  const { nodeId, clusterId, config, scheduler, logs, replicas, timeouts, quotas, counts } = parts;
   const { channel: controllerChannel, heartbeatManager, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
@@ -125,8 +124,8 @@ export function nodeServices(parts: NodeComponents): NodeServices {
       random,
       sessionsMax: () => config.number("max.incremental.fetch.session.cache.slots"),
     }),
-    waitingFetches,
-    timeouts: parts.timeouts,
+    waitingFetches: parts.waitingFetches,
+    timeouts,
     remoteOffsets: (partitions, position) =>
       fetchRemoteOffsets(partitions, position, services, parts.brokers),
     producerIds,

@@ -24,16 +24,17 @@ export function countSent(reads: readonly PartitionRead[], to: Client, isReplica
   }
 }
 
-/** Charges the bytes sent to the leader's replication throttle. */
-export function countThrottled(
+/** Records what a follower was sent, and charges it to the leader's replication throttle. */
+export function recordReplicated(
   reads: readonly PartitionRead[],
   followerId: number,
-  replicas: ReplicaManager,
+  { leaderThrottle }: ReplicaManager,
 ): void {
-  const { leaderThrottle } = replicas;
-  if (!leaderThrottle.isActive) return;
-  for (const { source, info } of reads) {
+  const { isActive } = leaderThrottle;
+  for (const { partition, source, info } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
-    if (source !== null) leaderThrottle.record(source, followerId, bytes);
+    const follower = bytes > 0 ? source!.follower(followerId) : undefined;
+    if (follower !== undefined) follower.sentOffset = partition.fetchOffset;
+    if (isActive && source !== null) leaderThrottle.record(source, followerId, bytes);
   }
 }

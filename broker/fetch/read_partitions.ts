@@ -208,10 +208,6 @@ function readPartition(
       });
     }
     const isReplicating = params.replicaId >= 0 && info.slice !== null;
-    if (isReplicating && !pass.isProbe && info.slice!.byteLength > 0) {
-      const follower = partition.follower(params.replicaId);
-      if (follower !== undefined) follower.sentOffset = fetchOffset;
-    }
     return {
       partition: requested,
       errorCode: ErrorCode.NONE,

@@ -21,7 +21,7 @@ import { readConditions, replicaIdOf, toFetchParams } from "../fetch/fetch_param
 import type { FetchPartition } from "../fetch/fetch_partition.ts";
 import { FetchReader } from "../fetch/fetch_reader.ts";
 import type { FetchContext, FetchResult } from "../fetch/fetch_sessions.ts";
-import { countSent, countThrottled } from "../fetch/fetch_traffic.ts";
+import { countSent, recordReplicated } from "../fetch/fetch_traffic.ts";
 import { failedData, failedPartition, successfulData } from "../fetch/partition_data.ts";
 import type { PartitionRead } from "../fetch/read_partitions.ts";
 import { fetchForRepair } from "../fetch/repair_fetch.ts";
@@ -136,7 +136,7 @@ function fetchInContext(
       if (isThrottled) return { ...session.throttled(), nodeEndpoints };
       const response = sessionless ?? session.respond(all);
       countSent(reads, client, replicaId >= 0);
-      if (replicaId >= 0) countThrottled(reads, replicaId, services.replicas);
+      if (replicaId >= 0) recordReplicated(reads, replicaId, services.replicas);
       // Followers get the other brokers' endpoints from the metadata log.
       return replicaId >= 0 || nodeEndpoints.length === 0
         ? response
