@@ -1,5 +1,6 @@
 /** `start`: runs a node or a local cluster until it receives a stop signal. */
 import "./generated/start_imports.js";
+import { loadWithoutHugePages } from "../../lib/os/huge_pages.ts";
 import { type Command, ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
@@ -35,6 +36,7 @@ export const start: Command = {
         shutdown,
       );
     }
+    await loadWithoutHugePages(() => import("../../lib/crypto/crc32c.ts"));
     const { runNode } = await import("../node/run_node.ts");
     // The executable extracts an addon to a file, which could fail later if the disk fills up.
     if (Deno.build.standalone) await import("../../lib/crypto/xxh3.ts");

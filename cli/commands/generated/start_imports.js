@@ -98,6 +98,7 @@ import "../../../lib/logging/rate_limited_warning.ts";
 import "../../../lib/net/ip_address.ts";
 import "../../../lib/object_store/store_url.ts";
 import "../../../lib/os/dirty_limit.ts";
+import "../../../lib/os/huge_pages.ts";
 import "../../../lib/os/launcher.ts";
 import "../../../lib/os/lazy_module.ts";
 import "../../../lib/os/lazy_symbols.ts";
