@@ -6,10 +6,13 @@ import { timingSafeEqual } from "node:crypto";
 import type { SaslMechanism } from "./sasl_server_authenticator.ts";
 import { userNamed } from "./principal.ts";
 import { redactSecrets } from "./redact.ts";
-import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exchange.ts";
+import {
+  type AuthenticatedIdentity,
+  bearerMessage,
+  SaslAuthenticationError,
+} from "./sasl/exchange.ts";
 import { type HashQueue, RetryAuthenticationError } from "./sasl/hash_queue.ts";
 import { JwksUnavailableError } from "./sasl/oauth/jwks_cache.ts";
-import { bearerMessage } from "./sasl/client_exchange.ts";
 import { plainMessage } from "./sasl/plain.ts";
 import { deriveScramCredential, saltPassword, SCRAM_MECHANISMS } from "./sasl/scram_keys.ts";
 import type { ScramUsers } from "./sasl/scram_server.ts";

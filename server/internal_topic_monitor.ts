@@ -2,7 +2,6 @@
  * Repairs the configs of internal topics, and reports what it cannot repair (ADR 22). Every node
  * runs it, because a dedicated controller may not know the audit topic or the brokers' defaults.
  */
-import { topicResource, writeConfigs } from "../client/admin/configs.ts";
 import {
   ConfigResourceType,
   configsOf,
@@ -24,8 +23,11 @@ import { unknownIdsReason } from "../config/used_schema_ids.ts";
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
+import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
 import type { Problem } from "../services/host.ts";
+
+export const configAdminModule = new LazyModule(() => import("../client/admin/configs.ts"));
 
 /** The minimum time between two attempts to repair a topic. */
 const RETRY_MS = 5_000;
@@ -124,6 +126,8 @@ export class InternalTopicMonitor {
     const { controller, clock } = this.options;
     this.attempts.set(id, null);
     try {
+      if (!configAdminModule.isLoaded) await configAdminModule.load();
+      const { topicResource, writeConfigs } = configAdminModule.get();
       await writeConfigs(controller, topicResource(name), Object.entries(configs));
     } catch (error) {
       if (!this.isStopped) this.failure.log({ topic: name, error: String(error) });

@@ -11,7 +11,7 @@ import { every, type Timer } from "../lib/async/clock.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
-import { Authorizer } from "../security/authorizer.ts";
+import type { Authorizer } from "../security/authorizer.ts";
 import { DirectAuthenticator } from "../security/direct_authenticator.ts";
 import { initialUserRecords, parseInitialUsers } from "../security/initial_users.ts";
 import { ReloadFailures } from "../security/reload_failures.ts";
@@ -45,6 +45,7 @@ import type { Environment } from "./environment.ts";
 import type { AuditTopic } from "./audit/audit_topic.ts";
 
 export const tlsModule = new LazyModule(() => import("../broker/authentication/node_tls.ts"));
+export const authorizerModule = new LazyModule(() => import("../security/authorizer.ts"));
 export const auditTopicModule = new LazyModule(() => import("./audit/audit_topic.ts"));
 /** A node with a SASL listener loads every module before it starts. */
 export const gateModule = new LazyModule(() =>
@@ -66,6 +67,7 @@ function createAuthorizer(config: BrokerConfig): Authorizer | null {
     throw new ConfigError(key, `${key}: ${name} is not supported; use ${AUTHORIZER}`);
   }
   const allowIfNoAcl = config.boolean("allow.everyone.if.no.acl.found");
+  const { Authorizer } = authorizerModule.get();
   return new Authorizer({ superUsers: new Set(superUsers(config)), allowIfNoAcl });
 }
 
@@ -154,6 +156,7 @@ export class NodeSecurity {
     environment: Environment,
   ): Promise<NodeSecurity> {
     if (config.string("takhin.audit.topic") !== "") await auditTopicModule.load();
+    if (config.string("authorizer.class.name") !== "") await authorizerModule.load();
     const security = new NodeSecurity(config, specs, environment);
     if (security.authorization.authorizer !== null) await guardsModule.load();
     // A node with one role also connects to a listener that it does not have.

@@ -4,7 +4,7 @@
  */
 import { base64Of, bytesEqual } from "../../lib/bytes.ts";
 import type { Random } from "../../lib/random.ts";
-import { SaslAuthenticationError } from "./exchange.ts";
+import { bearerMessage, SaslAuthenticationError } from "./exchange.ts";
 import { plainMessage } from "./plain.ts";
 import {
   clientKeyOf,
@@ -102,10 +102,6 @@ async function* scram(
     throw new SaslAuthenticationError("Invalid server signature in server final message");
   }
 }
-
-/** Encodes the client's initial response. */
-export const bearerMessage = (token: string): Uint8Array =>
-  new TextEncoder().encode(`n,,\x01auth=Bearer ${token}\x01\x01`);
 
 /** Authenticates with an OAuth bearer token (RFC 7628). */
 async function* bearer(token: string): AsyncGenerator<Uint8Array, void, Uint8Array> {

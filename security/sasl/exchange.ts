@@ -56,3 +56,7 @@ export class IllegalSaslStateError extends Error {
 }
 
 export const EMPTY_TOKEN = new Uint8Array();
+
+/** Encodes the client's initial OAUTHBEARER response (RFC 7628). */
+export const bearerMessage = (token: string): Uint8Array =>
+  new TextEncoder().encode(`n,,\x01auth=Bearer ${token}\x01\x01`);

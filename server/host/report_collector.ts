@@ -4,6 +4,7 @@ import type { TopicImage } from "../../cluster/image/metadata_image.ts";
 import { tieredTopics } from "../../cluster/image/tiered_topics.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
+import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
 import { BUILD_REPORT } from "../monitoring/build_report.ts";
@@ -28,8 +29,9 @@ import { tieringReport } from "../monitoring/tiering_report.ts";
 import { SAMPLE_MS, sumSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
 import type { Caller } from "../../services/host/caller.ts";
-import { requestReport } from "./report_exchange.ts";
 import { topicHistory } from "./topic_history.ts";
+
+export const reportExchangeModule = new LazyModule(() => import("./report_exchange.ts"));
 
 /** Nodes that do not respond within this time are omitted, because a console page is waiting. */
 const RESPONSE_MS_MAX = 1_000;
@@ -72,7 +74,9 @@ export class ReportCollector implements ClusterReports {
     using client = this.connect();
     const otherNodes = (await client.nodes()).filter(({ id }) => id !== nodeId);
     const responses = await Promise.all(otherNodes.map((node) => {
-      const pending = requestReport(client, node, kind).catch((error) => {
+      const pending = reportExchangeModule.load().then(({ requestReport }) =>
+        requestReport(client, node, kind)
+      ).catch((error) => {
         logger.debug("failed to get a report from a node", {
           node: node.id,
           kind,

@@ -3,10 +3,9 @@ import { shareLeaderModule } from "../../broker/share/leader/lazy_share_leader.t
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
+import type { TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
 import type { Chunks, Scrapes } from "./scrapes.ts";
-import { parseSelection } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
 import { connectHealthInput, REMOTE_TASKS_UNKNOWN } from "./connect_health.ts";
@@ -78,7 +77,7 @@ export function metricsRoutes(view: NodeView): MonitoringRoutes {
     }
     const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");
     const format: TextFormat = isOpenMetrics ? "openmetrics" : "prometheus";
-    const { Scrapes } = await scrapesModule.load();
+    const { CONTENT_TYPES, parseSelection, Scrapes } = await scrapesModule.load();
     scrapes ??= new Scrapes(view);
     const chunks = await scrapes.text(format, parseSelection(url.searchParams, showsNames));
     return new Response(ReadableStream.from(paced(chunks, scheduler)), {

@@ -37,6 +37,9 @@ import type { NodeView } from "./node_view.ts";
 import { SELECT_ALL, type Selection } from "./selection.ts";
 import { transactionFamilies } from "./families/transactions.ts";
 
+export { CONTENT_TYPES } from "../../metrics/metrics_text.ts";
+export { parseSelection } from "./selection.ts";
+
 export const SCRAPE_METRICS = {
   omitted: gauge(
     "takhin_metrics_series_left_out",

@@ -121,6 +121,13 @@ Deno.test("startup: a default start loads no group protocol, TLS, ACL guard or m
   }
 });
 
+Deno.test("startup: a default start loads no authorizer, SASL client or admin client", () => {
+  const optional = /^security\/(?:authorizer|sasl\/client_exchange)\.ts$|^client\/admin\//;
+  for (const entry of DEFAULT_START) {
+    assertEquals(matching(loadedBy(entry), optional).slice(0, 1), []);
+  }
+});
+
 Deno.test("startup: a default start loads no YAML parser, RE2 or schema of a group API", () => {
   const optional = /^(?:@std\/yaml|re2js)$|^protocol\/messages\/.*(?:join_group|group_heartbeat)/;
   for (const entry of DEFAULT_START) {

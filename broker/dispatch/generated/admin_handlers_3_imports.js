@@ -20,4 +20,5 @@ import "../../../cluster/controller/scram_credentials.ts";
 import "../../../cluster/image/mirror_acl_owners.ts";
 import "../../../cluster/image/mirror_ownership.ts";
 import "../../../cluster/image/topic_tombstones.ts";
+import "../../../config/mirror/topic_selection.ts";
 import "../../../storage/log/next_record.ts";

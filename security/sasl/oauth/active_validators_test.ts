@@ -8,7 +8,7 @@ import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { scramUsers } from "../../testing/sasl_mechanisms.ts";
 import { userNamed } from "../../principal.ts";
 import { saslMechanisms } from "../mechanisms.ts";
-import { bearerMessage } from "../client_exchange.ts";
+import { bearerMessage } from "../exchange.ts";
 import { unsecuredToken } from "../token_source.ts";
 import { ActiveValidators } from "./active_validators.ts";
 import { JwksCache } from "./jwks_cache.ts";

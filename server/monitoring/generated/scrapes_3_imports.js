@@ -9,6 +9,8 @@ import "../../../protocol/group_records/20_streams_group_target_assignment_metad
 import "../../../protocol/group_records/21_streams_group_target_assignment_member.ts";
 import "../../../protocol/group_records/22_streams_group_current_member_assignment.ts";
 import "../../../protocol/group_records/23_streams_group_topology.ts";
+import "../../../protocol/messages/44_incremental_alter_configs.ts";
+import "../../../protocol/messages/74_list_config_resources.ts";
 import "../families/batch_pool.ts";
 import "../families/budgets.ts";
 import "../families/connect.ts";
