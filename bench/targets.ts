@@ -2,7 +2,8 @@
  * The targets that `TARGETS.md` publishes. They refer to rows of the parts that `--full` runs, so
  * one run of one commit decides them all. The bounds of other rows appear only in a run's output.
  */
-import { atLeastOfKafka, atMostOfKafka, below, type Target } from "./results.ts";
+import { BASELINE } from "./brokers/baseline.ts";
+import { atLeast, atLeastOfKafka, atMost, atMostOfKafka, below, type Target } from "./results.ts";
 
 export interface PublishedTarget {
   /** Also the key of the cause in `missed.yaml`. */
@@ -31,6 +32,18 @@ function tailLatency(setup: string, source: PublishedTarget["source"]): Publishe
   };
 }
 
+const secured = (label: string, row: string, target: Target): PublishedTarget => ({
+  label: `Three secured nodes, ${label}`,
+  source: ["Three secured nodes", row],
+  target,
+});
+
+const overloaded = (row: string, target: Target): PublishedTarget => ({
+  label: `Overload, ${row}`,
+  source: ["Three secured nodes under overload", row],
+  target,
+});
+
 /** The project's two absolute goals. They name no workload, so each is applied to several. */
 export const STANDING_TARGETS: readonly PublishedTarget[] = [
   messageRate("Java, 100 B", 100),
@@ -38,10 +51,27 @@ export const STANDING_TARGETS: readonly PublishedTarget[] = [
   messageRate("librdkafka, 1 KiB", 1024),
   tailLatency("one node, 20 MB/s", ["End-to-end latency", "20 MB/s, p99"]),
   tailLatency("three nodes, 5 MB/s", ["Three nodes", "end-to-end latency at 5 MB/s, p99"]),
+  secured(
+    "rate with 100,000 records/s offered",
+    "100,000 records/s: records consumed",
+    atLeast(98_000),
+  ),
+  secured(
+    "p99 at 100,000 records/s",
+    "low latency, 100,000 records/s: p99",
+    below(10, "under 10 ms"),
+  ),
 ];
 
 /** A test requires each of these bounds to be the one that its part recorded. */
 export const OTHER_TARGETS: readonly PublishedTarget[] = [
+  secured("bulk CPU time", "bulk: CPU", atMostOfKafka(0.6)),
+  secured(`bulk CPU time / ${BASELINE}`, `bulk: CPU / ${BASELINE}`, atMost(0.75)),
+  secured(`CPU at 200 records/s / ${BASELINE}`, `200 records/s: CPU / ${BASELINE}`, atMost(0.8)),
+  secured(`p99 at 200 records/s / ${BASELINE}`, `200 records/s: p99 / ${BASELINE}`, atMost(1)),
+  overloaded("slowest window / fastest window", atLeast(0.8)),
+  overloaded("highest VmRSS, second half / first half", atMost(1.1)),
+  overloaded("fenced brokers", atMost(0)),
   {
     label: "Produce throughput, Java, 1 KiB",
     source: ["Produce", "Java, 1 KiB"],
