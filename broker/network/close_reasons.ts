@@ -1,6 +1,5 @@
 /** Classifies and logs the reasons for closing a connection. */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { TlsError } from "../../lib/tls/tls_settings.ts";
 import type { Client } from "./client.ts";
 import { FrameError } from "./frame_reader.ts";
 
@@ -13,8 +12,9 @@ export class CloseConnectionError extends Error {
 
 /** Whether a client or the network can cause this error. Any other error is a bug. */
 function isExpected(error: Error): boolean {
+  // A plaintext node does not load the TLS modules.
   return error instanceof CloseConnectionError || error instanceof FrameError ||
-    error instanceof TlsError || Object.hasOwn(Deno.errors, error.name);
+    error.name === "TlsError" || Object.hasOwn(Deno.errors, error.name);
 }
 
 export function logCloseReason(logger: LogOutput, client: Client, error: unknown): void {

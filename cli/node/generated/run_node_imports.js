@@ -351,7 +351,6 @@ import "../../../lib/os/service_manager.ts";
 import "../../../lib/os/system_library.ts";
 import "../../../lib/random.ts";
 import "../../../lib/text/pluralize.ts";
-import "../../../lib/tls/tls_settings.ts";
 import "../../../lib/uuid.ts";
 import "../../../lib/version.ts";
 import "../../../metrics/counter_store.ts";
