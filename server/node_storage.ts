@@ -79,8 +79,7 @@ export function createLogManager(
     cipher,
     logger: areas.of("storage"),
     directories,
-    // The runtime's `queueMicrotask` makes two native calls.
-    defer: (run) => void Promise.resolve().then(run),
+    defer: queueMicrotask,
     openFilesMax,
     tailBytesMax: TAIL_BYTES_MAX,
     writebackBacklogMs: config.number("takhin.log.writeback.backlog.ms"),
