@@ -117,6 +117,12 @@ export class OperatedNode implements AsyncDisposable {
     }
   }
 
+  /** Requires `records_skipped`, and follows the alternative of its remedy that needs no source connector. */
+  async acceptSkipped(connector: string): Promise<void> {
+    const { remedy } = await this.waitForProblem(connector, "records_skipped");
+    await this.follow(remedy.slice(remedy.indexOf("`takhin connector dismiss")));
+  }
+
   async waitUntilHealthy(connector: string): Promise<void> {
     await this.waitFor(connector, "a status without problems", async () => {
       const { tasks: [task] } = await this.api.status(connector);

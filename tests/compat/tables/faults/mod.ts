@@ -100,6 +100,8 @@ const INCIDENTS: Scenarios = {
   async "a recreated topic"(pipeline) {
     await pipeline.append();
     await recreateTopic(pipeline);
+    await pipeline.verify();
+    await pipeline.node.acceptSkipped(pipeline.name);
   },
 
   async "a topic is recreated while the sink buffers its rows"(pipeline) {
@@ -119,6 +121,8 @@ const INCIDENTS: Scenarios = {
     // A config change would stop the task, and interrupt a slow commit of the second table.
     await (await pipeline.hold("catalog commit", () => first.forward())).forward();
     await pipeline.configure();
+    await pipeline.verify();
+    await node.acceptSkipped(name);
   },
 
   async "an input gap"(pipeline) {
@@ -129,9 +133,7 @@ const INCIDENTS: Scenarios = {
     await node.deleteRecords(name);
     await node.shell(`takhin connector resume ${name}`);
     await pipeline.append();
-    const { remedy } = await node.waitForProblem(name, "records_skipped");
-    // The remedy's first alternative needs a source connector.
-    await node.follow(remedy.slice(remedy.indexOf("`takhin connector dismiss")));
+    await node.acceptSkipped(name);
   },
 
   async "an incompatible schema"(pipeline) {
