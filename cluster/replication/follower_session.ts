@@ -130,5 +130,5 @@ function byTopic<T>(
     if (topic !== undefined) topic.partitions.push(each(followed));
     else topics.set(topicId, { topic: "", topicId, partitions: [each(followed)] });
   }
-  return topics.size === 0 ? [] : [...topics.values()];
+  return [...topics.values()];
 }

@@ -114,7 +114,7 @@ export function defaultStruct(struct: Struct): Record<string, unknown> {
 /** Whether a value is the field's default; `undefined` always is. */
 export function isDefault(field: Field, value: unknown): boolean {
   if (value === undefined || value === field.default) return true;
-  if (field.default === null || value === null) return value === null && field.default === null;
+  if (field.default === null || value === null) return false;
   switch (field.kind) {
     case "bytes":
     case "records":

@@ -1,5 +1,5 @@
 /** Watches the disks of a node's directories for lack of space and for stalled I/O. */
-import { type Timer } from "../../lib/async/clock.ts";
+import type { Timer } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { aboutEvery } from "../../lib/async/periodic.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
