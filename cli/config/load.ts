@@ -2,16 +2,17 @@
 import type { Arguments } from "../../lib/text/args.ts";
 import { collectContainerConfig } from "../container/config.ts";
 import { IMAGE_CONFIG_FILE, ImageFiles, isContainer } from "../container/image.ts";
+import { printError } from "../format/output.ts";
 import { collectConfig } from "./file_source.ts";
 import { configSources } from "./options.ts";
 import { configValues, type RawConfig } from "./sources.ts";
 
 /**
- * Collects the values from the arguments, environment and file, and prints warnings to standard
- * error. Throws `ConfigError` or `ArgumentError`.
+ * Collects the values from the arguments, environment and file, and by default prints warnings to
+ * standard error. Throws `ConfigError` or `ArgumentError`.
  */
-export function loadRawConfig(args: Arguments): RawConfig {
-  const sources = configSources(args);
+export function loadRawConfig(args: Arguments, warn = printError): RawConfig {
+  const sources = { ...configSources(args), warn };
   const collect = isContainer(sources.environment) ? collectContainerConfig : collectConfig;
   return collect({ ...sources, file: sources.file ?? imageConfigFile() ?? undefined });
 }

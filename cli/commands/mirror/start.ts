@@ -1,17 +1,12 @@
 /** `mirror check` and `mirror start`. */
 import { parseAddress } from "../../../client/address.ts";
 import { checkMirror, type CheckResult } from "../../../client/mirror/check/check_mirror.ts";
-import {
-  type Finding,
-  type MirrorRequest,
-  namesText,
-} from "../../../client/mirror/check/findings.ts";
+import { findingLines, type MirrorRequest } from "../../../client/mirror/check/findings.ts";
 import { openSource } from "../../../client/mirror/source_client.ts";
 import { startMirror } from "../../../client/mirror/start_stop.ts";
 import { MIRROR_FILTERS } from "../../../config/mirror/keys.ts";
 import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
-import { printable } from "../../../lib/text/printable.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
@@ -78,14 +73,6 @@ function parseRequest(args: Arguments): MirrorRequest {
     copiesAcls: !args.has("without-acls"),
     throttleBytesPerSecond: throttle === undefined ? null : throttleRate(throttle),
   };
-}
-
-/** Thousands of topics can have the same finding, so they share a line. */
-function findingLines(label: string, findings: readonly Finding[]): string[] {
-  return Array.from(
-    Map.groupBy(findings, ({ message }) => message),
-    ([message, same]) => `${label}: ${namesText(same.map(({ resource }) => resource))}: ${message}`,
-  ).map(printable);
 }
 
 async function runAction(args: Arguments, action: typeof startMirror): Promise<CheckResult> {

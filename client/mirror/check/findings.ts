@@ -1,5 +1,6 @@
 /** The state that the parts of `mirror check` share. */
 import type { MirrorSettings, MirrorTopic } from "../../../config/mirror/model.ts";
+import { printable } from "../../../lib/text/printable.ts";
 import { compilePattern } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ConfigEntry } from "../../admin/configs.ts";
@@ -92,6 +93,14 @@ export interface CheckContext {
 export function namesText(names: readonly string[]): string {
   const omitted = names.length - NAMES_SHOWN_MAX;
   return names.slice(0, NAMES_SHOWN_MAX).join(", ") + (omitted > 0 ? ` and ${omitted} more` : "");
+}
+
+/** Thousands of topics can have the same finding, so they share a line. */
+export function findingLines(label: string, findings: readonly Finding[]): string[] {
+  return Array.from(
+    Map.groupBy(findings, ({ message }) => message),
+    ([message, same]) => `${label}: ${namesText(same.map(({ resource }) => resource))}: ${message}`,
+  ).map(printable);
 }
 
 export function localConfig({ brokers }: LocalCluster, name: string): string | null {

@@ -92,13 +92,23 @@ class FormatReader {
   }
 }
 
+export async function readMessageFormats(
+  source: ClusterClient,
+  nodes: readonly Node[],
+  topics: readonly TopicMetadata[],
+): Promise<Pick<FormatReader, "pending" | "blockers">> {
+  const reader = new FormatReader(source, nodes, topics);
+  for (const limit of PARTITION_LIMITS) {
+    if (reader.pending.size > 0) await reader.readPending(limit);
+  }
+  return reader;
+}
+
 export async function checkMessageFormats(
   { source, sourceNodes, findings }: CheckContext,
   topics: readonly TopicMetadata[],
 ): Promise<void> {
-  const reader = new FormatReader(source, sourceNodes, topics);
-  const { pending, blockers } = reader;
-  for (const limit of PARTITION_LIMITS) if (pending.size > 0) await reader.readPending(limit);
+  const { pending, blockers } = await readMessageFormats(source, sourceNodes, topics);
   for (const [topic, partitions] of Map.groupBy(pending.values(), ({ topic }) => topic)) {
     // Retention can overtake the fetch, and a tiered source can return an empty response.
     const failed = partitions.find(({ errorCode }) =>
