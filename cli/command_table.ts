@@ -457,6 +457,12 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/cluster/status.ts")).clusterStatus,
   },
   {
+    name: "cluster preflight",
+    summary: "Check whether Takhin can replace a node of a running Kafka cluster",
+    isReadOnly: true,
+    load: async () => (await import("./commands/cluster/preflight.ts")).clusterPreflight,
+  },
+  {
     name: "cluster wait",
     summary: "Wait until nodes are in the ISR of all their partitions",
     isReadOnly: true,

@@ -88,6 +88,7 @@ export const COMMAND_CASES: readonly CommandCase[] = [
   ["broker alter --cluster --config message.max.bytes=2000000", /message\.max\.bytes/],
   ["broker alter 1 --config message.max.bytes=3000000", /message\.max\.bytes/],
   ["cluster status", /controller 1[^]*offline partitions: none/, { polls: true }],
+  ["cluster preflight --config DIR/node.properties", /no node 9|ZooKeeper/, { fails: true }],
   ["cluster wait --timeout 30", /in sync/],
   ["cluster set-min-isr 1 --dry-run", /min\.insync/],
   ["cluster set-min-isr 1", /min\.insync/],
@@ -113,7 +114,12 @@ export const COMMAND_CASES: readonly CommandCase[] = [
 ];
 
 export async function writeCommandInputs({ directory }: Target): Promise<void> {
-  const files = { "lines": "a\nb\nc\n", "password": "a-long-password", "order.avsc": '"string"' };
+  const files = {
+    "lines": "a\nb\nc\n",
+    "password": "a-long-password",
+    "order.avsc": '"string"',
+    "node.properties": "node.id=9",
+  };
   for (const [name, text] of Object.entries(files)) {
     await Deno.writeTextFile(`${directory}/${name}`, text);
   }
