@@ -14,6 +14,17 @@ export const SCHEMA_ID_MAX = 2 ** 31 - 1;
 /** Skips the IDs that may have been assigned after the last one that is known. */
 export const SCHEMA_ID_GAP = 10_000;
 
+/** From the start of a mirror on, `UsedSchemaIds.all` is at least this, and follows the IDs that are assigned here. */
+export const MIRROR_SCHEMA_ID_MIN = 100_000_000;
+
+/**
+ * Returns an ID that another registry, which continues after `highest`, does not reach. `fraction` is random, because
+ * that registry may skip IDs too. A skip takes 1% to 11% of the remaining IDs, so repeated skips leave some.
+ */
+export function skipSchemaIds(highest: number, fraction: number): number {
+  return highest + Math.floor((SCHEMA_ID_MAX - highest) * (0.01 + fraction / 10));
+}
+
 export interface UsedSchemaIds {
   readonly byContext: Readonly<Record<string, number>>;
   /** The IDs up to this one count as used in every context. */

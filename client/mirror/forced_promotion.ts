@@ -1,5 +1,4 @@
 /** A failover, which never contacts the source. Each topic is promoted as soon as its abort markers are replicated. */
-import { highestSchemaIdIn } from "../../protocol/records/schema_ids.ts";
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import type { ClusterClient } from "../cluster.ts";
 import {
@@ -14,25 +13,13 @@ import {
   transition,
   unstableTopics,
 } from "./cutover.ts";
-import { isClusterError, readBounds, readLayout } from "./logs/layout.ts";
-import { LogReader } from "./logs/log_reader.ts";
-import { scanBatches } from "./logs/scan.ts";
+import { isClusterError, readLayout } from "./logs/layout.ts";
 import { isUnpromoted, type PromotionOptions } from "./planned_promotion.ts";
 import { leaderReports, readMirrorReports } from "./reports.ts";
+import { readVersions } from "./schemas.ts";
 
 /** A forced seal cannot be undone, so the brokers get this long even if the timeout is shorter. */
 const TIMEOUT_MS_MIN = 10_000;
-
-async function readHighestSchemaId(client: ClusterClient): Promise<number> {
-  const bounds = await readBounds(client, [SCHEMAS_TOPIC]);
-  const reader = new LogReader(client, bounds);
-  let highest = 0;
-  for (const [i, { start, end }] of bounds.get(SCHEMAS_TOPIC)?.partitions.entries() ?? []) {
-    const batches = scanBatches(reader.log(SCHEMAS_TOPIC, i), start, end, "uncommitted");
-    for await (const { batch } of batches) highest = Math.max(highest, highestSchemaIdIn([batch]));
-  }
-  return highest;
-}
 
 export class ForcedPromotion {
   /** By topic. An unknown value is absent. */
@@ -85,7 +72,8 @@ export class ForcedPromotion {
     const reasons = new Map(waiting.map(({ resource, message }) => [resource, message]));
     let highestSchemaId = 0;
     try {
-      if (leaders.settled.has(SCHEMAS_TOPIC)) highestSchemaId = await readHighestSchemaId(client);
+      const versions = leaders.settled.has(SCHEMAS_TOPIC) ? await readVersions(client) : [];
+      highestSchemaId = versions.reduce((highest, { id }) => Math.max(highest, id), 0);
     } catch (error) {
       if (!isClusterError(error)) throw error;
       reasons.set(SCHEMAS_TOPIC, `cannot read its schema IDs: ${error.message}`);

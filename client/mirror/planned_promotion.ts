@@ -24,6 +24,7 @@ import { isClusterError } from "./logs/layout.ts";
 import { missingFinalCopy, promotionWarnings, sourceObstacles } from "./promotion_checks.ts";
 import { staleGroups, staleGroupsAfterCopy } from "./promotion_groups.ts";
 import { readMirrorReports } from "./reports.ts";
+import { missingSchemas } from "./schemas.ts";
 import { unmirroredTopics } from "./unmirrored.ts";
 import { clearUnverified, compareTopics, describeFailure } from "./verify.ts";
 
@@ -44,6 +45,7 @@ export interface PromotionOptions {
   readonly isDryRun?: boolean;
   /** The groups whose offsets may differ from the source's. */
   readonly acceptedGroups?: readonly string[];
+  readonly acceptsMissingSchemas?: boolean;
   /** How long the ends of the source must not move; 0 skips the idle period (default: 3,000). */
   readonly idleMs?: number;
   /** Called with the current obstacles while the promotion waits. */
@@ -79,6 +81,7 @@ function endsOf({ settled }: Leaders): Map<string, number[]> {
 export class PlannedPromotion {
   /** Collected just before the last step, because the brokers report less about promoted topics. */
   warnings: Finding[] | null = null;
+  schemaWarnings: Finding[] = [];
   /** The unpromoted topics, as last read. */
   private pending: Topics = new Map();
   /** The end offsets at which the mirror last equaled the source. */
@@ -109,6 +112,8 @@ export class PlannedPromotion {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const obstacles = await this.waitUntilIdle();
       if (obstacles.length > 0 || this.pending.size === 0) return obstacles;
+      const missing = await this.checkSchemas();
+      if (missing.length > 0) return missing;
       const blockers = await this.sealAndPromote().catch((error): Finding[] => {
         if (!isClusterError(error) || this.client.isClosed) throw error;
         return [{ resource: CLUSTER, message: error.message }];
@@ -125,10 +130,20 @@ export class PlannedPromotion {
     const { client, options: { acceptedGroups } } = this;
     const obstacles = await client.withRetries(() => this.findObstacles());
     return obstacles.length === 0 && this.pending.size > 0
-      ? await staleGroupsAfterCopy(client, this.pending, this.options)
+      ? [
+        ...await this.checkSchemas(),
+        ...await staleGroupsAfterCopy(client, this.pending, this.options),
+      ]
       : obstacles.concat(
         staleGroups(await readMirrorReports(client), this.pending, acceptedGroups),
       );
+  }
+
+  private async checkSchemas(): Promise<Finding[]> {
+    if (this.options.acceptsMissingSchemas) return [];
+    const { isBlocker, findings } = await missingSchemas(this.client, this.source, this.pending);
+    this.schemaWarnings = isBlocker ? [] : findings;
+    return isBlocker ? findings : [];
   }
 
   private async unseal(topics: Topics): Promise<Finding[]> {

@@ -95,5 +95,9 @@ export async function promoteTopics(
   }
   const warnings = forcedWarnings ?? planned!.warnings ?? await promotionWarnings(client, topics);
   topics = filterTopics(topics, (topic) => rolledBackProblem(topic) === null);
-  return { topics: summarize(topics, forced), blockers, warnings: [...rolledBack, ...warnings] };
+  return {
+    topics: summarize(topics, forced),
+    blockers,
+    warnings: [...rolledBack, ...warnings, ...planned?.schemaWarnings ?? []],
+  };
 }

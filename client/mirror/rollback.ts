@@ -25,6 +25,7 @@ import {
 import { forEachConcurrently } from "./logs/log_reader.ts";
 import { commitInSource, hasLaterRecords, missingRecords } from "./rollback_groups.ts";
 import { blockOnError, planRollback, type RollbackPlan } from "./rollback_plan.ts";
+import { strandedSchemas } from "./schemas.ts";
 import { changeMirrorTopics } from "./state.ts";
 
 export interface RolledBackTopic {
@@ -179,6 +180,7 @@ export async function rollBackTopics(
   }
   if (refusals.length > 0) return summarize(selected, { blockers: refusals });
   const omitted = options.topics === null ? await localTopics(client, named) : [];
+  omitted.push(...await strandedSchemas(client, selected));
   const result = await rollBack(client, source, selected, options);
   return { ...result, warnings: [...omitted, ...result.warnings] };
 }

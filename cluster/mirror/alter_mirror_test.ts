@@ -100,6 +100,10 @@ for (const state of MIRROR_STATES) {
   });
 }
 
+function assertOnlySchemaIdsRemain({ image }: MirrorController): void {
+  assertEquals([image.configs.size, usedSchemaIdsOf(image).all > 0], [1, true]);
+}
+
 Deno.test("mirror topics: an unpromoted _schemas can be deleted, and its name is stored until the mirror stops", () => {
   const controller = new MirrorController();
   controller.addMirrorTopic("_schemas");
@@ -108,7 +112,7 @@ Deno.test("mirror topics: an unpromoted _schemas can be deleted, and its name is
   assertEquals([...deletedMirrorTopicsOf(controller.image)], ["_schemas"]);
   assertEquals(usedSchemaIdsOf(controller.image).isUnknown, false);
   assertEquals(controller.alter(CLUSTER_WIDE, STOP), "NONE");
-  assertEquals(controller.image.configs.size, 0);
+  assertOnlySchemaIdsRemain(controller);
 });
 
 Deno.test("mirror settings: start and stop remove the filters without naming them", () => {
@@ -119,7 +123,7 @@ Deno.test("mirror settings: start and stop remove the filters without naming the
     assertEquals(mirrorSettingsOf(controller.image), settings);
   }
   controller.alter(CLUSTER_WIDE, STOP.filter(([key]) => !keys.MIRROR_FILTER_KEYS.includes(key)));
-  assertEquals(controller.image.configs.size, 0);
+  assertOnlySchemaIdsRemain(controller);
 });
 
 Deno.test("mirror topics: only a rolled-back topic is marked as copied back, without a new revision", () => {

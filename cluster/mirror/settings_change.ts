@@ -33,6 +33,7 @@ import {
 } from "../image/mirror_topics.ts";
 import { isReadOnlyCluster } from "../image/read_only_mode.ts";
 import { MIRROR_PROBLEMS } from "./problems.ts";
+import { schemaIdJumpRecords } from "./schema_ids.ts";
 
 type Edits = ReadonlyMap<string, string | null>;
 
@@ -59,6 +60,7 @@ export function settingsChangeRecords(edits: Edits, context: ControllerContext):
   checkCredentials(values);
   return records.concat(
     producerIdJumpRecords(context),
+    schemaIdJumpRecords(image, context.random),
     isStart ? startRecords(image, settings!) : [],
   );
 }

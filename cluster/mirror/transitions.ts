@@ -13,6 +13,7 @@ import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
 import { mirrorTopicOf } from "../image/mirror_topics.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
+import { rollbackSchemaIdRecords } from "./schema_ids.ts";
 import { mirrorTopicRecords } from "./state_records.ts";
 
 const REASON_LENGTH_MAX = 1000;
@@ -66,6 +67,7 @@ export function mirrorChangeRecords(
   const revisions = { revision: image.offset, previousRevision: revision };
   return mirrorTopicRecords(image, name, { ...after, ...revisions }).concat(
     name === SCHEMAS_TOPIC && after.isForced ? firstSchemaIdRecords(image, action) : [],
+    action.kind === "roll-back" ? rollbackSchemaIdRecords(image, name) : [],
     // A record that names the current leader bumps the epoch, which fences the work of the previous state.
     topic.partitions.map(({ leader }, partitionId) =>
       metadataRecord("PartitionChangeRecord", version, { topicId: topic.id, partitionId, leader })

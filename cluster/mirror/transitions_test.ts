@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { scaled } from "../../lib/testing/runs.ts";
 import { errorName } from "../../protocol/errors.ts";
-import { firstSchemaIdOf } from "../image/used_schema_ids.ts";
+import { firstSchemaIdOf, usedSchemaIdsOf } from "../image/used_schema_ids.ts";
 import { MirrorController, onTopic, resourceChange } from "../testing/mirror_controller.ts";
 import { alterWithMirror } from "./alter_mirror.ts";
 import { finalMetadataRecords } from "./state_records.ts";
@@ -95,12 +95,13 @@ Deno.test("mirror transitions: a full batch defers whole topics, and 5,000 promo
   assertEquals(controller.stateOf("a").promotionOffsets, endOffsets);
 });
 
-Deno.test("mirror transitions: only a forced promotion of _schemas skips schema IDs", () => {
+Deno.test("mirror transitions: only a forced promotion of _schemas sets the first schema ID", () => {
   for (const isForced of [false, true]) {
     const controller = new MirrorController();
     controller.addMirrorTopic("_schemas", 1, { state: "sealed", isForced, hasFinalMetadata: true });
-    const action = { kind: "promote", endOffsets: [3], highestSchemaId: 100_001 } as const;
+    const highestSchemaId = usedSchemaIdsOf(controller.image).all + 100_001;
+    const action = { kind: "promote", endOffsets: [3], highestSchemaId } as const;
     assertEquals(controller.change("_schemas", action), "NONE");
-    assertEquals(firstSchemaIdOf(controller.image), isForced ? 110_001 : 0);
+    assertEquals(firstSchemaIdOf(controller.image), isForced ? highestSchemaId + 10_000 : 0);
   }
 });

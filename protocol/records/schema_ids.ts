@@ -10,19 +10,23 @@ export function highestSchemaIdIn(batches: Iterable<BatchView>): number {
   for (const batch of batches) {
     if (batch.isControl) continue;
     for (const { value } of readRecords(batch)) {
-      if (value !== null) highest = Math.max(highest, schemaIdOf(decoder.decode(value)));
+      highest = Math.max(highest, schemaFieldsOf(value).id);
     }
   }
   return highest;
 }
 
-function schemaIdOf(json: string): number {
+/** The ID is 0 unless the value is a schema. */
+export function schemaFieldsOf(value: Uint8Array | null): { subject: string; id: number } {
   try {
-    const id: unknown = JSON.parse(json)?.id;
-    return Number.isInteger(id) ? id as number : 0;
+    const { subject, id } = (value && JSON.parse(decoder.decode(value))) ?? {};
+    return {
+      subject: typeof subject === "string" ? subject : "",
+      id: Number.isInteger(id) ? id : 0,
+    };
   } catch (error) {
     // Any client can write to the topic, and the registry skips invalid records too.
-    if (error instanceof SyntaxError) return 0;
+    if (error instanceof SyntaxError) return { subject: "", id: 0 };
     throw error;
   }
 }

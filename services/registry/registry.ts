@@ -9,6 +9,7 @@ import { isRetriableError } from "../../client/cluster.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { type BudgetUsage, raiseLimit } from "../../lib/budget_usage.ts";
+import { type Random, systemRandom } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
 import {
@@ -27,7 +28,7 @@ import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import { IdRecorder } from "./store/id_recorder.ts";
 import { SchemasTopic } from "./store/schemas_topic.ts";
-import { requireSafeWrite, StateWithReservedIds } from "./store/write_safety.ts";
+import { assignedId, requireSafeWrite, StateWithReservedIds } from "./store/write_safety.ts";
 
 const REGISTRY_LIMIT_KEY = "takhin.registry.state.max.bytes";
 const LIMIT_REMEDY = `Permanently delete unused subjects, or ${raiseLimit(REGISTRY_LIMIT_KEY)}.`;
@@ -53,11 +54,12 @@ type Operation = <T>(compute: (view: OperationView) => T) => Promise<T>;
 export interface RegistryOptions extends Omit<SequencedTopicOptions, "reader"> {
   /** The limit of `RegistryState.bytes` (default: none). */
   readonly stateBytesMax?: () => number;
+  readonly random?: Random;
 }
 
 export class Registry implements SequencedReader {
-  private state = new StateWithReservedIds();
-  private cache = new SchemaCache(this.state);
+  private state: StateWithReservedIds;
+  private cache: SchemaCache;
   private readonly topic: SchemasTopic;
   private readonly idRecorder: IdRecorder;
   private readonly changes = new SerialQueue();
@@ -68,6 +70,8 @@ export class Registry implements SequencedReader {
   readonly onChange = new Listeners<[]>();
 
   constructor(private readonly options: RegistryOptions) {
+    this.state = new StateWithReservedIds(options.random ?? systemRandom);
+    this.cache = new SchemaCache(this.state);
     this.topic = new SchemasTopic({ ...options, reader: this });
     this.idRecorder = new IdRecorder(options);
   }
@@ -90,7 +94,7 @@ export class Registry implements SequencedReader {
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
     this.onChange.emit();
-    this.state = new StateWithReservedIds();
+    this.state = new StateWithReservedIds(this.options.random ?? systemRandom);
     this.cache = new SchemaCache(this.state);
     this.isTailing = false;
   }
@@ -167,13 +171,14 @@ export class Registry implements SequencedReader {
       const run = this.startOperation();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const status = await translateStoreErrors(this.topic.status());
-        const [{ changes, response, isImport }, lastSequence] = await run((view) => {
+        const [{ changes, response, isImport }, lastSequence, newId] = await run((view) => {
           const { state } = view;
           state.topicConfigs = status?.configs ?? null;
           const result = computeChange(view);
           if (status !== null) requireSafeWrite(result.changes, state, status, result.isImport);
           requireCapacity(result.changes, state, this.bytesMax);
-          return [result, this.topic.lastSequence] as const;
+          const newId = result.isImport ? 0 : assignedId(result.changes, state);
+          return [result, this.topic.lastSequence, newId] as const;
         });
         if (status === null && changes.length > 0) {
           // Only the configs of the new topic show which IDs an earlier one used.
@@ -183,7 +188,9 @@ export class Registry implements SequencedReader {
           await this.catchUp();
         } else if (changes.length === 0 || await this.append(changes, lastSequence, audit)) {
           const recorded = status?.configs?.usedIds;
-          if (recorded) await this.idRecorder.record(recorded, this.state.storedHighestIds());
+          if (recorded) {
+            await this.idRecorder.record(recorded, this.state.storedHighestIds(), newId);
+          }
           return response;
         }
       }
@@ -237,7 +244,10 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
     }
     // A mirror topic rejects writes until its promotion. Serializers would retry a 5xx status.
     if (error.errorName === "POLICY_VIOLATION" && error.message.includes("mirror topic")) {
-      throw notPermitted(`The registry is read-only. ${error.message}`);
+      throw notPermitted(
+        "The registry is read-only, because _schemas is a mirror topic. Make this change in the " +
+          "source's registry. Promote _schemas last, once no client uses that registry.",
+      );
     }
     if (error.errorName === "REQUEST_TIMED_OUT") throw timedOut(error.message);
     throw storeFailed(`_schemas: ${error.message}`);

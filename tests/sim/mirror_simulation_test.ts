@@ -11,6 +11,7 @@ import { readEntries } from "./workloads/mirror/entries.ts";
 import { whileSeparated } from "./workloads/mirror/faults.ts";
 import { runOnPair, simulateMirror, startMirror } from "./workloads/mirror/history.ts";
 import { simulateOwnership } from "./workloads/mirror/ownership/history.ts";
+import { simulateSchemas } from "./workloads/mirror/schemas.ts";
 import { awaitResolved } from "./workloads/mirror/site.ts";
 import { COMPACTED } from "./workloads/mirror/source_topics.ts";
 
@@ -72,6 +73,20 @@ Deno.test("mirror simulation: each topic, ACL and offset has one owner across th
   for (const event of OWNERSHIP_EVENTS) assert(counts.get(event), `no history had: ${event}`);
 });
 
+const SCHEMA_EVENTS = [
+  "record decoded",
+  "schema registered in the mirror",
+  ...SEEDS.length >= FULL_RUNS
+    ? ["schemas imported into the mirror", "schemas imported into the source"]
+    : [],
+];
+
+Deno.test("mirror simulation: each record decodes with the schema that it was written with", async () => {
+  const counts: EventCounts = new Map();
+  for (const seed of SEEDS) await simulateSchemas(seed, counts);
+  for (const event of SCHEMA_EVENTS) assert(counts.get(event), `no history had: ${event}`);
+});
+
 Deno.test("mirror verify: an open transaction that the source has since compacted is not a difference", async () => {
   await runOnPair(new Simulation(1, new Map()), "scripted", async (pair) => {
     const { sim, source } = pair;
@@ -107,6 +122,7 @@ if (IS_FULL_SIZE) {
   Deno.test("mirror simulation: a seed determines its history", async () => {
     assertEquals(await simulateMirror(SEEDS[0]), await simulateMirror(SEEDS[0]));
     assertEquals(await simulateOwnership(SEEDS[0]), await simulateOwnership(SEEDS[0]));
+    assertEquals(await simulateSchemas(SEEDS[0]), await simulateSchemas(SEEDS[0]));
   });
 }
 

@@ -62,6 +62,9 @@ export const mirrorPromote: Command = {
       repeated: true,
       summary: "Keep these groups' offsets here, even if they differ from the source's",
     },
+    "accept-missing-schemas": {
+      summary: "Promote even if the registry here lacks schemas of the source",
+    },
     "dry-run": { summary: "Change nothing, and exit with 1 if the promotion would have to wait" },
     timeout: {
       value: "SECONDS",
@@ -82,6 +85,7 @@ export const mirrorPromote: Command = {
       isDryRun,
       // A group ID may contain a comma.
       acceptedGroups: args.texts("accept-group-offsets").flatMap((ids) => [ids, ...ids.split(",")]),
+      acceptsMissingSchemas: args.has("accept-missing-schemas"),
       onWait: progressPrinter(),
     };
     const result = isForced

@@ -61,12 +61,18 @@ async function maskingRules(
   return rules.filter((rule) => rule !== "" && !here.includes(rule));
 }
 
-async function checkInternalTopics({ findings, source, selected }: CheckContext): Promise<void> {
+async function checkInternalTopics(
+  { findings, source, selected, local }: CheckContext,
+): Promise<void> {
   if (!selected.some(({ name }) => name === SCHEMAS_TOPIC)) {
+    const remedy = local.topics.has(SCHEMAS_TOPIC)
+      ? 'run "takhin schema import URL" first, which fails if an ID is another schema here: ' +
+        "copied records with that ID would be decoded incorrectly"
+      : 'select it, or run "takhin schema import URL"';
     findings.warn(
       SCHEMAS_TOPIC,
       `${SCHEMAS_TOPIC} is missing at the source or not selected; if you use a schema registry, ` +
-        'select it, or run "takhin schema import URL"',
+        remedy,
     );
   }
   const { topics: [connectors] } = await source.metadata([CONNECT_CONFIGS_TOPIC]);

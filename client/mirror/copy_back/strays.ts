@@ -24,8 +24,8 @@ export async function findStrays(
       const mayConflict = topic === SCHEMAS_TOPIC && from - shift < local.end;
       if (mayConflict && recordsIn(batch, start, source.end).some(({ value }) => value !== null)) {
         throw new CopyBackError(
-          "has changed in both clusters, so schema IDs may conflict; omit it from --topics, and " +
-            "register the new schemas in the source",
+          "has changed in both clusters, so schemas may conflict; omit it from --topics, and " +
+            "register the new schemas with the same IDs in the source's registry, in IMPORT mode",
         );
       }
       continue;

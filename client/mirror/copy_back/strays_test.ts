@@ -86,5 +86,5 @@ Deno.test("the shift of a copy is found after retention, unless none of its reco
 
 Deno.test("schemas are not appended after other schemas", async () => {
   const tail = { ...tailOf([STRAY]), topic: "_schemas" };
-  await assertRejects(() => findStrays(tail, true), CopyBackError, "schema IDs may conflict");
+  await assertRejects(() => findStrays(tail, true), CopyBackError, "schemas may conflict");
 });

@@ -1,4 +1,5 @@
 /** Derives the result of `mirror status` from a snapshot. */
+import { SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
 import { type MirrorState, SHARED_ACLS } from "../../../config/mirror/model.ts";
 import { partitionLag, stallReason, totalLag } from "./lag.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
@@ -67,7 +68,9 @@ function topicStatus(topic: TopicSnapshot, isPending: boolean, written = 0): Top
     skipped !== null && `skipped: ${skipped}`,
     state === "promoted" && written > 0 &&
     `the source has ${pluralize(written, "record")} written after the promotion offsets, ` +
-      "which this cluster lacks; move the source's producers here",
+      (name === SCHEMAS_TOPIC
+        ? 'so run "takhin schema import URL" before you move more clients here'
+        : "which this cluster lacks; move the source's producers here"),
   ];
   const lag = isMirroring && !isPending
     ? totalLag(leaders.map((report) => report && partitionLag(report)))

@@ -35,6 +35,7 @@ import {
   type TopicCopy,
 } from "../../../cluster/mirror/copy_topics.ts";
 import { type MirrorProblem, problemRecords } from "../../../cluster/mirror/problems.ts";
+import { schemaIdJumpRecords } from "../../../cluster/mirror/schema_ids.ts";
 import {
   type MirrorChange,
   type MirrorSettings,
@@ -129,9 +130,12 @@ export class MetadataPoll {
         (resource) => ({ resource, message: this.topicProblems.get(resource)! }),
       ),
     );
-    await this.submit(({ image }) => ({
-      // This stores the promotions of an older release.
-      records: problemRecords(image, problems).concat(ownershipRecords(image)),
+    await this.submit(({ image, random }) => ({
+      // An older release stored neither its promotions nor a range of schema IDs.
+      records: problemRecords(image, problems).concat(
+        ownershipRecords(image),
+        schemaIdJumpRecords(image, random),
+      ),
       response: null,
     }));
     return { pollCount: this.history.pollCount + 1, problems, absentSinceMs: this.absentSinceMs };

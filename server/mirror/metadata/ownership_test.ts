@@ -1,9 +1,11 @@
 import { mirrorSettingsRecords } from "../../../cluster/backup/snapshot_mirror.ts";
 import { imageRecords } from "../../../cluster/image/image_records.ts";
 import { MIRROR_OWNERSHIP_RESOURCE } from "../../../cluster/image/mirror_topics.ts";
+import { usedSchemaIdsOf, usedSchemaIdsRecord } from "../../../cluster/image/used_schema_ids.ts";
 import { mirrorChangeRecords } from "../../../cluster/mirror/transitions.ts";
 import { isSecret } from "../../../cluster/remote_restore/checkpoint.ts";
 import { onTopic } from "../../../cluster/testing/mirror_controller.ts";
+import { MIRROR_SCHEMA_ID_MIN, NO_USED_IDS } from "../../../config/used_schema_ids.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -308,4 +310,16 @@ Deno.test("ownership: a topic that is deleted just before the cutover is copied 
     mirror.change("a-1", { kind: "promote", endOffsets: [0] });
     assertEquals([await mirror.poll(), topicsOf(mirror)], [[], ["a-1", "b-1"]]);
   }
+});
+
+Deno.test("ownership: schema IDs jump once, also if an older release started the mirror", async () => {
+  const mirror = await twoTeams();
+  mirror.apply([usedSchemaIdsRecord(NO_USED_IDS)]);
+  await mirror.poll();
+  const { all } = usedSchemaIdsOf(mirror.image);
+  assert(all > MIRROR_SCHEMA_ID_MIN);
+  mirror.configure({});
+  await promote(mirror, "a-1");
+  mirror.change("a-1", { kind: "roll-back" });
+  assertEquals(usedSchemaIdsOf(mirror.image).all, all);
 });

@@ -204,7 +204,7 @@ export class Registration {
       throw invalidSchema("Version is not one more than previous version");
     }
     const version = requested > 0 ? requested : next;
-    const id = sharedId ?? (requestedId >= 0 ? requestedId : state.highestId(context) + 1);
+    const id = sharedId ?? (requestedId >= 0 ? requestedId : state.nextId(context));
     if (requestedId >= 0) this.requireFreeId(context, id, schema);
     const { type, text, references, metadata, ruleSet, guid } = schema;
     const value = {

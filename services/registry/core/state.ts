@@ -274,6 +274,10 @@ export class RegistryState {
     return this.ids.get(context)?.highest ?? 0;
   }
 
+  nextId(context: string): number {
+    return this.highestId(context) + 1;
+  }
+
   /** The highest ID that the log has in each context. */
   storedHighestIds(): Record<string, number> {
     return Object.fromEntries(this.ids.entries().map(([context, ids]) => [context, ids.highest]));

@@ -4,6 +4,7 @@ import type { SequencedTopicOptions } from "../../../client/sequenced_topic.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
 import {
+  MIRROR_SCHEMA_ID_MIN,
   raiseUsedIds,
   USED_SCHEMA_IDS,
   type UsedSchemaIds,
@@ -29,8 +30,13 @@ export class IdRecorder {
   }
 
   /** Logs a failure instead of throwing it, because the schemas are already stored. */
-  async record(recorded: UsedSchemaIds, byContext: UsedSchemaIds["byContext"]): Promise<void> {
-    const value = JSON.stringify(raiseUsedIds(recorded, { byContext, all: 0 }));
+  async record(
+    recorded: UsedSchemaIds,
+    byContext: UsedSchemaIds["byContext"],
+    assignedId: number,
+  ): Promise<void> {
+    const all = recorded.all >= MIRROR_SCHEMA_ID_MIN ? assignedId - 1 : 0;
+    const value = JSON.stringify(raiseUsedIds(recorded, { byContext, all }));
     if (this.isWriting || value === JSON.stringify(recorded)) return;
     await awaitWithTimeout(this.options.clock, WAIT_MS_MAX, this.write(value));
   }

@@ -12,18 +12,24 @@ import {
 } from "../../../config/internal_topics.ts";
 import {
   highestUsedId,
+  MIRROR_SCHEMA_ID_MIN,
   NO_USED_IDS,
   parseUsedIds,
   REGISTRY_KEYS,
   SCHEMA_ID_MAX,
+  skipSchemaIds,
   unknownIdsReason,
   USED_SCHEMA_IDS,
   type UsedSchemaIds,
 } from "../../../config/used_schema_ids.ts";
+import type { Random } from "../../../lib/random.ts";
 import { storeFailed } from "../core/errors.ts";
 import type { Change } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
 import { contextOf } from "../core/subjects.ts";
+
+/** The number of IDs by which the cluster metadata may lag behind this registry's own assignments. */
+const UNRECORDED_IDS_MAX = 1_000;
 
 interface TopicConfigs {
   readonly cleanupPolicy: string;
@@ -44,10 +50,21 @@ export interface TopicStatus {
 export class StateWithReservedIds extends RegistryState {
   topicConfigs: TopicConfigs | null = null;
 
+  constructor(private readonly random: Random) {
+    super();
+  }
+
   override highestId(context: string): number {
     const { firstId = 0, usedIds } = this.topicConfigs ?? {};
     const recorded = highestUsedId(usedIds ?? NO_USED_IDS, context);
     return Math.max(super.highestId(context), firstId - 1, recorded);
+  }
+
+  /** After a mirror, an ID far above the local ones is a copy, and its registry may assign the next one (ADR 59). */
+  override nextId(context: string): number {
+    const [highest, local] = [this.highestId(context), this.topicConfigs?.usedIds?.all ?? 0];
+    const isCopy = local >= MIRROR_SCHEMA_ID_MIN && highest > local + UNRECORDED_IDS_MAX;
+    return (isCopy ? skipSchemaIds(highest, this.random.fraction()) : highest) + 1;
   }
 }
 
@@ -90,7 +107,7 @@ export function requireSafeWrite(
   const reason = incompleteLogReason(partitions, logStartOffset) ??
     unknownIdsReason(configs?.usedIds);
   if (reason === null || (configs?.firstId ?? 0) > 0) return;
-  if (isImport || !changes.some((change) => assignsId(change, state))) return;
+  if (isImport || assignedId(changes, state) === 0) return;
   const { consequence, remedy } = SCHEMAS.completeLog;
   const permission = configs === null
     ? " The client then needs the DescribeConfigs permission on the topic."
@@ -98,10 +115,10 @@ export function requireSafeWrite(
   throw storeFailed(`The topic ${SCHEMAS_TOPIC} ${reason}. ${consequence} ${remedy}${permission}`);
 }
 
-/** Imports supply their IDs and so assign none, which allows lost schemas to be restored. */
-function assignsId(change: Change, state: RegistryState): boolean {
-  if (change.kind !== "SCHEMA" || change.value === null) return false;
-  const { subject, id } = change.value;
-  return state.mode(subject) !== "IMPORT" &&
-    state.versionsOfId(contextOf(subject), id).length === 0;
+/** Returns the new ID, or 0. Imports supply their IDs and so assign none, which allows lost schemas to be restored. */
+export function assignedId(changes: readonly Change[], state: RegistryState): number {
+  return changes.flatMap((change) => change.kind === "SCHEMA" && change.value || []).find((
+    { subject, id },
+  ) => state.mode(subject) !== "IMPORT" && state.versionsOfId(contextOf(subject), id).length === 0)
+    ?.id ?? 0;
 }

@@ -1,7 +1,9 @@
-import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
+import { MIRROR_SCHEMA_ID_MIN } from "../../../config/used_schema_ids.ts";
 import { RegistryError } from "../../../services/registry/core/errors.ts";
 import { Registration } from "../../../services/registry/core/registering.ts";
 import { sharedRegistry } from "../../../services/registry/registry.ts";
+import { assertFinding, promote } from "../../support/mirror/cutover.ts";
 import { promoteDirectly } from "../../support/mirror/direct_promotion.ts";
 import { MirrorPair, type PairNode } from "../../support/mirror/mirror_pair.ts";
 import { addTopic, produceRecords } from "../../support/topics.ts";
@@ -9,7 +11,7 @@ import { addTopic, produceRecords } from "../../support/topics.ts";
 const textOf = (name: string) => JSON.stringify({ type: "enum", name, symbols: ["A"] });
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
-async function register({ node }: PairNode, name: string): Promise<number> {
+async function register({ node }: PairNode, name: string, subject = name): Promise<number> {
   const schema = {
     type: "AVRO",
     text: textOf(name),
@@ -18,7 +20,7 @@ async function register({ node }: PairNode, name: string): Promise<number> {
     ruleSet: null,
   };
   const { id } = await sharedRegistry(node.broker.serviceHost).change(({ state, parser }) =>
-    new Registration(state, parser).register(name, schema, { normalize: false })
+    new Registration(state, parser).register(subject, schema, { normalize: false })
   );
   return id;
 }
@@ -31,7 +33,8 @@ Deno.test("mirror registry: follows Takhin's and Confluent's records, and assign
   await pair.caughtUp();
   assertEquals(await register(mirror, "First"), 1);
   assertEquals(
-    (await assertRejects(() => register(mirror, "New"), RegistryError, "promote")).code,
+    (await assertRejects(() => register(mirror, "New"), RegistryError, "Promote _schemas last"))
+      .code,
     42205,
   );
   await produceRecords(source.client, "_schemas", [
@@ -51,7 +54,9 @@ Deno.test("mirror registry: follows Takhin's and Confluent's records, and assign
   await pair.caughtUp();
   assertEquals(await register(mirror, "Second"), 70);
   await promoteDirectly(mirror.client, "_schemas");
-  assertEquals([await register(mirror, "New"), await register(mirror, "Next")], [71, 72]);
+  const id = await register(mirror, "New");
+  assert(id > MIRROR_SCHEMA_ID_MIN, `ID ${id}`);
+  assertEquals(await register(mirror, "Next"), id + 1);
 });
 
 Deno.test("mirror registry: does not create _schemas before the first promotion", async () => {
@@ -63,5 +68,39 @@ Deno.test("mirror registry: does not create _schemas before the first promotion"
   await assertRejects(() => register(mirror, "New"), RegistryError, "takhin schema import");
   assertEquals(mirror.node.broker.serviceHost.topics.has("_schemas"), false);
   await promoteDirectly(mirror.client, "a");
-  assertEquals(await register(mirror, "New"), 1);
+  assert(await register(mirror, "New") > MIRROR_SCHEMA_ID_MIN);
+});
+
+Deno.test("mirror registry: without _schemas, only the topics' subjects and conflicting IDs block a promotion", async () => {
+  await using pair = await MirrorPair.start();
+  const { source, mirror } = pair;
+  for (const topic of ["a", "b-1", "c"]) await addTopic(source.client, topic);
+  await register(source, "Other");
+  await register(source, "B", "b-1-value");
+  await pair.startMirror("--exclude", "_schemas");
+  await pair.caughtUp();
+  const { blockers, warnings } = await promote(pair, ["a"]);
+  assertEquals(blockers, []);
+  assertFinding(warnings, "lacks the source's schemas Other (ID 1), b-1-value (ID 2)");
+  assertFinding(
+    (await promote(pair, ["b-1"])).blockers,
+    'schemas b-1-value (ID 2); run "takhin schema import',
+  );
+  const dryRun = ["mirror", "promote", "--topics", "b-1", "--dry-run"];
+  assertEquals((await mirror.run(...dryRun)).code, 1);
+  await mirror.succeed(...dryRun, "--accept-missing-schemas");
+
+  // An earlier release, or a registration before the mirror, assigned this ID.
+  await addTopic(mirror.client, "_schemas");
+  const local = { subject: "Local", version: 1 };
+  await produceRecords(mirror.client, "_schemas", [{
+    timestamp: 1,
+    key: encode({ keytype: "SCHEMA", ...local, magic: 1 }),
+    value: encode({ ...local, id: 1, schema: textOf("Local") }),
+  }]);
+  assertFinding((await promote(pair, ["c"])).blockers, "schemas Other (ID 1);");
+  assertMatch(
+    await mirror.succeed("mirror", "check", "--source", source.address, "--exclude", "_schemas"),
+    /would be decoded incorrectly/,
+  );
 });

@@ -79,12 +79,12 @@ function startLoad(pair: Pair, site: Site): () => Promise<unknown> {
   };
 }
 
-export async function startMirror(pair: Pair): Promise<void> {
+export async function startMirror(pair: Pair, exclude: string | null = null): Promise<void> {
   const settings = {
     source: pair.source.bootstrapServers,
     sourceClusterId: SOURCE_CLUSTER_ID,
     include: null,
-    exclude: null,
+    exclude,
     copiesAcls: true,
     throttleBytesPerSecond: pair.sim.chance(25) ? THROTTLE_BYTES_PER_SECOND : null,
   };

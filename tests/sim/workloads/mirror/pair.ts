@@ -1,5 +1,6 @@
 /** A source and its mirror, with the invariants that hold at every moment. */
 import { mirrorTopicOf } from "../../../../cluster/image/mirror_topics.ts";
+import { SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
 import type { MirrorTopic } from "../../../../config/mirror/model.ts";
 import { forbidFalseAlarms } from "../../checks/false_alarms.ts";
 import { type CrashKind, type Machine, NODE_IDS } from "../../core/machine.ts";
@@ -118,6 +119,8 @@ export class Pair implements LedgerListener {
   /** The mirror commits only the source's entries, a forced seal's aborts, and writes after a promotion. */
   onEntry(replica: Replica, entry: Entry): void {
     const { topic, topicId, index } = replica.partition;
+    // The registry creates a local `_schemas` if that topic is not mirrored.
+    if (topic === SCHEMAS_TOPIC && this.stateOf(topic) === null) return;
     const { isForced, promotionOffsets } = this.stateOf(topic)!;
     const fail = (problem: string): void =>
       this.sim.fail(
