@@ -11,9 +11,14 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { findingLines, Findings } from "../../../client/mirror/check/findings.ts";
 import { readMessageFormats } from "../../../client/mirror/check/message_formats.ts";
 import { METADATA_VERSION, unsupportedLevel } from "../../../cluster/features.ts";
-import { BrokerConfig, brokerConfigKey } from "../../../config/broker_config.ts";
+import {
+  BrokerConfig,
+  brokerConfigKey,
+  checkBrokerConfigs,
+} from "../../../config/broker_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { isSecurityKey } from "../../../config/security_keys.ts";
+import { STARTUP_ONLY_KEYS } from "../../../config/startup_keys.ts";
 import { findAssignor } from "../../../coordinator/group/consumer/assignors/mod.ts";
 import { errorCodeOf, systemFiles } from "../../../lib/fs/files.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
@@ -35,6 +40,9 @@ const MIRROR = 'or use "takhin mirror"';
 const ZOOKEEPER = `Takhin does not support ZooKeeper; finish the migration to KRaft, ${MIRROR}`;
 const CHECK_OPTIONS = "check --config and --bootstrap-server";
 const HTTP_PORTS = { http: 8080, registry: 8081, proxy: 8082 } as const;
+const FILE_ONLY_KEYS: readonly string[] = [...STARTUP_ONLY_KEYS, "config.providers"];
+/** `checkFile` covers these keys, and Kafka's default would be invalid or misleading advice. */
+const NOT_COMPARED = /^(broker\.id$|log\.dir$|group\.consumer\.assignors$|remote\.log\.|takhin\.)/;
 
 /** Controllers register from this `metadata.version` (KIP-919), which reveals their software. */
 const IBP_3_7_IV0 = 15;
@@ -65,7 +73,8 @@ export class Preflight extends Findings {
     if (isZooKeeperBroker || file.get(MIGRATION) === "true") return this.block(path, ZOOKEEPER);
     try {
       this.settings = new Map(loadRawConfig(args, (message) => this.warn("config", message)));
-      this.config = new BrokerConfig(new Map([...this.settings].map(([k, v]) => [k, v.value])));
+      const values = Array.from(this.settings, ([key, { value }]) => [key, value] as const);
+      this.config = new BrokerConfig(checkBrokerConfigs(values));
       this.checkFile();
       const failure = "not checked; check --bootstrap-server and --command-config";
       await this.attempt("block", "cluster", failure, () => withCluster(args, (c) => this.read(c)));
@@ -93,6 +102,9 @@ export class Preflight extends Findings {
     }
     if (roles.includes("broker") !== nodes.some((node) => node.id === id)) {
       return this.block("node.id", `the cluster has no node ${id} as ${roles}; ${CHECK_OPTIONS}`);
+    }
+    if (nodes.length === 1 && nodes[0].id === id) {
+      this.warn("cluster", `node ${id} is the only broker; expect an outage while it is stopped`);
     }
     const node = nodes.find((each) => each.id === id && each.isUp) ?? null;
     if (node === null) this.skip("configs", "only a live broker reports its effective configs");
@@ -145,7 +157,8 @@ export class Preflight extends Findings {
   checkFile(): void {
     const { config } = this;
     const isSet = (key: string): boolean => config.staticConfigs.has(key);
-    for (const key of ["process.roles", "listeners", isSet("log.dir") ? "log.dir" : "log.dirs"]) {
+    const logDirs = isSet("log.dir") ? "log.dir" : "log.dirs";
+    for (const key of ["process.roles", "node.id", "listeners", logDirs]) {
       if (!isSet(key)) this.block(key, "Takhin's default is not Kafka's; set it in the file");
     }
     for (const [service, port] of Object.entries(HTTP_PORTS)) {
@@ -169,14 +182,16 @@ export class Preflight extends Findings {
     for (const { name, value, source } of running) {
       if (name === MIGRATION && value === "true") this.block("cluster", ZOOKEEPER);
       const key = brokerConfigKey(name);
-      if (key === undefined) continue;
+      if (key === undefined || NOT_COMPARED.test(name)) continue;
       const [own, isUsed] = [this.config.value(name) ?? "", key.unused === undefined];
       const isMissing = source === "static" && !this.config.staticConfigs.has(name);
+      if (value === own) continue;
       if (source === "broker" || source === "cluster") {
         const origin = { source: "flag", name: "dynamic config" } as const;
-        if (!isUsed && value !== null) this.settings.set(name, { value, origin });
-      } else if (value === own) continue;
-      else if (isMissing && isUsed && isSecurityKey(name)) {
+        if (FILE_ONLY_KEYS.includes(name)) {
+          this.block(name, "Takhin ignores the dynamic config; move its settings to the file");
+        } else if (key.ifIgnored && value !== null) this.settings.set(name, { value, origin });
+      } else if (isMissing && isUsed && isSecurityKey(name)) {
         this.block(name, "the node runs with this security setting, but the file lacks it; add it");
       } else if (value !== null && key.type !== "password" && (isUsed || isMissing)) {
         const remedy = isUsed ? "to keep it, set it in the file" : key.unused;
@@ -229,7 +244,7 @@ export class Preflight extends Findings {
       const isKnown = isBroker || quorum.observers.some(({ replicaId }) => replicaId === id);
       if (!isKnown) this.block("node.id", `node ${id} is not in the quorum; ${CHECK_OPTIONS}`);
     } else if (voters.length === 1) {
-      this.warn("quorum", `node ${id} is the only voter; expect an outage while it is stopped`);
+      this.warn("quorum", `node ${id} is the only voter; no leader is elected while it is stopped`);
     } else if (remaining.length <= voters.length / 2) {
       const remedy = voters.length === 2 ? `add a third voter, ${MIRROR}` : `start voter ${down}`;
       this.block("quorum", `no majority while node ${id} is stopped; ${remedy}`);
