@@ -541,6 +541,12 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
     load: async () => (await import("./commands/cluster/features.ts")).clusterUpgradeFeatures,
   },
   {
+    name: "cluster finish-migration",
+    summary: "Allow the features that prevent a rollback to Apache Kafka",
+    isDestructive: true,
+    load: async () => (await import("./commands/cluster/migration.ts")).clusterFinishMigration,
+  },
+  {
     name: "cluster recover",
     summary: "Make one controller the only voter after a permanent loss of quorum",
     isDestructive: true,

@@ -35,6 +35,8 @@ export interface PartitionChangeContext {
   /** `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly elrEnabled: boolean;
+  /** Kafka's brokers do not compare logs, so the last leader is the only candidate (ADR 78). */
+  readonly hasKafkaNodes?: boolean;
   readonly recordVersion: number;
   readonly directoriesAssigned: boolean;
   readonly epochBumpedOnShrink: boolean;
@@ -169,7 +171,11 @@ class PartitionChange {
     const left = [...new Set([...partition.elr, ...partition.isr])].filter(isOutOfIsr);
     const unclean = this.target.uncleanShutdownReplicas ?? [];
     this.elr = left.filter((replica) => !unclean.includes(replica));
-    this.lastKnownElr = [...new Set([...partition.lastKnownElr.filter(isOutOfIsr), ...left])]
+    const lastLeader = partition.leader === NO_LEADER ? partition.lastKnownElr : [];
+    const candidates = this.context.hasKafkaNodes
+      ? lastLeader
+      : [...partition.lastKnownElr, ...left];
+    this.lastKnownElr = [...new Set(candidates.filter(isOutOfIsr))]
       .filter((replica) => !this.elr.includes(replica) && replica !== this.target.emptiedReplica);
   }
 
@@ -212,9 +218,10 @@ class PartitionChange {
    * 11).
    */
   private canElectLastKnownLeader(): boolean {
-    const { isr, elr, lastKnownElr, replicas } = this;
+    const { isr, elr, lastKnownElr, replicas, context } = this;
     return elr.length === 0 && isr.length === 0 && lastKnownElr.length === 1 &&
-      replicas.length === 1 && this.context.isAcceptableLeader(lastKnownElr[0]);
+      (replicas.length === 1 || context.hasKafkaNodes === true) &&
+      context.isAcceptableLeader(lastKnownElr[0]);
   }
 
   /**
@@ -223,7 +230,7 @@ class PartitionChange {
    */
   private startComparison(): boolean {
     const { partition, replicas, target, change, context } = this;
-    if (target.election !== "unclean" || !context.elrEnabled) return false;
+    if (target.election !== "unclean" || !context.elrEnabled || context.hasKafkaNodes) return false;
     if (replicas.some((replica) => this.isValidLeader(replica))) return false;
     const earlier = isUncleanElectionPending(partition) ? partition.lastKnownElr : [];
     const candidates = replicas.filter((replica) =>
@@ -271,7 +278,7 @@ class PartitionChange {
   private updateLastKnownElr(): void {
     const { partition, change } = this;
     if (!this.context.elrEnabled) return;
-    let lastKnownElr = this.lastKnownElr;
+    let lastKnownElr = this.context.hasKafkaNodes ? [] : this.lastKnownElr;
     if (lastKnownElr.length === 0 && (change.leader ?? partition.leader) === NO_LEADER) {
       const last = partition.leader === NO_LEADER ? partition.lastKnownElr : [partition.leader];
       lastKnownElr = last.filter((replica) => replica !== this.target.emptiedReplica);

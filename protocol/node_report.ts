@@ -19,6 +19,18 @@ export interface PeerProblem {
   readonly durationMs: number;
 }
 
+/** The cluster-wide config key that ends a migration. It is never stored. */
+export const FINISH_MIGRATION = "takhin.migration.finish";
+
+/** The replacement of Apache Kafka's nodes, one at a time (ADR 78). */
+export interface Migration {
+  /** While it is open, the cluster stores nothing that Kafka cannot honor. */
+  readonly state: "none" | "open" | "finished";
+  /** The registered brokers and the voters, whether or not they are running. */
+  readonly nodes: readonly { readonly id: number; readonly software: "Takhin" | "Kafka" }[];
+  readonly kafkaNodes: readonly number[];
+}
+
 /** The report `peers`. */
 export interface PeersReport {
   readonly nodeId: number;
@@ -27,4 +39,6 @@ export interface PeersReport {
   readonly problems: readonly (PeerProblem & { problem: string; remedy: string })[];
   /** These cover the whole cluster. Earlier releases omit them. */
   readonly placementProblems?: readonly { problem: string; remedy: string }[];
+  /** `blockers` are the features in use that Kafka cannot serve, during a migration. */
+  readonly migration?: Migration & { readonly blockers: readonly string[] };
 }

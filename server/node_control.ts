@@ -13,6 +13,12 @@ import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
 import type { Environment } from "./environment.ts";
+import { isCordoningSupported } from "../cluster/features.ts";
+import { hasKafkaSnapshot } from "../cluster/mixed/kafka_snapshot.ts";
+import { migrationOf } from "../cluster/mixed/migration.ts";
+import { settingsKafkaCannotHonor } from "../cluster/mixed/rules.ts";
+import { ConfigError } from "../config/parse.ts";
+import type { Migration } from "../protocol/node_report.ts";
 
 export interface NodeControlOptions {
   readonly config: BrokerConfig;
@@ -26,6 +32,16 @@ export interface NodeControlOptions {
   readonly onUnreported: (timeoutMs: number) => void;
   /** Called if the broker has lost its registration. */
   readonly onFatal: (error: Error) => void;
+}
+
+/** The only node of a cluster never runs beside Kafka, so replacing it opens no migration. */
+function migrationState(options: NodeControlOptions): Migration["state"] {
+  const { config, directories, environment, metadata: { raft, loader: { image } } } = options;
+  const hasProof = hasKafkaSnapshot(environment.files, directories, image);
+  const { state } = migrationOf(image, raft.voters, { id: directories.nodeId, hasProof });
+  const [problem] = state === "open" ? settingsKafkaCannotHonor(config) : [];
+  if (problem !== undefined) throw new ConfigError(problem.split(" ")[0], problem);
+  return state;
 }
 
 export class NodeControl {
@@ -71,6 +87,8 @@ export class NodeControl {
       },
       incarnationId: newIncarnationId(random, environment.bootId),
       directories: logDirectories,
+      isCordoningSupported: () => isCordoningSupported(metadata.loader.image),
+      migrationState: () => migrationState(options),
       metadataEnd: () => raft.highWatermark,
       caughtUpMs: () => raft.caughtUpMs,
       usualFetchMs: () => raft.usualFetchMs,

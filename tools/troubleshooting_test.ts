@@ -27,6 +27,7 @@ const PROBLEM_SOURCES = [
   "transaction_health",
   "memory_monitor",
   "metadata_health",
+  "migration_health",
   "peer_problems",
   "repair_health",
   "runtime_health",

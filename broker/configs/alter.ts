@@ -6,6 +6,8 @@
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
 import { type ApiError, checkRecordLimit } from "../../cluster/controller/operation.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
+import { migrationOf } from "../../cluster/mixed/migration.ts";
+import { requireKafkaCanHonor } from "../../cluster/mixed/rules.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -154,7 +156,8 @@ function* prepare<R extends AlteredResource>(
   replacesAll: boolean,
   context: RequestContext,
 ): Steps<Prepared<R>> {
-  const { logger } = context.services;
+  const { logger, image, raft } = context.services;
+  const migration = migrationOf(image, raft.voters);
   const counts = new Map<string, number>();
   for (const resource of resources) {
     counts.set(keyOf(resource), (counts.get(keyOf(resource)) ?? 0) + 1);
@@ -170,6 +173,12 @@ function* prepare<R extends AlteredResource>(
         throw new KafkaError("INVALID_REQUEST", "Each resource must appear at most once.");
       }
       const change = preprocess(resource);
+      // A Kafka controller would store any broker config.
+      for (const [key, operation] of change?.operations ?? []) {
+        if ("set" in operation) {
+          requireKafkaCanHonor(resource.resourceType, key, operation.set, migration);
+        }
+      }
       const dryRun = change &&
         (authorizeDeadLetterChange(change, replacesAll, context) ??
           (yield* checkSecurityChange(change, replacesAll, context)));

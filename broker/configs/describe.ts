@@ -42,6 +42,7 @@ import { topicNameProblem } from "../../storage/topic_partition.ts";
 import type { Services } from "../dispatch/services.ts";
 import { loggerLevels } from "./loggers.ts";
 import { requireDescribedBroker } from "./node_name.ts";
+import { migrationOf } from "../../cluster/mixed/migration.ts";
 
 export type ConfigEntry = NonNullable<
   NonNullable<DescribeConfigsResponse["results"]>[number]["configs"]
@@ -126,7 +127,9 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
   const defaults = options.shared.getOrCreate("topics", () => defaultTopicEntries(config, options));
   const values = new TopicConfig(overrides, config);
   // Clients name this key to detect whether the broker supports it (ADR 45).
-  const isProbe = (name: string) => options.hasKeys && name === MASK_SOURCES;
+  const isProbe = (name: string) =>
+    options.hasKeys && name === MASK_SOURCES &&
+    migrationOf(image, services.raft.voters).state !== "open";
   return TOPIC_CONFIG_NAMES
     .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name) || isProbe(name))
     .map((name) => {

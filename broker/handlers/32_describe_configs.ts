@@ -2,7 +2,8 @@
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { isSchemasTopic, usedSchemaIdsOf } from "../../cluster/image/used_schema_ids.ts";
 import { MIRROR_OWNERSHIP, MIRROR_STATE } from "../../config/mirror/keys.ts";
-import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
+import { migrationOf } from "../../cluster/mixed/migration.ts";
+import { NO_USED_IDS, USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -48,10 +49,12 @@ function describe(
     const entries = describeResource(resourceType, resourceName, services, { ...options, hasKeys });
     const configs = hasKeys ? entries.filter(({ name }) => keys.has(name!)) : entries;
     if (keys.has(USED_SCHEMA_IDS) && isSchemasTopic(resourceType, resourceName)) {
-      configs.push({
-        name: USED_SCHEMA_IDS,
-        value: JSON.stringify(usedSchemaIdsOf(services.image)),
-      });
+      const used = usedSchemaIdsOf(services.image);
+      // Without this config, a registry records no IDs, which a Kafka controller would reject.
+      const isMixed = migrationOf(services.image, services.raft.voters).kafkaNodes.length > 0;
+      if (!isMixed || used !== NO_USED_IDS) {
+        configs.push({ name: USED_SCHEMA_IDS, value: JSON.stringify(used) });
+      }
     }
     if (keys.has(MIRROR_STATE) && resourceType === ConfigResourceType.TOPIC) {
       configs.push(...mirrorStateEntries(services.image, resourceName));

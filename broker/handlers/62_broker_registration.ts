@@ -1,6 +1,9 @@
 /**
  * API 62, BrokerRegistration: a broker registers with the controller at startup (KIP-500, KIP-631).
  */
+import { withKafkaMark } from "../../cluster/mixed/migration.ts";
+import { kafkaBlockers } from "../../cluster/mixed/rules.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { BrokerRegistration } from "../../protocol/messages/62_broker_registration.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
 
@@ -13,7 +16,17 @@ export const brokerRegistration = apiHandler({
     const isAlive = brokerId === nodeId
       ? !client.isInProcess
       : heartbeatManager.isAlive(brokerId, logDirs);
-    return controller.registerBroker(request, isAlive);
+    const marked = withKafkaMark(request, client.software?.name);
+    const blockers = marked === request
+      ? []
+      : controller.inspect(({ image }) => kafkaBlockers(image));
+    if (blockers.length === 0) return controller.registerBroker(marked, isAlive);
+    throw new KafkaError(
+      "UNSUPPORTED_VERSION",
+      `The broker runs Apache Kafka, which cannot serve ${
+        blockers.join(" or ")
+      }. Start Takhin instead.`,
+    );
   },
   failed({ code, message }, { brokerId }, { services: { logger } }) {
     // The response has no error message field.

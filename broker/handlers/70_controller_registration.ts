@@ -3,6 +3,7 @@
  * (KIP-919).
  */
 import { registerController } from "../../cluster/controller/brokers.ts";
+import { withKafkaMark } from "../../cluster/mixed/migration.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
@@ -12,14 +13,15 @@ const LISTENERS_AND_FEATURES_MAX = 1000;
 
 export const controllerRegistration = apiHandler({
   api: ControllerRegistration,
-  async handle(request, { services }) {
+  async handle(request, { services, client }) {
     if (request.listeners.length + request.features.length > LISTENERS_AND_FEATURES_MAX) {
       throw new KafkaError(
         "INVALID_REQUEST",
         `A controller may have at most ${LISTENERS_AND_FEATURES_MAX} listeners and features.`,
       );
     }
-    await services.controller.submit((context) => registerController(request, context));
+    const marked = withKafkaMark(request, client.software?.name);
+    await services.controller.submit((context) => registerController(marked, context));
     return {};
   },
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),

@@ -3,6 +3,8 @@
  * controlled shutdown (`BrokerLifecycleManager`). Heartbeats also report failed log directories.
  */
 import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
+import { recordFeature } from "../../cluster/image/image_records.ts";
+import { identityFeatures } from "../../cluster/mixed/migration.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { baseFailureTimeoutMs, staleMetadataAgeMs } from "../../cluster/failure_detector.ts";
 import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
@@ -18,6 +20,7 @@ import {
 } from "../../protocol/messages/63_broker_heartbeat.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
 import { AssignReplicasToDirs } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
+import type { Migration } from "../../protocol/node_report.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import type { LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
@@ -33,12 +36,6 @@ const CONTROLLED_SHUTDOWN_MS_MAX = 20_000;
  * responds, because otherwise the whole cluster may be stopping.
  */
 const SHUTDOWN_HEARTBEAT_TIMEOUT_MS = 2_000;
-
-const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
-  name,
-  minSupportedVersion: min,
-  maxSupportedVersion: max,
-}));
 
 function registrationLostError(nodeId: number): Error {
   return new Error(
@@ -59,6 +56,10 @@ export interface LifecycleOptions {
   /** Generated at every startup. */
   readonly incarnationId: string;
   readonly directories: readonly LogDirectory[];
+  /** Throws `ConfigError` if the node's settings do not suit the state. */
+  readonly migrationState: () => Migration["state"];
+  /** If not, the controller may lack the heartbeat version that has the field. */
+  readonly isCordoningSupported: () => boolean;
   /** Returns the end offset of the metadata that this node has applied. */
   readonly metadataEnd: () => number;
   /**
@@ -149,13 +150,13 @@ export class BrokerLifecycle implements RaftListener {
    * session of an earlier incarnation is still active.
    */
   async registerBroker(listeners: RegisteredEndpoint[]): Promise<void> {
-    const { config, controller, nodeId } = this.options;
+    const { features, options: { config, controller, nodeId } } = this;
     this.listeners = listeners;
     this.epoch = await this.retryUntil(this.registrationMs, async () => {
       const response = await controller.request(BrokerRegistration, {
         ...this.description,
         listeners,
-        features: this.features,
+        features,
       });
       if (response.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return null;
       throwIfError(response);
@@ -182,9 +183,13 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   /** Every controller accepts and stores an unknown feature with level 0, so one can carry a setting (ADR 10). */
-  private get features(): typeof FEATURES {
-    const marker = { name: ENCRYPT_NEW_TOPICS, minSupportedVersion: 0, maxSupportedVersion: 0 };
-    return this.options.config.boolean(ENCRYPT_NEW_TOPICS) ? [...FEATURES, marker] : FEATURES;
+  private get features(): ReturnType<typeof recordFeature>[] {
+    const { config, migrationState } = this.options;
+    const features = [...SUPPORTED_FEATURES, ...identityFeatures(migrationState())];
+    if (config.boolean(ENCRYPT_NEW_TOPICS)) {
+      features.push({ name: ENCRYPT_NEW_TOPICS, min: 0, max: 0 });
+    }
+    return features.map(recordFeature);
   }
 
   /** The fields of a registration request, except listeners and features. */
@@ -236,7 +241,7 @@ export class BrokerLifecycle implements RaftListener {
       wantFence,
       wantShutDown,
       offlineLogDirs: offline,
-      cordonedLogDirs: cordoned,
+      cordonedLogDirs: this.options.isCordoningSupported() ? cordoned : null,
     }, timeoutMs);
     throwIfError(response);
     this.reportedOffline = offline;

@@ -130,6 +130,8 @@ export class LifecycleFixture {
       clusterId: "cluster",
       incarnationId: "incarnation",
       directories: this.directories as unknown as LogDirectory[],
+      isCordoningSupported: () => true,
+      migrationState: () => "none",
       caughtUpMs: () => this.caughtUpMs,
       usualFetchMs: () => this.usualFetchMs,
       metadataEnd: () => this.metadataEnd,

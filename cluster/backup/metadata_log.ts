@@ -14,6 +14,8 @@ import {
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { Controller } from "../controller/controller.ts";
 import { SUPPORTED_FEATURES } from "../features.ts";
+import { recordFeature } from "../image/image_records.ts";
+import { identityFeatures } from "../mixed/migration.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
 /** Maximum number of metadata records per batch. */
@@ -89,11 +91,7 @@ export async function writeMetadataLog(options: MetadataLogOptions): Promise<num
     clusterId,
     incarnationId: randomUuid(random),
     listeners: [],
-    features: SUPPORTED_FEATURES.map(({ name, min, max }) => ({
-      name,
-      minSupportedVersion: min,
-      maxSupportedVersion: max,
-    })),
+    features: [...SUPPORTED_FEATURES, ...identityFeatures("none")].map(recordFeature),
     rack: null,
     isMigratingZkBroker: false,
     logDirs: [...options.logDirectoryIds],

@@ -12,12 +12,15 @@ import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { FINISH_MIGRATION } from "../../protocol/node_report.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
 import { mirrorConfigsOf } from "../image/mirror_topics.ts";
 import { ENCRYPTION, encryptionProblem, isEncryptedByDefault } from "./topic_encryption.ts";
 import { isCordoningSupported, isElrEnabled } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { isSchemasTopic } from "../image/used_schema_ids.ts";
+import { finishMigrationRecords } from "../mixed/migration.ts";
+import { requireKafkaCanHonor } from "../mixed/rules.ts";
 import {
   type ApiError,
   apiErrorOf,
@@ -171,6 +174,11 @@ export function configChangeRecords(
       records.push(usedIdsChangeRecord(value, context.image));
       continue;
     }
+    if (name === FINISH_MIGRATION && isClusterWide(resource)) {
+      checkAllowed(resource, name, value, context);
+      if (value === "true") records.push(...finishMigrationRecords(context.image));
+      continue;
+    }
     // Broker configs are written even if unchanged, because the record makes the broker reload
     // files.
     const changes = value !== current || resource.type === ConfigResourceType.BROKER;
@@ -189,8 +197,9 @@ function checkAllowed(
   resource: ConfigResource,
   name: string,
   value: string | null,
-  { image, config }: ControllerContext,
+  { image, config, migration }: ControllerContext,
 ): void {
+  requireKafkaCanHonor(resource.type, name, value, migration);
   const reject = (message: string): never => {
     throw new KafkaError("INVALID_CONFIG", message);
   };

@@ -30,6 +30,7 @@ import { BrokenLinks } from "../broken_links.ts";
 import { applyInSteps, applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_image.ts";
 import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
+import { migrationOf } from "../mixed/migration.ts";
 import { activationRecords } from "./bootstrap.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
 import {
@@ -44,7 +45,7 @@ import { METADATA_LIMIT_KEY, MetadataLimits } from "../metadata/metadata_limits.
 export interface ControllerOptions {
   readonly raft: Pick<
     RaftNode,
-    "append" | "describe" | "isOnlyVoter" | "leaderAndEpoch" | "logEndOffset"
+    "append" | "describe" | "isOnlyVoter" | "leaderAndEpoch" | "logEndOffset" | "voters"
   >;
   readonly config: BrokerConfig;
   readonly nodeId: number;
@@ -186,8 +187,10 @@ export class Controller implements RaftListener {
   }
 
   private get context(): ControllerContext {
-    const { config, nodeId, random, ignoresCase } = this.options;
-    return { image: this.latest.image, config, nodeId, random, ignoresCase, links: this.links };
+    const { latest: { image }, links, options: { config, nodeId, random, ignoresCase, raft } } =
+      this;
+    const migration = migrationOf(image, raft.voters);
+    return { image, config, nodeId, random, ignoresCase, links, migration };
   }
 
   private get baseState(): BaseState {

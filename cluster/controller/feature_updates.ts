@@ -15,6 +15,7 @@ import {
 import { ConfigResourceType, configsOf, type FeatureRange } from "../image/metadata_image.ts";
 import { CONTROLLER_REGISTRATION_VERSION } from "./brokers.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
+import { requireNoMigration } from "../mixed/rules.ts";
 
 /** Mirrors `FeatureUpdate.UpgradeType`. */
 export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
@@ -79,6 +80,10 @@ function updateFeature(
     ? quorum.kraftVersion
     : image.features.get(feature) ?? 0;
   if (level > current) requireControllerSupport(feature, level, quorum, context);
+  // Without a Kafka node, nothing shows which levels the release for a rollback supports.
+  if (level > current && context.migration?.kafkaNodes.length === 0) {
+    requireNoMigration(`Level ${level} of ${feature}`, context.migration);
+  }
   const isUpgrade = upgradeType === UpgradeType.UPGRADE;
   if (level < current && isUpgrade) {
     reject(

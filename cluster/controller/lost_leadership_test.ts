@@ -28,6 +28,7 @@ class FakeRaftLog {
   leaderAndEpoch = { leaderId: -1, epoch: 0 };
   logEndOffset = 0;
   readonly isOnlyVoter = false;
+  readonly voters = [];
 
   constructor() {
     this.controller = new Controller({

@@ -8,6 +8,7 @@ import type { Steps } from "../../lib/async/steps.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, errorMessage, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import type { Migration } from "../../protocol/node_report.ts";
 import type { BrokenLinks } from "../broken_links.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
@@ -21,6 +22,7 @@ export interface ControllerContext {
   /** Whether the controller's file system ignores case, so that the brokers' probably do. */
   readonly ignoresCase?: boolean;
   readonly links?: BrokenLinks;
+  readonly migration?: Migration;
 }
 
 /** Records to append as one batch, and the response to return once they are committed. */

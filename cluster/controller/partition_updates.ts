@@ -48,6 +48,7 @@ function changeContextFactory(
     topicId: topic.id,
     minIsr: minIsrOf(topic.name, context),
     elrEnabled: isElrEnabled(image),
+    hasKafkaNodes: (context.migration?.kafkaNodes.length ?? 0) > 0,
     recordVersion: partitionRecordVersion(image),
     directoriesAssigned: areDirectoriesAssigned(image),
     epochBumpedOnShrink: isEpochBumpedOnShrink(image),

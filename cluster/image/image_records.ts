@@ -20,6 +20,7 @@ import {
 import {
   type BrokerImage,
   configResourceOf,
+  type ControllerImage,
   type Endpoint,
   type FeatureRange,
   type MetadataImage,
@@ -31,14 +32,7 @@ export function* imageRecords(image: MetadataImage): Generator<MetadataRecord, v
   // The metadata version comes first because it can affect how later records are read.
   yield* featureRecords(image);
   for (const broker of image.brokers.values()) yield brokerRecord(broker, image);
-  for (const { id, incarnationId, endpoints, features } of image.controllers.values()) {
-    yield metadataRecord("RegisterControllerRecord", 0, {
-      controllerId: id,
-      incarnationId,
-      endPoints: endpoints.map(recordEndpoint),
-      features: features.map(recordFeature),
-    });
-  }
+  for (const controller of image.controllers.values()) yield controllerRecord(controller);
   for (const topic of image.topicsById.values()) yield* topicRecords(topic, image);
   yield* configRecords(image);
   yield* quotaRecords(image);
@@ -74,11 +68,20 @@ function recordEndpoint({ name, host, port, securityProtocol }: Endpoint) {
   return { name, host, port, securityProtocol };
 }
 
-function recordFeature({ name, min, max }: FeatureRange) {
+export function recordFeature({ name, min, max }: FeatureRange) {
   return { name, minSupportedVersion: min, maxSupportedVersion: max };
 }
 
-function brokerRecord(broker: BrokerImage, image: MetadataImage): MetadataRecord {
+export function controllerRecord(controller: ControllerImage): MetadataRecord {
+  return metadataRecord("RegisterControllerRecord", 0, {
+    controllerId: controller.id,
+    incarnationId: controller.incarnationId,
+    endPoints: controller.endpoints.map(recordEndpoint),
+    features: controller.features.map(recordFeature),
+  });
+}
+
+export function brokerRecord(broker: BrokerImage, image: MetadataImage): MetadataRecord {
   return metadataRecord("RegisterBrokerRecord", registerBrokerRecordVersion(image), {
     brokerId: broker.id,
     brokerEpoch: broker.epoch,

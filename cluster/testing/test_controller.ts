@@ -32,6 +32,7 @@ import { ELR_VERSION, METADATA_VERSION, SUPPORTED_FEATURES } from "../features.t
 import { BrokenLinks } from "../broken_links.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
+import { migrationOf } from "../mixed/migration.ts";
 
 export const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
 
@@ -103,10 +104,11 @@ export class TestController {
   }
 
   readonly links = new BrokenLinks();
+  voters: readonly { readonly id: number }[] = [];
 
   get context(): ControllerContext {
     const { image, config, random, links } = this;
-    return { image, config, nodeId: 1, random, links };
+    return { image, config, nodeId: 1, random, links, migration: migrationOf(image, this.voters) };
   }
 
   /** Applies records after a serialization round trip. */

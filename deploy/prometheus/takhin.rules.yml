@@ -120,7 +120,7 @@ groups:
       - alert: TakhinHealthProblem
         expr: |-
           takhin_health_problem{job="takhin",
-            code=~"clock(Skewed|Stepped)|keyMissing|opIdGuardMissing|replicasColocated|remoteStore(Shared|Diverged)|connect(WalRetained|TaskUnassigned)|internalTopic(Unsafe|Incomplete|NotReplicated)"
+            code=~"clock(Skewed|Stepped)|kafkaNodeUnsafe|keyMissing|opIdGuardMissing|replicasColocated|remoteStore(Shared|Diverged)|connect(WalRetained|TaskUnassigned)|internalTopic(Unsafe|Incomplete|NotReplicated)"
           }
         for: 15m
         labels: { severity: warning }

@@ -33,6 +33,8 @@ export interface Snapshot {
   readonly values: Uint8Array[];
   /** The kraft.version and voter set, which are stored only with dynamic voters (KIP-853). */
   readonly quorum: VoterConfiguration;
+  /** Whether the footer has Takhin's tag. */
+  readonly hasEndOffset: boolean;
 }
 
 /** Orders snapshots oldest first (`OffsetAndEpoch`). */
@@ -112,6 +114,7 @@ function parseSnapshot(bytes: Uint8Array, id: SnapshotId | null): Snapshot {
   const history = new VoterHistory();
   let complete = false;
   let read = 0;
+  let hasEndOffset = false;
   for (const batch of batchesOf(bytes)) {
     if (!batch.isValid) throw new Error("a batch has an invalid CRC");
     if (read === 0) headerOf(batch);
@@ -122,12 +125,14 @@ function parseSnapshot(bytes: Uint8Array, id: SnapshotId | null): Snapshot {
         continue;
       }
       const type = key![3];
-      if (type === ControlType.SNAPSHOT_FOOTER) complete = isSnapshotFooter(batch, id);
-      else history.applyControlRecord(0, type, value!);
+      if (type === ControlType.SNAPSHOT_FOOTER) {
+        complete = isSnapshotFooter(batch, id);
+        hasEndOffset = decodeBytes(TaggedSnapshotFooter, 0, value!).endOffset >= 0;
+      } else history.applyControlRecord(0, type, value!);
     }
   }
   if (!complete || read !== bytes.length) throw new Error("the snapshot is incomplete");
-  return { values, quorum: history.latest };
+  return { values, quorum: history.latest, hasEndOffset };
 }
 
 function headerOf(batch: BatchView): SnapshotHeaderRecord {

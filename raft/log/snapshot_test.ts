@@ -58,6 +58,7 @@ Deno.test("a snapshot round-trips", () => {
   assertEquals(readSnapshot(filesWith(snapshotBytes(values, TIME)), PATH), {
     values,
     quorum: { kraftVersion: 0, voters: null },
+    hasEndOffset: false,
   });
 });
 

@@ -3,6 +3,8 @@ import { createTopics, type TopicDefinition } from "../../client/admin/create_to
 import { failedTo } from "../../client/admin/requests.ts";
 import { autoTopic } from "../../broker/handlers/shared/auto_topic_creation.ts";
 import { TransactionRequests } from "../../client/producer/transaction_requests.ts";
+import { migrationOf } from "../../cluster/mixed/migration.ts";
+import { requireNoMigration } from "../../cluster/mixed/rules.ts";
 import { CONNECT_TOPICS, connectTransactionalId } from "../../config/internal_topics.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -22,6 +24,10 @@ export async function createConnectTopics(
 ): Promise<void> {
   const { clock, config } = services;
   const missing = () => names.filter((name) => !services.image.topicsByName.has(name));
+  // A task runs on the leader of its status partition, which Kafka could be.
+  if (missing().length > 0) {
+    requireNoMigration("Takhin's Connect", migrationOf(services.image, services.raft.voters));
+  }
   const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
   using client = host.internalClient(RUNTIME_CLIENT_ID);
   while (missing().length > 0) {

@@ -37,7 +37,12 @@ export const reportExchangeModule = new LazyModule(() => import("./report_exchan
 const RESPONSE_MS_MAX = 1_000;
 
 /** Cluster-wide problems, which every node reports. */
-const CLUSTER_WIDE_PROBLEMS = new Set(["noController", "withoutLeader", "replicasColocated"]);
+const CLUSTER_WIDE_PROBLEMS = new Set([
+  "noController",
+  "withoutLeader",
+  "replicasColocated",
+  "kafkaNodeUnsafe",
+]);
 
 export class ReportCollector implements ClusterReports {
   /** @param connect Creates a client with the node's permissions. */

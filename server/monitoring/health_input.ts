@@ -15,6 +15,7 @@ import { countFullCopies, repairHealthInput } from "./repair_health.ts";
 import { tieringHealthInput, tieringWithoutNames } from "./tiering_health.ts";
 import { transactionHealthInput } from "./transaction_health.ts";
 import { deadLettersModule } from "../../broker/share/leader/lazy_share_leader.ts";
+import { migrationReport } from "./migration_health.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
@@ -101,6 +102,7 @@ export function* healthInput(view: NodeView) {
     peers: services.peerProblems(),
     partitions,
     colocated,
+    migration: migrationReport(services),
     directories,
     disks: diskHealthInput(view),
     repairs: repairHealthInput(view),

@@ -10,6 +10,7 @@ import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
 import { budgetProblems } from "./budget_monitor.ts";
 import { metadataProblems } from "./metadata_health.ts";
+import { migrationProblems } from "./migration_health.ts";
 import type { NodeView } from "./node_view.ts";
 import { describePeerProblem } from "./peer_problems.ts";
 import { fullCopyProblems, lostStartProblems, repairProblems } from "./repair_health.ts";
@@ -44,6 +45,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...controllerProblems(facts),
     ...partitionProblems(facts),
     ...colocationProblems(facts.colocated),
+    ...migrationProblems(facts.migration),
     ...deadLetterProblems(facts),
     ...facts.connect === null ? [] : connectProblems(facts.connect),
     ...memoryProblems(facts.memory),

@@ -55,6 +55,7 @@ Deno.test("health: a node that is not ready reports the reason", () => {
 });
 
 const healthy: NodeHealthInput = {
+  migration: { state: "none", nodes: [], kafkaNodes: [], blockers: [] },
   peers: [],
   transactions: { hangingPartitions: 0, inDoubtPartitions: 0, hanging: [], inDoubt: [] },
   state: "running",

@@ -3,6 +3,7 @@ import type { Services } from "../../broker/dispatch/services.ts";
 import type { PeerProblem, PeersReport } from "../../protocol/node_report.ts";
 import type { Problem } from "../../services/host.ts";
 import { colocationProblems, findColocated } from "./colocation.ts";
+import { migrationReport } from "./migration_health.ts";
 
 export function describePeerProblem({ peer, kind, error, durationMs }: PeerProblem): Problem {
   const values = { peer, seconds: Math.round(durationMs / 1000) };
@@ -56,5 +57,6 @@ export async function peersReport(services: Services): Promise<PeersReport> {
       return { ...each, problem, remedy };
     }),
     placementProblems: colocationProblems(await scheduler.run(findColocated(image))),
+    migration: migrationReport(services),
   };
 }

@@ -14,6 +14,7 @@ import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
+import { migrationStatus, printMigration } from "./migration.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import { isCurrent, peerStatus, printPeerStatus, readPeerReports } from "./peer_status.ts";
 import {
@@ -115,6 +116,7 @@ export async function readStatus(monitored: MonitoredCluster, resolve = hostAddr
     minIsrOneTopics,
     storage,
     ...peerStatus(reports, nodes),
+    migration: migrationStatus(reports),
   };
   return { status, quorum };
 }
@@ -169,6 +171,7 @@ function printStatus(status: Status, quorum: Quorum | null): void {
   printNodes(status);
   printPeerStatus(status, status.nodes);
   printLine("");
+  printMigration(status.migration, status.reportingNodes.length > 0);
   if (votersNotFetching.length > 0) {
     printLine(
       `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,

@@ -54,6 +54,10 @@ const CHINESE: Readonly<Record<string, Translation>> = {
       : `磁盘已有 ${seconds} 秒无响应。`,
     remedy: "请检查磁盘和内核日志。磁盘恢复响应后，节点会自动恢复。",
   }),
+  kafkaNodeUnsafe: () => ({
+    message: "有节点正在运行 Apache Kafka，而它无法处理此集群已使用的功能。",
+    remedy: "请立即停止 Kafka，并在该节点上启动 Takhin。运行 takhin cluster status 可查看详情。",
+  }),
   replicasColocated: (values) => ({
     message: `${partitionCount(values)}的所有副本都位于同一台机器上。`,
     remedy:

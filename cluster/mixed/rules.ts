@@ -1,0 +1,79 @@
+/** What a cluster refuses during a migration, because Kafka cannot read or honor it (ADR 78). */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import { DEAD_LETTER_OWNER } from "../../config/dead_letter_configs.ts";
+import { CONNECT_CONFIGS_TOPIC, PROTECT_INTERNAL_TOPICS } from "../../config/internal_topics.ts";
+import { isMirrorKey } from "../../config/mirror/keys.ts";
+import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
+import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
+import { ENCRYPTION } from "../../protocol/derived_topic.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { FINISH_MIGRATION, type Migration } from "../../protocol/node_report.ts";
+import { incarnationOf } from "../image/incarnation.ts";
+import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
+import { mirrorSettingsOf } from "../image/mirror_topics.ts";
+import { tieredTopics } from "../image/tiered_topics.ts";
+
+/** These apply to the whole cluster, although they are in each node's file. */
+const REFUSED_SETTINGS = [
+  "takhin.encryption.new.topics",
+  "takhin.mask.fields",
+  "takhin.remote.url",
+  PROTECT_INTERNAL_TOPICS,
+] as const;
+
+/** Kafka never has to validate these two. It rejects or drops every other private topic or group config. */
+const ALLOWED: readonly string[] = [USED_SCHEMA_IDS, DEAD_LETTER_OWNER];
+
+const isOn = (value: string | null | undefined): boolean =>
+  !["", "false"].includes(value?.trim().toLowerCase() ?? "");
+
+/** Throws POLICY_VIOLATION during a migration. */
+export function requireNoMigration(feature: string, migration: Migration | undefined): void {
+  if (migration?.state !== "open") return;
+  const reason = migration.kafkaNodes.length > 0
+    ? `Apache Kafka runs on node ${
+      migration.kafkaNodes.join(", ")
+    }. Replace every Kafka node, and then`
+    : "the cluster can roll back to Apache Kafka. To give that up,";
+  throw new KafkaError(
+    "POLICY_VIOLATION",
+    `${feature} is not available while ${reason} run "takhin cluster finish-migration".`,
+  );
+}
+
+/** Throws POLICY_VIOLATION if the config must not be stored. Deleting one is always allowed. */
+export function requireKafkaCanHonor(
+  type: number,
+  key: string,
+  value: string | null,
+  migration: Migration | undefined,
+): void {
+  if (value === null || migration?.state !== "open") return;
+  if (isRefused(type, key, value, migration)) requireNoMigration(key, migration);
+}
+
+function isRefused(type: number, key: string, value: string, { kafkaNodes }: Migration): boolean {
+  if (key === "remote.storage.enable" || key === PROTECT_INTERNAL_TOPICS) return isOn(value);
+  // These leave nothing behind that would affect a rollback.
+  if (key === REASSIGNMENT_RATE || key === FINISH_MIGRATION) return kafkaNodes.length > 0;
+  if (type === ConfigResourceType.BROKER) return isMirrorKey(key);
+  return key.startsWith("takhin.") && !ALLOWED.includes(key);
+}
+
+/** Describes the settings with which a node must not start during a migration. */
+export function settingsKafkaCannotHonor(config: BrokerConfig): string[] {
+  return REFUSED_SETTINGS.filter((key) => isOn(config.staticConfigs.get(key))).map((key) =>
+    `${key} is not available during a migration from Apache Kafka, which cannot honor it. ` +
+    'Remove it until you have run "takhin cluster finish-migration".'
+  );
+}
+
+/** Returns the features in use with which a Kafka broker would lose, expose or stall data. */
+export function kafkaBlockers(image: MetadataImage): string[] {
+  return [
+    image.configs.values().some((configs) => isOn(configs.get(ENCRYPTION))) && "encrypted topics",
+    incarnationOf(image) !== null && !tieredTopics(image).next().done && "tiered topics",
+    mirrorSettingsOf(image) !== null && "a mirror",
+    image.topicsByName.has(CONNECT_CONFIGS_TOPIC) && "Takhin's Connect topics",
+  ].filter((each) => each !== false);
+}

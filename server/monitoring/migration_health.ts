@@ -1,0 +1,24 @@
+/** Reports a migration from Apache Kafka. It is a problem only if a Kafka node has joined that cannot serve the data. */
+import type { Services } from "../../broker/dispatch/services.ts";
+import { migrationOf } from "../../cluster/mixed/migration.ts";
+import { kafkaBlockers } from "../../cluster/mixed/rules.ts";
+import type { PeersReport } from "../../protocol/node_report.ts";
+import type { Problem } from "../../services/host.ts";
+
+type MigrationReport = NonNullable<PeersReport["migration"]>;
+
+export function migrationReport({ image, raft }: Services): MigrationReport {
+  const migration = migrationOf(image, raft.voters);
+  return { ...migration, blockers: migration.state === "open" ? kafkaBlockers(image) : [] };
+}
+
+export function migrationProblems({ kafkaNodes, blockers }: MigrationReport): Problem[] {
+  if (kafkaNodes.length === 0 || blockers.length === 0) return [];
+  return [{
+    code: "kafkaNodeUnsafe",
+    problem: `Node ${kafkaNodes.join(", ")} runs Apache Kafka, which cannot serve ${
+      blockers.join(" or ")
+    }.`,
+    remedy: "Stop Kafka now, and start Takhin in its place.",
+  }];
+}

@@ -1,0 +1,143 @@
+/** Keeps a rule for mixed clusters on everything that Apache Kafka does not know (ADR 78). */
+import { existsSync } from "node:fs";
+import { ConfigResourceType } from "../cluster/image/metadata_image.ts";
+import { requireKafkaCanHonor, settingsKafkaCannotHonor } from "../cluster/mixed/rules.ts";
+import { BROKER_CONFIGS } from "../config/broker/mod.ts";
+import { BrokerConfig } from "../config/broker_config.ts";
+import { GROUP_CONFIG_NAMES } from "../config/group_config.ts";
+import { TOPIC_CONFIG_NAMES } from "../config/topic/topic_config.ts";
+import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { KafkaError } from "../protocol/errors.ts";
+import type { Migration } from "../protocol/node_report.ts";
+import { readSourceFiles } from "./layers/import_graph.ts";
+
+const ROOT = new URL("../", import.meta.url);
+const PAGE = "docs/internals/replica-states.md";
+const { BROKER, GROUP, TOPIC } = ConfigResourceType;
+
+/** `start`: a node with it does not start. `mixed`, `open`: it cannot be stored in that state. */
+type Rule = "allowed" | "start" | "mixed" | "open" | "start,open";
+
+/** These affect only the node that has them, or only a feature that another rule refuses. */
+const LOCAL_KEYS = `
+  audit.log audit.topic connect.address connect.enable connect.file.dirs connect.plugin.dirs
+  connect.protected.paths connect.s3.role.locations connect.secret.dirs connect.secret.variables
+  connect.worker.memory.bytes connect.workers.max coordinator.state.max.bytes encryption.keys
+  encryption.keys.file export.role grpc.address health.address http.address http.auth http.names
+  http.origins http.proxies http.proxy.headers identity.file initial.release.version
+  log.dir.io.timeout.ms log.dir.reserve.bytes log.file log.file.bytes.max log.files.max log.format
+  log.level log.scrub.bytes.per.second log.scrub.interval.ms log.writeback.backlog.ms
+  mask.exempt.connectors mask.exempt.role metadata.state.max.bytes metrics.address
+  metrics.series.max partition.state.max.bytes proxy.address proxy.url reassignment.operation
+  registry.address registry.state.max.bytes remote.abandon.kafka.segments remote.addressing.style
+  remote.cache.bytes remote.endpoint remote.lag.ms remote.new.topics remote.read.only remote.region
+  remote.sse.algorithm remote.sse.kms.key.id remote.storage.class remote.takeover.generation
+  sasl.disconnect.revoked sasl.jwks.grace.ms shutdown.redirect.ms tokens.per.owner.max
+  transactional.id.min.idle.ms`;
+
+const MIRROR_KEYS = `
+  mirror.acls.enable mirror.credentials mirror.exclude mirror.groups.exclude mirror.groups.include
+  mirror.include mirror.principals.exclude mirror.principals.include mirror.source
+  mirror.source.cluster.id mirror.throttled.rate`;
+
+function rule(rule: Rule, keys: string): Record<string, Rule> {
+  return Object.fromEntries(keys.trim().split(/\s+/).map((key) => [`takhin.${key}`, rule]));
+}
+
+const CONFIG_RULES: readonly [number, readonly string[], Record<string, Rule>][] = [
+  [BROKER, Object.keys(BROKER_CONFIGS), {
+    ...rule("allowed", LOCAL_KEYS),
+    ...rule("open", MIRROR_KEYS),
+    ...rule("start", "encryption.new.topics mask.fields remote.url"),
+    ...rule("start,open", "internal.topics.protect"),
+    ...rule("mixed", "reassignment.throttled.rate"),
+  }],
+  [
+    TOPIC,
+    TOPIC_CONFIG_NAMES,
+    rule("open", "encryption mask.sources remote.lag.ms schemas.first.id"),
+  ],
+  [GROUP, GROUP_CONFIG_NAMES, {
+    ...rule("open", "share.retry.backoff.ms share.retry.backoff.max.ms"),
+    ...rule("allowed", "deadletterqueue.owner"),
+  }],
+];
+
+function isRefused(type: number, key: string, migration: Partial<Migration>): boolean {
+  try {
+    requireKafkaCanHonor(type, key, "true", {
+      state: "open",
+      nodes: [],
+      kafkaNodes: [],
+      ...migration,
+    });
+    return false;
+  } catch (error) {
+    assert(error instanceof KafkaError && error.detail?.startsWith(key), String(error));
+    return true;
+  }
+}
+
+function actualRule(type: number, key: string): string {
+  const stopsStart = type === BROKER &&
+    settingsKafkaCannotHonor(new BrokerConfig(new Map([[key, "true"]]))).length > 0;
+  const stored = isRefused(type, key, {})
+    ? "open"
+    : isRefused(type, key, { kafkaNodes: [2] }) && "mixed";
+  assert(!isRefused(type, key, { state: "none" }) && !isRefused(type, key, { state: "finished" }));
+  return [stopsStart && "start", stored].filter(Boolean).join() || "allowed";
+}
+
+Deno.test("every private config has a rule for mixed clusters, which the product enforces", () => {
+  for (const [type, declared, rules] of CONFIG_RULES) {
+    const keys = declared.filter((key) => key.startsWith("takhin."));
+    const actual = Object.fromEntries(keys.map((key) => [key, actualRule(type, key)]));
+    assertEquals(actual, rules, "decide in cluster/mixed/rules.ts, and list the result here");
+  }
+  assertEquals(actualRule(TOPIC, "remote.storage.enable"), "open");
+});
+
+const CORE = /^(?:protocol|raft|cluster|coordinator|broker|storage|peers|config)\//;
+const TEST_CODE = /\/testing\/|_test\.ts$/;
+
+/** Each captures the value that the page must name. Kafka assigns its tags from 0. */
+const EXTENSIONS = [
+  /(?:\btag:|_TAG =) (\d[\d_]{2,})/g,
+  /_RESOURCE = "(-\d+)"/g,
+  /"(takhin[-+A-Z][\w-]*)"/g,
+  /"(takhin\.[a-z][a-z.]*)"/g,
+];
+
+function tableRows(): string[][] {
+  const page = Deno.readTextFileSync(new URL(PAGE, ROOT)).split("## Private extensions")[1];
+  return page.split("\n").filter((line) => /^\|.*\.ts`/.test(line))
+    .map((line) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
+}
+
+Deno.test("every private tag, record and request is listed with its rule for mixed clusters", () => {
+  const rows = tableRows();
+  for (const [, extension, , code, withKafka] of rows) {
+    assert(/^(?:Ignored|Refused|Rejected|Retained|Unused)\b/.test(withKafka ?? ""), extension);
+    assert(existsSync(new URL(code.replaceAll("`", ""), ROOT)), code);
+  }
+  const listed = rows.map(([, extension]) => extension).join(" ");
+  const prefixes = Array.from(listed.matchAll(/`(takhin\.[a-z.]+\.)`/g), ([, prefix]) => prefix);
+  const declared = CONFIG_RULES.flatMap(([, keys]) => keys);
+  const hasRule = (value: string) =>
+    listed.includes(value) || declared.some((key) => [key, `${key}.`].includes(value)) ||
+    prefixes.some((prefix) => value.startsWith(prefix));
+  const files = readSourceFiles(ROOT).filter(({ path }) =>
+    CORE.test(path) && !TEST_CODE.test(path)
+  );
+  const found = files.flatMap(({ path, text }) =>
+    EXTENSIONS.flatMap((pattern) => [...text.matchAll(pattern)])
+      .map(([, value]) => ({ path, value: value.replaceAll("_", "") }))
+  );
+  assert(
+    ["10000", "-2", "takhin-repair"].every((each) => found.some(({ value }) => value === each)),
+  );
+  assertEquals(found.filter(({ value }) => !hasRule(value)), [], `add them to ${PAGE}`);
+  const described = files.filter(({ text }) => /Takhin's (?:extension|addition)/.test(text));
+  const unlisted = described.filter(({ path }) => !rows.some((row) => row[3].includes(path)));
+  assertEquals(unlisted.map(({ path }) => path), [], `add them to ${PAGE}`);
+});
