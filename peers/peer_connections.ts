@@ -3,6 +3,8 @@
  * that connects, including any TLS and authentication.
  */
 import { awaitWithTimeout, type Clock } from "../lib/async/clock.ts";
+import { EncodeError } from "../protocol/codec/writer.ts";
+import { KafkaError } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../protocol/messages/02_list_offsets.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
@@ -28,7 +30,7 @@ import { ListTransactions } from "../protocol/messages/66_list_transactions.ts";
 /** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;
 
-/** Nodes do not negotiate, and during a rolling upgrade the other node may reject a later version. */
+/** Earlier releases and Kafka 3.9 reject a later version. */
 const API_VERSIONS_VERSION = 4;
 
 /** Without these fields, the other node counts a probe as a failed request. */
@@ -120,6 +122,9 @@ interface Link {
   /** The node's address when the attempt started, if known. */
   readonly address: string | undefined;
   connection: PeerConnection | null;
+  /** The node's latest version by API key, or null until the first request has queried them. */
+  versions: ReadonlyMap<number, number> | null;
+  negotiation: Promise<void> | null;
   /** After a failed connection attempt, the earliest time of the next one. */
   retryMs: number;
   /** Doubles after each read timeout, because the node may only be slow. */
@@ -133,9 +138,10 @@ export class PeerConnections {
   constructor(private readonly options: PeerConnectionsOptions) {}
 
   /**
-   * Sends a request with the latest version of the API. Rejects with `PeerUnreachableError` if the
-   * connection fails or cannot be opened, and otherwise with the connection's error. If `failFast`
-   * is set, the read timeout applies.
+   * Sends a request with the latest version that both nodes support. Rejects with UNSUPPORTED_VERSION
+   * if that version lacks a field that is set, with `PeerUnreachableError` if the connection fails or
+   * cannot be opened, and otherwise with the connection's error. If `failFast` is set, the read
+   * timeout applies.
    */
   async request<Q extends Fields, S extends Fields>(
     to: number,
@@ -149,11 +155,18 @@ export class PeerConnections {
       throw unreachable(to, error);
     });
     const startMs = clock.monotonic();
-    const [version, request] = api.key === ApiVersions.key
-      ? [API_VERSIONS_VERSION, { ...SOFTWARE, ...body }]
-      : [parseVersions(api.request.versions).max, body];
+    const isProbe = api.key === ApiVersions.key;
     const readTimeoutMs = failFast ? link.readTimeoutMs : Infinity;
+    const latest = parseVersions(api.request.versions).max;
+    let version = latest;
     try {
+      if (!isProbe && link.versions === null) {
+        await (link.negotiation ??= negotiate(link, connection, readTimeoutMs));
+      }
+      version = isProbe
+        ? API_VERSIONS_VERSION
+        : Math.min(latest, link.versions!.get(api.key) ?? latest);
+      const request = isProbe ? { ...SOFTWARE, ...body } : body;
       const response = await connection.request(api, version, request, readTimeoutMs);
       const elapsedMs = clock.monotonic() - startMs;
       // A node that is always slow keeps its longer timeout, or every other request would reconnect.
@@ -163,10 +176,18 @@ export class PeerConnections {
       return response;
     } catch (error) {
       if (failFast && error instanceof ReadTimeoutError) link.readTimeoutMs = 2 * readTimeoutMs;
+      if (error instanceof EncodeError && version < latest) {
+        throw new KafkaError("UNSUPPORTED_VERSION", `node ${to} is too old: ${error.message}`);
+      }
       if (!connection.isClosed) throw error;
       healthOf?.(to)?.onFailure(error as Error);
       throw unreachable(to, error);
     }
+  }
+
+  /** Returns the node's latest version of each API, if the connection for `api` has negotiated them. */
+  versionsOf(id: number, { key }: Api): ReadonlyMap<number, number> | null {
+    return this.links.get(linkKey(id, key))?.versions ?? null;
   }
 
   private connectionOf({ opening }: Link, { key }: Api): Promise<PeerConnection> {
@@ -211,6 +232,8 @@ export class PeerConnections {
       address: this.options.addressOf?.(to),
       readTimeoutMs,
       connection: null,
+      versions: null,
+      negotiation: null,
       retryMs: Infinity,
     };
     connect(to).then((connection) => {
@@ -237,6 +260,22 @@ export class PeerConnections {
   close(): void {
     this.isClosed = true;
     for (const { connection } of this.links.values()) connection?.close();
+  }
+}
+
+/** Kafka closes the connection if it receives a version that it lacks. A new connection may reach another release. */
+async function negotiate(link: Link, connection: PeerConnection, timeoutMs: number): Promise<void> {
+  try {
+    const response = await connection.request(
+      ApiVersions,
+      API_VERSIONS_VERSION,
+      SOFTWARE,
+      timeoutMs,
+    );
+    // An error response lists no other API, so requests then use their latest version.
+    link.versions = new Map(response.apiKeys.map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
+  } finally {
+    link.negotiation = null;
   }
 }
 

@@ -1,5 +1,7 @@
 import { assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { ManualClock } from "../lib/testing/manual_clock.ts";
+import { Writer } from "../protocol/codec/writer.ts";
+import { KafkaError } from "../protocol/errors.ts";
 import { Fetch } from "../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { Vote } from "../protocol/messages/52_vote.ts";
@@ -7,10 +9,11 @@ import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import { Envelope } from "../protocol/messages/58_envelope.ts";
 import type { Api } from "../protocol/schema/schema.ts";
 import { ReadTimeoutError } from "./connection.ts";
+import { encodeFrame } from "./frames.ts";
 import { type PeerConnection, PeerConnections } from "./peer_connections.ts";
 import { PeerUnreachableError } from "./peer_unreachable_error.ts";
 
-/** Responds only when the test calls `respond()`. */
+/** Responds to the version negotiation immediately, and to other requests when the test calls `respond()`. */
 class TestConnection {
   isClosed = false;
   readonly requests: [name: string, version: number][] = [];
@@ -18,7 +21,16 @@ class TestConnection {
   readonly readTimeoutMs: number[] = [];
   private readonly responses: PromiseWithResolvers<never>[] = [];
 
-  request(api: Api, version: number, _body: unknown, readTimeoutMs: number): Promise<never> {
+  negotiations = 0;
+
+  constructor(private readonly apiKeys: readonly object[] = []) {}
+
+  request(api: Api, version: number, body: never, readTimeoutMs: number): Promise<unknown> {
+    if (api.key === ApiVersions.key && !("isProbe" in body)) {
+      this.negotiations++;
+      return Promise.resolve({ apiKeys: this.apiKeys });
+    }
+    encodeFrame(api, version, { correlationId: 0, clientId: null }, body, new Writer());
     this.requests.push([api.name, version]);
     this.readTimeoutMs.push(readTimeoutMs);
     const response = Promise.withResolvers<never>();
@@ -39,14 +51,14 @@ class TestConnection {
 function testPeers() {
   const clock = new ManualClock();
   const opened: TestConnection[] = [];
-  const state = { isReachable: true, attempts: 0 };
+  const state = { isReachable: true, attempts: 0, apiKeys: [] as object[] };
   const peers = new PeerConnections({
     clock,
     readTimeoutMs: () => 1000,
     connect() {
       state.attempts++;
       if (!state.isReachable) return Promise.reject(new Error("connection refused"));
-      const connection = new TestConnection();
+      const connection = new TestConnection(state.apiKeys);
       opened.push(connection);
       return Promise.resolve(connection as unknown as PeerConnection);
     },
@@ -190,10 +202,32 @@ Deno.test("PeerConnections: disconnecting a node fails a request that is still c
 
 Deno.test("PeerConnections: ApiVersions uses a version that nodes of earlier releases accept", async () => {
   const { opened, peers } = testPeers();
-  const response = peers.request(2, ApiVersions, {});
+  const response = peers.request(2, ApiVersions, { isProbe: true } as never);
   await nextTick();
   assertEquals(opened[0].requests, [["ApiVersions", 4]]);
   opened[0].respond();
   await response;
   peers.close();
+});
+
+Deno.test("PeerConnections: requests use the latest common version, negotiated once per connection", async () => {
+  const { opened, state, peers } = testPeers();
+  for (const [maxVersion, version] of [[1, 1], [99, 2]]) {
+    state.apiKeys = [{ apiKey: Vote.key, maxVersion }];
+    const votes = [peers.request(2, Vote, {}), peers.request(2, Vote, {})];
+    await nextTick();
+    const connection = opened.at(-1)!;
+    assertEquals(connection.requests, [["Vote", version], ["Vote", version]]);
+    assertEquals(connection.negotiations, 1);
+    connection.close();
+    for (const each of votes) await assertRejects(() => each, PeerUnreachableError);
+  }
+});
+
+Deno.test("PeerConnections: a field that the other node lacks fails with UNSUPPORTED_VERSION", async () => {
+  const { opened, state, peers } = testPeers();
+  state.apiKeys = [{ apiKey: Vote.key, maxVersion: 1 }];
+  const topics = [{ partitions: [{ preVote: true }] }];
+  await assertRejects(() => peers.request(2, Vote, { topics }), KafkaError, "preVote");
+  assertEquals([opened[0].requests, opened[0].isClosed], [[], false]);
 });

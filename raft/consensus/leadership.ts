@@ -5,7 +5,7 @@ import { validateFetchOffset } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
 
 /** The maximum time a fetch is delayed, in milliseconds (`MAX_FETCH_WAIT_MS` in Kafka). */
-const FETCH_WAIT_MS_MAX = 500;
+export const FETCH_WAIT_MS_MAX = 500;
 
 interface DelayedFetch {
   readonly request: FetchRequest;

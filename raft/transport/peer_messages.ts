@@ -10,6 +10,7 @@ import { BeginQuorumEpoch } from "../../protocol/messages/53_begin_quorum_epoch.
 import { EndQuorumEpoch } from "../../protocol/messages/54_end_quorum_epoch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import { FETCH_WAIT_MS_MAX } from "../consensus/leadership.ts";
 import type {
   BeginEpochRequest,
   EndEpochRequest,
@@ -210,8 +211,8 @@ const fetch: PeerCodec<
   writeRequest: (request, { clusterId, fetchBytesMax }) => ({
     clusterId,
     replicaState: { replicaId: request.replica.id },
-    // The leader's core decides how long to delay a fetch.
-    maxWaitMs: 0,
+    // Takhin's core ignores this, but a Kafka leader would otherwise respond in a busy loop.
+    maxWaitMs: FETCH_WAIT_MS_MAX,
     minBytes: 0,
     rackId: request.isRepair ? REPAIR_RACK : "",
     topics: [{

@@ -100,3 +100,9 @@ for (const [kind, typed] of Object.entries(PEER_CODECS)) {
     assertThrows(() => codec.readRequest(body), KafkaError, "exactly one topic and one partition");
   });
 }
+
+Deno.test("peer messages: a fetch lets a Kafka leader wait for records", () => {
+  const settings = { clusterId: CLUSTER, fetchBytesMax: 1, localEndpoints: [] };
+  const { maxWaitMs } = PEER_CODECS.fetch.writeRequest(requestOf("fetch") as never, settings);
+  assertEquals(maxWaitMs, 500);
+});

@@ -1,15 +1,15 @@
 /** Sends requests to the other quorum members and handles theirs. */
-import { KafkaError } from "../../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { ReplyToken } from "../consensus/effects.ts";
-import type { PeerRequest } from "../consensus/messages.ts";
+import type { PeerRequest, VoteRequest } from "../consensus/messages.ts";
 import type { Address, Endpoint, StaticVoter } from "./member_addresses.ts";
 import { PEER_CODECS, type PeerCodec, type PeerReply } from "./peer_messages.ts";
 
 export interface PeerTransport {
   /**
-   * Sends a request in the API's latest version. Rejects after a bounded timeout, or with
-   * `PeerUnreachableError` if the connection is lost.
+   * Sends a request in the latest common version. Rejects after a bounded timeout, with UNSUPPORTED_VERSION
+   * if that version lacks a field, or with `PeerUnreachableError` if the connection is lost.
    */
   request<Q extends Fields, S extends Fields>(
     to: number,
@@ -64,7 +64,7 @@ export function sendToPeer(
     );
   switch (request.kind) {
     case "vote":
-      return sendRequest(PEER_CODECS.vote, request);
+      return sendRequest(PEER_CODECS.vote, request).catch((error) => assumePreVote(request, error));
     case "beginEpoch":
       return sendRequest(PEER_CODECS.beginEpoch, request);
     case "endEpoch":
@@ -72,6 +72,16 @@ export function sendToPeer(
     case "fetch":
       return sendRequest(PEER_CODECS.fetch, request);
   }
+}
+
+/**
+ * Kafka 3.9 has no pre-vote (KIP-996). As in later releases of Kafka, the election then starts
+ * without one. That is safe, because a pre-vote only avoids needless elections.
+ */
+function assumePreVote({ preVote, epoch }: VoteRequest, error: unknown): PeerReply {
+  const isUnsupported = error instanceof KafkaError && error.code === ErrorCode.UNSUPPORTED_VERSION;
+  if (!preVote || !isUnsupported) throw error;
+  return { response: { kind: "vote", isGranted: true, epoch, leaderId: -1 }, records: null };
 }
 
 /** Handles requests from peers. `RaftNode` implements it. */
