@@ -19,6 +19,7 @@ import { hostPort } from "../lib/net/ip_address.ts";
 import { type Scheduler, schedulerOf } from "../lib/async/scheduler.ts";
 import { Timeouts } from "../lib/async/timeouts.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import { BrokerHeartbeat } from "../protocol/messages/63_broker_heartbeat.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
@@ -288,6 +289,11 @@ export class Broker {
       diskPressure: this.nodeDisks.pressure,
       control: this.control,
       brokers: this.peers.brokers,
+      controllerVersions: () =>
+        this.peers.activeController.versionsOf(
+          this.metadata.raft.leaderAndEpoch.leaderId,
+          BrokerHeartbeat,
+        ),
       peerProblems: () => this.peers.problems(),
       coordinators: this.coordinators,
       counts: this.monitoring.counts,

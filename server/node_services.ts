@@ -60,6 +60,7 @@ export interface NodeComponents {
   readonly diskPressure: DiskPressure;
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
+  readonly controllerVersions: () => ReadonlyMap<number, number> | null;
   readonly brokers: Pick<PeerConnections, "request">;
   readonly peerProblems: Services["peerProblems"];
   readonly coordinators: NodeCoordinators;
@@ -141,7 +142,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
       random,
       bytesMax: () => config.number("telemetry.max.bytes"),
     }),
-    advertisedApis,
+    advertisedApis: (role) => advertisedApis(role, parts.controllerVersions()),
   };
   return services;
 }

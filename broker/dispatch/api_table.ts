@@ -230,12 +230,22 @@ export function apiEntry(key: number): ApiEntry | undefined {
   return byKey[key];
 }
 
-/** Returns the APIs that ApiVersions advertises on listeners with this role. */
-export function advertisedApis(role: ListenerRole): AdvertisedApi[] {
+/** Both roles serve these without forwarding: Fetch, ApiVersions and DescribeCluster. */
+const NEVER_FORWARDED: readonly number[] = [1, 18, 60];
+
+/**
+ * Returns the APIs that ApiVersions advertises on listeners with this role. As in Kafka, a broker
+ * omits the versions that it would forward to a controller that lacks them.
+ */
+export function advertisedApis(
+  role: ListenerRole,
+  controllerVersions: ReadonlyMap<number, number> | null = null,
+): AdvertisedApi[] {
   return API_ENTRIES.filter(({ listeners }) => listeners.includes(role))
-    .map(({ key, advertisedMin, max }) => ({
-      apiKey: key,
-      minVersion: advertisedMin,
-      maxVersion: max,
-    }));
+    .map(({ key, listeners, advertisedMin, max }) => {
+      const isForwarded = role === "broker" && listeners.includes("controller") &&
+        !NEVER_FORWARDED.includes(key);
+      const maxVersion = Math.min(max, isForwarded ? controllerVersions?.get(key) ?? max : max);
+      return { apiKey: key, minVersion: advertisedMin, maxVersion };
+    });
 }

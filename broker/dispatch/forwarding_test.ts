@@ -24,6 +24,8 @@ import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
+import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
+import { advertisedApis } from "./api_table.ts";
 
 const timeoutMs = 10_000;
 const TOPIC = 2;
@@ -180,4 +182,35 @@ Deno.test("forwarding: an envelope must contain a valid, forwardable request", a
   for (const [data, address, error] of invalidCases) {
     assertEquals((await sendEnvelope(data, address)).errorCode, error);
   }
+});
+
+Deno.test("forwarding: a former controller fails the envelope of DescribeQuorum, so that Kafka finds the new one", async () => {
+  await using cluster = await TestCluster.start();
+  const { active, other } = await cluster.controllers();
+  const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
+  const writer = new Writer();
+  encodeFrame(DescribeQuorum, 2, { correlationId: 7, clientId: "c" }, { topics }, writer);
+  const envelope = {
+    requestData: writer.copy().subarray(4),
+    requestPrincipal: serializePrincipal(ANONYMOUS),
+    clientHostAddress: new Uint8Array([127, 0, 0, 1]),
+  };
+  const errorOf = async (node: typeof active) =>
+    (await cluster.connectController(node).request(Envelope, 0, envelope)).errorCode;
+  assertEquals([await errorOf(active), await errorOf(other)], [0, ErrorCode.NOT_CONTROLLER]);
+});
+
+Deno.test("forwarding: a broker advertises no version of a forwarded API that the controller lacks", () => {
+  const older = new Map([[UpdateFeatures.key, 1], [Metadata.key, 1], [1, 17], [
+    CreateTopics.key,
+    99,
+  ]]);
+  const changes = (role: "broker" | "controller") => {
+    const own = advertisedApis(role);
+    return advertisedApis(role, older).filter(({ maxVersion }, i) =>
+      maxVersion !== own[i].maxVersion
+    );
+  };
+  assertEquals(changes("broker"), [{ apiKey: UpdateFeatures.key, minVersion: 0, maxVersion: 1 }]);
+  assertEquals(changes("controller"), []);
 });

@@ -3,7 +3,7 @@
  * KIP-853).
  */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
-import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
+import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeQuorum,
   type DescribeQuorumRequest,
@@ -87,7 +87,11 @@ function withoutDynamicVoterFields(response: DescribeQuorumResponse): DescribeQu
 export const describeQuorum = apiHandler({
   api: DescribeQuorum,
   forwards: "all",
-  handle(request, { services, version }) {
+  handle(request, { services, version, forwardedId }) {
+    // A Kafka broker looks for the new controller only if the envelope itself fails.
+    if (forwardedId !== undefined && services.raft.describe() === null) {
+      throw new KafkaError("NOT_CONTROLLER");
+    }
     if (!isAboutMetadataLog(request)) {
       return errorResponse(request, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     }
