@@ -26,8 +26,8 @@ export function migrationStatus(reports: readonly PeersReport[]): MigrationStatu
 }
 
 /** Prints nothing for a cluster that has always run Takhin. */
-export function printMigration(migration: MigrationStatus | null, hasReports: boolean): void {
-  if (!hasReports) printLine("software: unknown; no broker has identified itself as Takhin");
+export function printMigration(migration: MigrationStatus | null, isTakhin: boolean): void {
+  if (!isTakhin) printLine("software: no running broker identifies itself as Takhin");
   if (migration === null || migration.state === "none") return;
   const { nodes, canRollBack, blockers } = migration;
   for (const [software, group] of Map.groupBy(nodes, ({ software }) => software)) {

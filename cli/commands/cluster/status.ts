@@ -171,7 +171,10 @@ function printStatus(status: Status, quorum: Quorum | null): void {
   printNodes(status);
   printPeerStatus(status, status.nodes);
   printLine("");
-  printMigration(status.migration, status.reportingNodes.length > 0);
+  printMigration(
+    status.migration,
+    status.migration !== null || status.storage.some(({ report }) => report),
+  );
   if (votersNotFetching.length > 0) {
     printLine(
       `voters not fetching: ${votersNotFetching.length} of ${quorum!.currentVoters.length}`,
