@@ -11,6 +11,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { findingLines, Findings } from "../../../client/mirror/check/findings.ts";
 import { readMessageFormats } from "../../../client/mirror/check/message_formats.ts";
 import { METADATA_VERSION, unsupportedLevel } from "../../../cluster/features.ts";
+import { settingsKafkaCannotHonor } from "../../../cluster/mixed/rules.ts";
 import {
   BrokerConfig,
   brokerConfigKey,
@@ -40,6 +41,7 @@ const MIRROR = 'or use "takhin mirror"';
 const ZOOKEEPER = `Takhin does not support ZooKeeper; finish the migration to KRaft, ${MIRROR}`;
 const CHECK_OPTIONS = "check --config and --bootstrap-server";
 const HTTP_PORTS = { http: 8080, registry: 8081, proxy: 8082 } as const;
+const IDENTITY_KEYS: readonly string[] = ["process.roles", "log.dirs", "metadata.log.dir"];
 const FILE_ONLY_KEYS: readonly string[] = [...STARTUP_ONLY_KEYS, "config.providers"];
 /** `checkFile` covers these keys, and Kafka's default would be invalid or misleading advice. */
 const NOT_COMPARED = /^(broker\.id$|log\.dir$|group\.consumer\.assignors$|remote\.log\.|takhin\.)/;
@@ -117,7 +119,10 @@ export class Preflight extends Findings {
     for (const name of moving?.map(layout.partitionLabel) ?? []) {
       this.block(name, 'being reassigned; wait, or run "takhin cluster cancel"');
     }
-    this.checkFeatures(features, roles.length === 1 || nodes.length > 1 || (voters ?? 1) > 1);
+    const isMultiNode = roles.length === 1 || nodes.length > 1 || (voters ?? 1) > 1;
+    this.checkFeatures(features, isMultiNode);
+    const refused = isMultiNode ? settingsKafkaCannotHonor(this.config) : [];
+    for (const message of refused) this.block("config", message);
     if (level > IBP_3_9_IV0 || roles.includes("controller")) return;
     this.skip("controllers", "only their files show an unfinished ZooKeeper migration; check them");
   }
@@ -144,7 +149,9 @@ export class Preflight extends Findings {
     const formats = await readMessageFormats(cluster, live, hosted.filter((t) => !denied.has(t)));
     const unread = new Set(formats.pending.values().map(({ topic }) => topic));
     for (const { name } of denied) unread.add(name!);
-    for (const name of unread) this.skip(name, "message format not checked; this needs Read");
+    for (const name of unread) {
+      this.skip(name, "message format not checked; needs Read and a leader");
+    }
     for (const name of formats.blockers.keys()) {
       this.block(
         name,
@@ -191,6 +198,8 @@ export class Preflight extends Findings {
         if (FILE_ONLY_KEYS.includes(name)) {
           this.block(name, "Takhin ignores the dynamic config; move its settings to the file");
         } else if (key.ifIgnored && value !== null) this.settings.set(name, { value, origin });
+      } else if (IDENTITY_KEYS.includes(name) && value !== null) {
+        this.block(name, `the node runs with "${value}", not "${own}"; ${CHECK_OPTIONS}`);
       } else if (isMissing && isUsed && isSecurityKey(name)) {
         this.block(name, "the node runs with this security setting, but the file lacks it; add it");
       } else if (value !== null && key.type !== "password" && (isUsed || isMissing)) {
@@ -224,8 +233,11 @@ export class Preflight extends Findings {
       const upgrade = `upgrade Kafka and this level, ${MIRROR}`;
       if (problem !== null) this.block(name, `${problem}; upgrade Takhin, ${MIRROR}`);
       else if (name !== METADATA_VERSION || !isMultiNode) continue;
-      else if (level < IBP_3_7_IV0) {
-        this.block(name, `it is ${level}, but several nodes need 15 (3.7-IV0); ${upgrade}`);
+      else if (level < IBP_3_7_IV0 || maxSupported < IBP_3_9_IV0) {
+        this.block(
+          name,
+          `it is ${level}; several nodes need 15 and Kafka 3.9 or later; ${upgrade}`,
+        );
       } else if (!TESTED_LEVELS.includes(level) || !TESTED_LEVELS.includes(maxSupported)) {
         this.warn(name, `several nodes are tested only with Kafka 3.9 and 4.4; ${upgrade}`);
       }

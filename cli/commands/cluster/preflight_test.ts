@@ -5,6 +5,15 @@ import { BrokerConfig } from "../../../config/broker_config.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
+import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
+import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
+import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import { writeProperties } from "../../../tests/support/processes/node_site.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
@@ -15,7 +24,7 @@ const FILE: Configs = {
   "process.roles": "broker,controller",
   "node.id": "1",
   "listeners": "PLAINTEXT://127.0.0.1:0",
-  "log.dirs": "/var/lib/kafka",
+  "log.dirs": "/nonexistent/kafka",
   "takhin.http.address": "",
   "takhin.registry.address": "",
   "takhin.proxy.address": "",
@@ -67,6 +76,7 @@ Deno.test("cluster preflight: running configs are reported if Takhin would use o
   assertFindings(check(delay, "3000", "default"), /^warn .*"3000" now, but "0"/);
   assertFindings(check(delay, "0", "default"));
   assertFindings(check("log.dir", "/tmp/kafka-logs", "default"));
+  assertFindings(check("log.dirs", "/data", "static"), /^block .*runs with "\/data"/);
   assertFindings(check("num.network.threads", "99", "default"));
   assertFindings(check("log.retention.ms", "5", "cluster"));
   assertFindings(check("metric.reporters", "a.B", "static"), /^warn .*does not run on the JVM/);
@@ -90,6 +100,7 @@ Deno.test("cluster preflight: several nodes need a higher metadata.version than 
     );
   assertFindings(check(14, 21, false));
   assertFindings(check(14, 21, true), /^block .*need 15/);
+  assertFindings(check(20, 20, true), /^block .*Kafka 3.9 or later/);
   assertFindings(check(15, 21, true), /^warn .*tested only/);
   assertFindings(check(21, 27, true), /^warn .*tested only/);
   assertFindings(check(21, 33, true));
@@ -158,10 +169,19 @@ Deno.test("cluster preflight: the file must belong to the cluster, and pass conf
   const check = (configs: Configs = {}) =>
     preflight(server, { ...FILE, "log.dirs": node.directory, ...configs });
   const blockers = async (configs: Configs) => ({ ...await check(configs), warnings: [] });
+  const wrongPath = /^block log.dirs/;
   assertFindings(await check(), ...OUTAGE);
   assertFindings(await check({ "num.partitons": "1" }), /^warn .*unknown key/, ...OUTAGE);
-  assertFindings(await blockers({ "log.dirs": other.directory }), /^block .*belongs to node 1/);
-  assertFindings(await blockers({ "log.dirs": `${node.directory}/x` }), /^unknown .*not found/);
+  assertFindings(
+    await blockers({ "log.dirs": other.directory }),
+    /^block .*belongs to node 1/,
+    wrongPath,
+  );
+  assertFindings(
+    await blockers({ "log.dirs": `${node.directory}/x` }),
+    wrongPath,
+    /^unknown .*not found/,
+  );
   assertFindings(await blockers({ "node.id": "2" }), /^block .*not node 2/, /^block .*no node 2/);
   assertFindings(
     await blockers({ "create.topic.policy.class.name": "a.B" }),
@@ -169,6 +189,48 @@ Deno.test("cluster preflight: the file must belong to the cluster, and pass conf
   );
   await run("broker", "alter", "--cluster", "--config", "num.network.threads=4", "-b", server);
   assertFindings(await check(), ...OUTAGE, /^warn num.network.threads: no effect/);
+});
+
+/** The only broker of a Kafka 3.9 cluster. Partition t-0 has message format v1, and is being reassigned. */
+function fakeKafka(): FakeBroker {
+  const broker = FakeBroker.listen();
+  const brokers = [{ nodeId: 1, brokerId: 1, host: "127.0.0.1", port: broker.port }];
+  const records = new Uint8Array(32).fill(1);
+  const replicas = { leaderId: 1, replicaNodes: [1], isrNodes: [1] };
+  const partitions = [{ partitionIndex: 0, offset: 0, records, ...replicas }];
+  const topics = [{ name: "t", topic: "t", partitions }];
+  const feature = { name: "metadata.version", maxVersion: 21, maxVersionLevel: 21 };
+  const quorum = { leaderId: 9, currentVoters: [{ replicaId: 9 }] };
+  return broker
+    .on(ApiVersions, () => ({
+      apiKeys: Array.from({ length: 61 }, (_, apiKey) => ({ apiKey, maxVersion: 12 })),
+      supportedFeatures: [feature],
+      finalizedFeatures: [feature],
+    }))
+    .on(Metadata, () => ({ brokers, topics, controllerId: 1 }))
+    .on(DescribeCluster, () => ({ brokers }))
+    .on(DescribeConfigs, () => ({ results: [{ resourceName: "t" }] }))
+    .on(DescribeLogDirs, () => ({ results: [{ topics }] }))
+    .on(ListOffsets, () => ({ topics }))
+    .on(Fetch, () => ({ responses: topics }))
+    .on(DescribeQuorum, () => ({ topics: [{ partitions: [quorum] }] }))
+    .on(ListPartitionReassignments, () => ({ topics }));
+}
+
+Deno.test("cluster preflight: old formats, reassignments and Takhin's features block a broker", async () => {
+  await using kafka = fakeKafka();
+  const file = {
+    ...FILE,
+    "process.roles": "broker",
+    "controller.quorum.voters": "9@127.0.0.1:1",
+    "controller.listener.names": "CONTROLLER",
+    "takhin.mask.fields": "password",
+  };
+  assertFindings(
+    await preflight(kafka.address, file),
+    ...[/^block t: .*v0 or v1/, /^block t-0: being reassigned/, /^block config: takhin.mask/],
+    ...[/^warn .*only broker/, /^unknown .*meta.properties/, /^unknown controllers: .*ZooKeeper/],
+  );
 });
 
 Deno.test("cluster preflight: ZooKeeper in the file or in the cluster is a blocker", async () => {
