@@ -34,7 +34,7 @@ export interface Snapshot {
   /** The kraft.version and voter set, which are stored only with dynamic voters (KIP-853). */
   readonly quorum: VoterConfiguration;
   /** Whether the footer has Takhin's tag. */
-  readonly hasEndOffset: boolean;
+  readonly hasEndOffset?: boolean;
 }
 
 /** Orders snapshots oldest first (`OffsetAndEpoch`). */

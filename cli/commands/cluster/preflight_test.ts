@@ -18,7 +18,7 @@ import { writeProperties } from "../../../tests/support/processes/node_site.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 import { run } from "../../testing/run.ts";
-import { Preflight } from "./preflight.ts";
+import { PreflightChecks } from "./preflight_checks.ts";
 
 const FILE: Configs = {
   "process.roles": "broker,controller",
@@ -42,8 +42,11 @@ function assertFindings({ blockers, warnings, unknown }: Findings, ...expected: 
   assert(matches, `expected ${expected.join(" ")}, got:\n${lines.join("\n")}`);
 }
 
-function findingsOf(check: (preflight: Preflight) => unknown, file: Configs = FILE): Findings {
-  const preflight = new Preflight();
+function findingsOf(
+  check: (preflight: PreflightChecks) => unknown,
+  file: Configs = FILE,
+): Findings {
+  const preflight = new PreflightChecks();
   preflight.config = new BrokerConfig(new Map(Object.entries(file)));
   check(preflight);
   const { blockers, warnings, unknown } = preflight;
