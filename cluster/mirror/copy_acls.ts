@@ -11,7 +11,9 @@ import {
 } from "../../security/acl.ts";
 import {
   isDeny,
+  isPattern,
   type SourceAcl,
+  sourceAclText,
   TopicNames,
   unsupportedAclProblem,
 } from "../../security/mirrored_acls.ts";
@@ -21,8 +23,8 @@ import { revisionOf } from "./copy_topics.ts";
 
 const NARROWED_MAX = 100_000;
 const TOO_MANY_NARROWED =
-  "the wildcard and prefixed ACLs that the source added after a promotion " +
-  'cover too many topics; create them here with "takhin acl add", or use --exclude-principals';
+  "the wildcard and prefixed ACLs that the source changed after a promotion " +
+  'cover too many topics; use "takhin acl add" or "takhin acl remove" here, or --exclude-principals';
 
 export interface SourceAcls {
   readonly acls: readonly SourceAcl[];
@@ -37,7 +39,7 @@ export interface AclChanges {
   readonly records: MetadataRecord[];
   readonly problem: string | null;
   /** The ACLs that only one cluster has, and that apply to both promoted and unpromoted topics, or their clients. */
-  readonly differing: readonly SourceAcl[];
+  readonly differing: readonly string[];
 }
 
 function opensTopic(acl: SourceAcl, matches: (name: string) => boolean): boolean {
@@ -73,9 +75,10 @@ export class AclCopy {
   /** Both are keyed by the copy ID. */
   private readonly existing = new Map<string, Acl>();
   private readonly wanted = new Map<string, SourceAcl>();
-  private readonly differing: SourceAcl[] = [];
+  private readonly differing: string[] = [];
   /** The source's group and transactional ID DENYs that are not copied, because their principals have moved. */
   private readonly withheld: SourceAcl[] = [];
+  private narrowed = 0;
   private problem: string | null = null;
   private lacksDeny = false;
 
@@ -115,22 +118,47 @@ export class AclCopy {
   /** Selects the part of each new shared ACL that neither opens a promoted topic nor denies its clients. */
   private *narrow(shared: readonly SourceAcl[]): Steps<void> {
     const { owners, wanted } = this;
-    let narrowed = 0;
     for (const acl of shared) {
       yield;
       const isTopic = acl.resourceType === ResourceType.TOPIC;
-      if (isTopic || isDeny(acl)) this.differing.push(acl);
+      if (isTopic || isDeny(acl)) this.differing.push(sourceAclText(acl));
       else wanted.set(owners.copyId(acl), acl);
-      for (const resourceName of isFence(acl) ? [] : this.unpromoted.coveredBy(acl)) {
+      for (const literal of isFence(acl) ? [] : yield* this.literals(acl, this.unpromoted)) {
         yield;
-        if (++narrowed > NARROWED_MAX) {
-          [this.problem, this.lacksDeny] = [TOO_MANY_NARROWED, true];
-          return;
-        }
-        const literal = { ...acl, resourceName, patternType: PatternType.LITERAL };
-        const id = owners.copyId(literal);
-        if (owners.isInScope(literal, id) && !owners.hasMoved(literal)) wanted.set(id, literal);
+        if (!owners.hasMoved(literal)) wanted.set(literal.id, literal);
       }
+    }
+  }
+
+  /** Returns the ACL for each of the topics that it covers. The result is incomplete if `narrowed` exceeds its limit. */
+  private *literals(acl: SourceAcl, topics: TopicNames): Steps<Acl[]> {
+    const literals: Acl[] = [];
+    for (const resourceName of topics.coveredBy(acl)) {
+      yield;
+      if (++this.narrowed > NARROWED_MAX) {
+        [this.problem, this.lacksDeny] = [TOO_MANY_NARROWED, true];
+        break;
+      }
+      const literal = { ...acl, resourceName, patternType: PatternType.LITERAL };
+      const id = this.owners.copyId(literal);
+      if (this.owners.isInScope(literal, id)) literals.push({ ...literal, id });
+    }
+    return literals;
+  }
+
+  /** Replaces each revoked shared ALLOW with literal ones for the topics that the source no longer owns. */
+  private *revoke(revoked: readonly Acl[], records: MetadataRecord[]): Steps<void> {
+    const topics = new TopicNames(revoked.length === 0 ? [] : [...this.image.topicsByName.keys()]);
+    for (const acl of revoked) {
+      const literals = yield* this.literals(acl, topics);
+      if (this.narrowed > NARROWED_MAX) return;
+      for (const literal of literals) {
+        yield;
+        if (this.existing.has(literal.id) || !this.owners.hasMoved(literal)) continue;
+        this.existing.set(literal.id, literal);
+        records.push(metadataRecord("AccessControlEntryRecord", 0, literal));
+      }
+      records.push(metadataRecord("RemoveAccessControlEntryRecord", 0, { id: acl.id }));
     }
   }
 
@@ -142,13 +170,18 @@ export class AclCopy {
     }
     yield* this.readSource();
     const [addDeny, addAllow, removeAllow, removeDeny]: MetadataRecord[][] = [[], [], [], []];
+    const revoked: Acl[] = [];
     for (const [id, acl] of existing) {
       yield;
       if (wanted.has(id) || acl.id !== id || !owners.isInScope(acl, id)) continue;
       const record = metadataRecord("RemoveAccessControlEntryRecord", 0, { id });
       if (!owners.hasMoved(acl)) (isDeny(acl) ? removeDeny : removeAllow).push(record);
-      else if (this.isShared(acl)) differing.push(acl);
+      else if (!this.isShared(acl)) continue;
+      else if (acl.resourceType === ResourceType.TOPIC && isPattern(acl) && !isDeny(acl)) {
+        revoked.push(acl);
+      } else differing.push(`${sourceAclText(acl)} (removed in the source)`);
     }
+    yield* this.revoke(revoked, removeAllow);
     // A topic that exists only here retains the ACLs that were copied before its creation, but gets no further ALLOW.
     const isUnmirrored = (name: string): boolean =>
       image.topicsByName.has(name) && revisionOf(image, name) === null;
@@ -157,8 +190,9 @@ export class AclCopy {
       if (existing.has(id) || opensTopic(acl, isUnmirrored)) continue;
       const record = metadataRecord("AccessControlEntryRecord", 0, { ...acl, id });
       if (isDeny(acl)) addDeny.push(record);
-      else if (this.withheld.some((deny) => restricts(deny, acl))) differing.push(acl);
-      else addAllow.push(record);
+      else if (this.withheld.some((deny) => restricts(deny, acl))) {
+        differing.push(sourceAclText(acl));
+      } else addAllow.push(record);
     }
     // While a DENY cannot be copied, access may only be narrowed.
     const ordered = this.lacksDeny

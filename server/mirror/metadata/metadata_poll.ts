@@ -45,12 +45,7 @@ import {
 import { sourceOwnedSelector, topicSelector } from "../../../config/mirror/topic_selection.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import {
-  isCopiedAcl,
-  NO_AUTHORIZER,
-  type SourceAcl,
-  sourceAclText,
-} from "../../../security/mirrored_acls.ts";
+import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";
 import type { MirrorContext } from "../context.ts";
 import { awaitsFinalCopy, planPoll } from "./poll_plan.ts";
 
@@ -85,10 +80,10 @@ function isAllPromoted({ promoted, retired, following }: Ownership): boolean {
   return promoted.length > retired.length && following.length === 0;
 }
 
-function sharedAclsNote(differing: readonly SourceAcl[]): MirrorProblem {
+function sharedAclsNote(differing: readonly string[]): MirrorProblem {
   const message = "the source's changes are not applied to promoted topics and their clients; if " +
     `you need them here, use "takhin acl add" or "takhin acl remove" (${differing.length} in total): ` +
-    differing.map(sourceAclText).sort().slice(0, NOTED_ACLS_MAX).join(", ");
+    differing.toSorted().slice(0, NOTED_ACLS_MAX).join(", ");
   return { resource: SHARED_ACLS, message };
 }
 

@@ -146,10 +146,35 @@ Deno.test("ownership: a shared ACL changes only for unpromoted topics, and the d
   const literals = ["b-1", "b-2"].map((name) => acl(`deny d read topic ${name}`));
   assertAcls(mirror, [...A, ...B, shared, group, ...literals]);
   mirror.acls = [...B, group];
-  assertEquals(await mirror.poll(), ["shared ACLs"]);
-  assertAcls(mirror, [...A, ...B, shared, group]);
-  mirror.deleteAcl(shared);
   assertEquals(await mirror.poll(), []);
+  assertAcls(mirror, [...A, ...B, acl("allow c read topic a-1"), group]);
+});
+
+Deno.test("ownership: a revoked shared ALLOW remains only for promoted and local topics", async () => {
+  for (const pattern of ["*", "s-"]) {
+    const [revoked, takenOver] = ["c", "d"].map((user) =>
+      acl(`allow ${user} read topic ${pattern}`)
+    );
+    const deny = acl(`deny e read topic ${pattern}`);
+    const mirror = new ScriptedMetadata();
+    mirror.topics.set("s-1", { id: 1 }).set("s-2", { id: 2 });
+    mirror.acls = [revoked, takenOver, deny];
+    await mirror.poll();
+    await promote(mirror, "s-1");
+    mirror.createTopic("s-local");
+    mirror.createAcl(takenOver);
+    // This DENY cannot be copied, which must delay neither the revocation nor its replacement.
+    mirror.acls = [{ ...acl("deny f read topic s-2"), host: "10.0.0.0/99" }];
+    assertEquals(await mirror.poll(), ["shared ACLs", "acls"]);
+    const literals = ["s-1", "s-local"].map((name) => acl(`allow c read topic ${name}`));
+    assertAcls(mirror, [takenOver, deny, ...literals]);
+    mirror.acls = [deny];
+    assertEquals(await mirror.poll(), []);
+    assertAcls(mirror, [takenOver, deny, ...literals]);
+    mirror.change("s-1", { kind: "roll-back" });
+    await mirror.poll();
+    assertAcls(mirror, [takenOver, deny]);
+  }
 });
 
 Deno.test("ownership: a copied ACL can be deleted only after it is taken over", async () => {

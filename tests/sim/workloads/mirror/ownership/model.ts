@@ -4,7 +4,7 @@ import type { SimulatedClient } from "../../../clients/simulated_client.ts";
 import { InvariantViolationError } from "../../../core/simulation.ts";
 import type { Pair } from "../pair.ts";
 import type { Site } from "../site.ts";
-import { PRESENT, type Resource, type Value } from "./resources.ts";
+import { CONSUMED_TOPICS, PRESENT, type Resource, type Value } from "./resources.ts";
 
 /** A node fault or a delayed request causes these, although clients do not retry them. */
 const TRANSIENT_CODES: readonly number[] = [
@@ -92,9 +92,18 @@ export class ResourceModel {
       [resource.read(source), ...this.sentToSource.slice(sentSince)].includes(PRESENT);
   }
 
+  /** Whichever cluster owns a shared ALLOW, the source decides who may use an unpromoted topic. */
+  private isRevocationPending(): boolean {
+    const { resource, pair, pair: { source, mirror } } = this;
+    return resource.opensAllTopics === true && this.sentToMirror.size === 0 &&
+      CONSUMED_TOPICS.some((topic) => pair.stateOf(topic)?.state === "mirroring") &&
+      resource.read(source) === null && resource.read(mirror) !== null;
+  }
+
   /** Returns null unless the resource must follow the source, and differs. */
   async copyProblem(): Promise<string | null> {
     const { resource, pair: { sim, source, mirror } } = this;
+    if (this.isRevocationPending()) return `${this.subject} still opens an unpromoted topic`;
     if (this.retained !== null || this.owner !== "source") return null;
     const [expected, actual] = await Promise.all([resource.read(source), resource.read(mirror)]);
     if (actual === expected && actual !== null) {

@@ -13,7 +13,7 @@ import {
   PermissionType,
   ResourceType,
 } from "../../../../../security/acl.ts";
-import { type SourceAcl, sourceAclText } from "../../../../../security/mirrored_acls.ts";
+import { isDeny, type SourceAcl, sourceAclText } from "../../../../../security/mirrored_acls.ts";
 import { ADMIN_TIMEOUT_MS as timeoutMs } from "../../../clients/admin_client.ts";
 import type { SimulatedClient } from "../../../clients/simulated_client.ts";
 import type { Simulation } from "../../../core/simulation.ts";
@@ -42,6 +42,8 @@ export interface Resource {
   readonly topic: string | null;
   /** False for an ACL that can also apply to other topics, or to their clients. */
   readonly isPartOfTopic: boolean;
+  /** Set for an ALLOW on every topic. */
+  readonly opensAllTopics?: boolean;
   readonly groupId?: string;
   /** For an ALLOW of a group or transactional ID, the DENY that restricts it. */
   readonly restrictedBy?: Resource;
@@ -114,6 +116,7 @@ function aclResource(acl: SourceAcl, topic: string | null): Resource {
     name,
     topic,
     isPartOfTopic: acl.resourceName === topic,
+    opensAllTopics: acl.resourceName === "*" && !isDeny(acl),
     read,
     // An operator may also add an ACL that already exists as a copy.
     nextValue: (site) => read(site) !== null && site.sim.chance(70) ? null : PRESENT,
