@@ -2,6 +2,7 @@
 import { MIRROR_FILTERS } from "../../config/mirror/keys.ts";
 import { recopySelector } from "../../config/mirror/topic_selection.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
+import { hostPort } from "../../lib/net/ip_address.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { type RequestSender, viaBroker } from "../admin/requests.ts";
 import { topicMetadata } from "../admin/topics.ts";
@@ -19,6 +20,7 @@ import {
 const APPLY_TIMEOUT_MS = 15_000;
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 500;
+const DISCOVERED_NODES_MAX = 10;
 
 const RECOPIED =
   "the topic was promoted and deleted here, and is now copied again; if you do not " +
@@ -81,7 +83,11 @@ export async function startMirror(
   if (result.blockers.length > 0) return result;
   const previous = await mirror.withRetries(() => readMirrorSettings(mirror));
   const warnings = [...result.warnings, ...removedOptions(previous, request)];
-  const settings = { ...request, sourceClusterId: result.sourceClusterId! };
+  // A restarted node knows only the stored addresses, and must not depend on one source broker.
+  const nodes = (await source.withRetries(() => source.nodes())).slice(0, DISCOVERED_NODES_MAX);
+  const discovered = nodes.map(({ host, port }) => hostPort(host, port));
+  const addresses = [...new Set(request.source.split(",").concat(discovered))].join();
+  const settings = { ...request, source: addresses, sourceClusterId: result.sourceClusterId! };
   const ownership = await mirror.withRetries(() => readOwnership(mirror));
   if (ownership.isCutOver && previous?.sourceClusterId === settings.sourceClusterId) {
     warnings.push({ resource: "settings", message: CUTOVER_ENDED });
@@ -101,7 +107,7 @@ export async function startMirror(
   const isApplied = await awaitBrokers(
     mirror,
     async (broker) =>
-      (await readMirrorSettings(broker))?.source === request.source &&
+      (await readMirrorSettings(broker))?.source === settings.source &&
       (await topicMetadata(broker, [...expected]))
         .every(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
   );

@@ -6,6 +6,7 @@ import { InputError } from "../../../cli/command.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { readArguments } from "../../../lib/text/args.ts";
+import { write } from "../../support/mirror/cutover.ts";
 import { MirrorPair, PairNode } from "../../support/mirror/mirror_pair.ts";
 
 Deno.test("mirror: commands explain an operator's mistakes", async (t) => {
@@ -71,4 +72,31 @@ Deno.test("mirror: commands explain an operator's mistakes", async (t) => {
     await second.stop();
     await assertRejects(fail, InputError, "--source-config");
   });
+});
+
+async function forward(listener: Deno.Listener, port: number): Promise<void> {
+  for await (const near of listener) {
+    const far = await Deno.connect({ hostname: "127.0.0.1", port });
+    // Each direction fails once the other one has closed the connections.
+    void Promise.allSettled([
+      near.readable.pipeTo(far.writable),
+      far.readable.pipeTo(near.writable),
+    ]);
+  }
+}
+
+Deno.test("mirror start: a restarted node does not depend on the address in --source", async () => {
+  await using pair = await MirrorPair.start();
+  const { source, mirror } = pair;
+  await createTopicIfMissing(source.client, "orders", {});
+  {
+    // Like a broker of a larger cluster, this address serves only to discover the others.
+    using relay = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    void forward(relay, source.node.port);
+    await mirror.succeed("mirror", "start", "--source", `127.0.0.1:${relay.addr.port}`);
+  }
+  await mirror.restart();
+  await write(source, "orders", "a");
+  await pair.caughtUp();
+  await mirror.succeed("mirror", "verify", "--all-topics");
 });
