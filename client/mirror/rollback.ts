@@ -61,6 +61,8 @@ export interface RollbackOptions {
   readonly execute: boolean;
   /** Whether to copy after the records that other producers have written to the source. */
   readonly appends?: boolean;
+  /** Whether the copy may replace the values of those records in a compacted topic. */
+  readonly overwritesKeys?: boolean;
 }
 
 function shiftOf({ local, promotionOffset, records }: SurveyedTail): number {
@@ -196,9 +198,9 @@ async function rollBack(
   client: ClusterClient,
   source: ClusterClient,
   selected: Topics,
-  { execute, appends = false }: RollbackOptions,
+  { execute, appends = false, overwritesKeys = false }: RollbackOptions,
 ): Promise<Rollback> {
-  const options = { appends, before: selected };
+  const options = { appends, overwritesKeys, before: selected };
   if (!execute || selected.values().some(({ state }) => state === "promoted")) {
     const preview = await planRollback(client, source, selected, options);
     if (!execute || preview.blockers.length > 0) return summarize(selected, preview);

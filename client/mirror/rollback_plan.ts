@@ -11,7 +11,7 @@ import { historyProblem, isDeletionHarmless } from "./copy_back/history.ts";
 import type { GroupOffset, SurveyedTail, TranslatedOffset } from "./copy_back/resolve_commit.ts";
 import { LIMIT_KEYS, requireAcceptable } from "./copy_back/source_limits.ts";
 import { APPEND_REMEDY } from "./copy_back/source_tail.ts";
-import { findStrays } from "./copy_back/strays.ts";
+import { findStrays, requireDistinctKeys } from "./copy_back/strays.ts";
 import { StreamsTopics } from "./copy_back/streams_topics.ts";
 import { surveyTail } from "./copy_back/survey_tail.ts";
 import { afterStrays, CopyBackError, type PartitionSide, type Tail } from "./copy_back/tail.ts";
@@ -40,6 +40,7 @@ export interface RollbackPlan extends Findings {
 
 export interface PlanOptions {
   readonly appends: boolean;
+  readonly overwritesKeys: boolean;
   /** The topics' states when this run started. */
   readonly before: Topics;
 }
@@ -170,6 +171,10 @@ class Planner implements Findings {
   }
 
   async checkHistory(tail: SurveyedTail): Promise<void> {
+    const hasCompaction = isCompacted(tail.source.configs) || isCompacted(tail.local.configs);
+    if (hasCompaction && missingRecords(tail) > 0 && !this.options.overwritesKeys) {
+      await requireDistinctKeys(tail);
+    }
     const { isForced, caughtUpAtMs } = this.topics.get(tail.topic)!;
     const problem = await historyProblem(tail, tail, isForced, caughtUpAtMs !== null);
     if (problem !== null) this.reportLoss(tail, problem);

@@ -47,6 +47,9 @@ export const mirrorRollback: Command = {
   options: {
     ...CUTOVER_OPTIONS,
     append: { summary: "Copy after any records that the source has received since the promotion" },
+    "overwrite-keys": {
+      summary: "With --append, replace the source's new values in compacted topics",
+    },
     execute: { summary: "Write to the source (default: only show the plan)" },
   },
   notes: [
@@ -59,6 +62,7 @@ export const mirrorRollback: Command = {
       topics: selectedTopics(args),
       execute: args.has("execute"),
       appends: args.has("append"),
+      overwritesKeys: args.has("overwrite-keys"),
     };
     const result = await withBothClusters(
       args,

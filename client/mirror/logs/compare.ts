@@ -11,7 +11,7 @@ import { CommittedRecords, CURRENT_END, type Log, recordsIn, scanBatches } from 
 const COMPARED_FROM = 22;
 
 /** About 70 MiB. A partition with more keys is read in several passes. */
-const KEYS_MAX = 500_000;
+export const KEYS_MAX = 500_000;
 /** Callers run at most this many `compareKeys` at a time. */
 export const CONCURRENT_KEY_COMPARISONS = 2;
 
@@ -94,7 +94,7 @@ export function compareCommitted(range: ComparedRange): Promise<Difference | nul
   return joinRecords(range, recordDifference);
 }
 
-function keyId(key: Uint8Array): string {
+export function keyId(key: Uint8Array): string {
   const id = key.length < DIGEST_BYTES ? asBuffer(key) : createHash("sha256").update(key).digest();
   return id.toString("latin1");
 }

@@ -125,6 +125,24 @@ const CASES: Record<string, (pair: MirrorPair, topic: string) => Promise<void>> 
     await assertRefused(pair, topic, "promoted at offset 1, but the source ends at 2");
   },
 
+  async "it appends to a compacted topic only if no key has changed in both clusters"(pair, topic) {
+    const { source, mirror } = pair;
+    for (const { client } of [source, mirror]) {
+      await writeConfigs(client, topicResource(topic), [["cleanup.policy", "compact"]]);
+    }
+    const command = ["mirror", "rollback", "--topics", topic, "--append"];
+    await write(source, topic, "a2");
+    await mirror.succeed(...command);
+    await write(source, topic, "b2");
+    const { blockers } = await rollBack(pair, topic, { appends: true });
+    assertFinding(blockers, "1 key that both clusters have written since the promotion");
+    assertEquals(await stateOf(pair, topic), "promoted");
+    await mirror.succeed(...command, "--execute", "--overwrite-keys");
+    await write(source, topic, "b3");
+    await mirror.succeed(...command, "--execute");
+    assertEquals((await contents(source, topic)).length, 5);
+  },
+
   async "read-only permissions are refused before any change"(pair, topic) {
     await commit(pair.mirror, topic, topic, 2);
     const allow = (resourceType: number, operation: number) => ({
