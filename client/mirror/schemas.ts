@@ -24,7 +24,7 @@ type Version = ReturnType<typeof schemaFieldsOf>;
 const nameOf = ({ subject, id }: Version): string => `${subject} (ID ${id})`;
 
 /** Both logs are equal up to a planned promotion, so `copy` limits the result to the later versions. */
-export async function readVersions(client: ClusterClient, copy?: MirrorTopic): Promise<Version[]> {
+async function readVersions(client: ClusterClient, copy?: MirrorTopic): Promise<Version[]> {
   const from = copy?.isForced ? 0 : copy?.promotionOffsets?.[0] ?? 0;
   const bounds = await readBounds(client, [SCHEMAS_TOPIC]);
   const { start = 0, end = 0 } = bounds.get(SCHEMAS_TOPIC)?.partitions[0] ?? {};
@@ -50,14 +50,15 @@ export async function missingSchemas(
   source: ClusterClient,
   topics: Topics,
 ): Promise<{ readonly isBlocker: boolean; readonly findings: Finding[] }> {
-  const copy = (await selectTopics(client, [SCHEMAS_TOPIC])).topics.get(SCHEMAS_TOPIC);
-  if (topics.has(SCHEMAS_TOPIC) || copy?.state === "mirroring") return NOTHING_MISSING;
-  const remedy = (copy?.state ?? "promoted") === "promoted" ? IMPORT_REMEDY : RECOPY_REMEDY;
+  let copy: MirrorTopic | undefined;
   const finding = (isBlocker: boolean, problem: string) => {
+    const remedy = (copy?.state ?? "promoted") === "promoted" ? IMPORT_REMEDY : RECOPY_REMEDY;
     const message = `${problem}; ${remedy}, or add --accept-missing-schemas if no record uses them`;
     return { isBlocker, findings: [{ resource: SCHEMAS_TOPIC, message }] };
   };
   try {
+    copy = (await selectTopics(client, [SCHEMAS_TOPIC])).topics.get(SCHEMAS_TOPIC);
+    if (topics.has(SCHEMAS_TOPIC) || copy?.state === "mirroring") return NOTHING_MISSING;
     const theirs = await source.withRetries(() => readVersions(source, copy));
     const ours = theirs.length === 0 ? [] : await client.withRetries(() => readVersions(client));
     const [names, ids] = [new Set(ours.map(nameOf)), new Set(ours.map(({ id }) => id))];
@@ -76,9 +77,9 @@ export async function missingSchemas(
 
 /** Warns if a rollback of `topics` omits the schemas that were registered here. */
 export async function strandedSchemas(client: ClusterClient, topics: Topics): Promise<Finding[]> {
-  const copy = (await selectTopics(client, [SCHEMAS_TOPIC])).topics.get(SCHEMAS_TOPIC);
-  if (topics.has(SCHEMAS_TOPIC) || (copy?.state ?? "promoted") !== "promoted") return [];
   try {
+    const copy = (await selectTopics(client, [SCHEMAS_TOPIC])).topics.get(SCHEMAS_TOPIC);
+    if (topics.has(SCHEMAS_TOPIC) || (copy?.state ?? "promoted") !== "promoted") return [];
     const versions = await client.withRetries(() => readVersions(client, copy));
     const names = versions.filter(({ id }) => id >= MIRROR_SCHEMA_ID_MIN).map(nameOf);
     const message = `these schemas are not copied back: ${namesText(names)}; if the topics use ` +

@@ -20,8 +20,7 @@ function isValid(action: MirrorAction | undefined): boolean {
     case "seal":
       return typeof action.isForced === "boolean";
     case "promote":
-      return Array.isArray(action.endOffsets) && action.endOffsets.every(isCount) &&
-        (action.highestSchemaId === undefined || isCount(action.highestSchemaId));
+      return Array.isArray(action.endOffsets) && action.endOffsets.every(isCount);
     case "unseal":
     case "roll-back":
     case "copied-back":

@@ -26,8 +26,16 @@ export function schemaIdJumpRecords(image: MetadataImage, random: Random): Metad
     : [skipRecord(image, random.fraction())];
 }
 
-/** A source that receives the schemas of a rolled-back topic continues after their IDs. */
-export function rollbackSchemaIdRecords(image: MetadataImage, topic: string): MetadataRecord[] {
+/**
+ * A source that receives the schemas of a rolled-back topic continues after their IDs. A failover can also precede
+ * the jump, if an older release started the mirror.
+ */
+export function transitionSchemaIdRecords(
+  image: MetadataImage,
+  topic: string,
+  isRollback: boolean,
+): MetadataRecord[] {
   const used = usedSchemaIdsOf(image);
-  return topic === SCHEMAS_TOPIC || highestUsedId(used) > used.all ? [skipRecord(image, 0)] : [];
+  const isReturned = isRollback && (topic === SCHEMAS_TOPIC || highestUsedId(used) > used.all);
+  return isReturned || used.all < MIRROR_SCHEMA_ID_MIN ? [skipRecord(image, 0)] : [];
 }

@@ -13,7 +13,7 @@ import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
 import { mirrorTopicOf } from "../image/mirror_topics.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
-import { rollbackSchemaIdRecords } from "./schema_ids.ts";
+import { transitionSchemaIdRecords } from "./schema_ids.ts";
 import { mirrorTopicRecords } from "./state_records.ts";
 
 const REASON_LENGTH_MAX = 1000;
@@ -67,7 +67,7 @@ export function mirrorChangeRecords(
   const revisions = { revision: image.offset, previousRevision: revision };
   return mirrorTopicRecords(image, name, { ...after, ...revisions }).concat(
     name === SCHEMAS_TOPIC && after.isForced ? firstSchemaIdRecords(image, action) : [],
-    action.kind === "roll-back" ? rollbackSchemaIdRecords(image, name) : [],
+    transitionSchemaIdRecords(image, name, action.kind === "roll-back"),
     // A record that names the current leader bumps the epoch, which fences the work of the previous state.
     topic.partitions.map(({ leader }, partitionId) =>
       metadataRecord("PartitionChangeRecord", version, { topicId: topic.id, partitionId, leader })
@@ -141,13 +141,11 @@ function changedFields(action: MirrorAction, topic: MirrorTopic): Partial<Mirror
 /** The source may have assigned IDs that were not copied, although records that use them were. */
 function firstSchemaIdRecords(image: MetadataImage, action: MirrorAction): MetadataRecord[] {
   if (action.kind !== "promote") return [];
-  const { highestSchemaId, endOffsets } = action;
-  const unread = highestSchemaId === undefined ? endOffsets.reduce((sum, end) => sum + end, 0) : 0;
-  const highest = Math.max(reservedSchemaIdOf(image), highestSchemaId ?? 0);
+  const unread = action.endOffsets.reduce((sum, end) => sum + end, 0);
   return [metadataRecord("ConfigRecord", 0, {
     resourceType: ConfigResourceType.TOPIC,
     resourceName: SCHEMAS_TOPIC,
     name: FIRST_SCHEMA_ID,
-    value: String(firstSchemaIdAfter(highest, unread)),
+    value: String(firstSchemaIdAfter(reservedSchemaIdOf(image), unread)),
   })];
 }

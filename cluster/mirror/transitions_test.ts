@@ -1,9 +1,10 @@
 import type { MirrorAction } from "../../config/mirror/model.ts";
+import { MIRROR_SCHEMA_ID_MIN, NO_USED_IDS } from "../../config/used_schema_ids.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import { scaled } from "../../lib/testing/runs.ts";
 import { errorName } from "../../protocol/errors.ts";
-import { firstSchemaIdOf, usedSchemaIdsOf } from "../image/used_schema_ids.ts";
+import { firstSchemaIdOf, usedSchemaIdsOf, usedSchemaIdsRecord } from "../image/used_schema_ids.ts";
 import { MirrorController, onTopic, resourceChange } from "../testing/mirror_controller.ts";
 import { alterWithMirror } from "./alter_mirror.ts";
 import { finalMetadataRecords } from "./state_records.ts";
@@ -99,9 +100,17 @@ Deno.test("mirror transitions: only a forced promotion of _schemas sets the firs
   for (const isForced of [false, true]) {
     const controller = new MirrorController();
     controller.addMirrorTopic("_schemas", 1, { state: "sealed", isForced, hasFinalMetadata: true });
-    const highestSchemaId = usedSchemaIdsOf(controller.image).all + 100_001;
-    const action = { kind: "promote", endOffsets: [3], highestSchemaId } as const;
+    const { all } = usedSchemaIdsOf(controller.image);
+    const action = { kind: "promote", endOffsets: [3] } as const;
     assertEquals(controller.change("_schemas", action), "NONE");
-    assertEquals(firstSchemaIdOf(controller.image), isForced ? highestSchemaId + 10_000 : 0);
+    assertEquals(firstSchemaIdOf(controller.image), isForced ? all + 10_003 : 0);
   }
+});
+
+Deno.test("mirror transitions: a failover right after an upgrade skips the source's schema IDs", () => {
+  const controller = new MirrorController();
+  controller.apply([usedSchemaIdsRecord(NO_USED_IDS)]);
+  controller.addMirrorTopic("_schemas");
+  controller.change("_schemas", { kind: "seal", isForced: true });
+  assert(usedSchemaIdsOf(controller.image).all > MIRROR_SCHEMA_ID_MIN);
 });

@@ -9,7 +9,7 @@ import { isRetriableError } from "../../client/cluster.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { type BudgetUsage, raiseLimit } from "../../lib/budget_usage.ts";
-import { type Random, systemRandom } from "../../lib/random.ts";
+import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
 import {
@@ -58,8 +58,8 @@ export interface RegistryOptions extends Omit<SequencedTopicOptions, "reader"> {
 }
 
 export class Registry implements SequencedReader {
-  private state: StateWithReservedIds;
-  private cache: SchemaCache;
+  private state = new StateWithReservedIds();
+  private cache = new SchemaCache(this.state);
   private readonly topic: SchemasTopic;
   private readonly idRecorder: IdRecorder;
   private readonly changes = new SerialQueue();
@@ -70,8 +70,6 @@ export class Registry implements SequencedReader {
   readonly onChange = new Listeners<[]>();
 
   constructor(private readonly options: RegistryOptions) {
-    this.state = new StateWithReservedIds(options.random ?? systemRandom);
-    this.cache = new SchemaCache(this.state);
     this.topic = new SchemasTopic({ ...options, reader: this });
     this.idRecorder = new IdRecorder(options);
   }
@@ -94,7 +92,7 @@ export class Registry implements SequencedReader {
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
     this.onChange.emit();
-    this.state = new StateWithReservedIds(this.options.random ?? systemRandom);
+    this.state = new StateWithReservedIds();
     this.cache = new SchemaCache(this.state);
     this.isTailing = false;
   }
@@ -174,6 +172,7 @@ export class Registry implements SequencedReader {
         const [{ changes, response, isImport }, lastSequence, newId] = await run((view) => {
           const { state } = view;
           state.topicConfigs = status?.configs ?? null;
+          state.random = this.options.random ?? state.random;
           const result = computeChange(view);
           if (status !== null) requireSafeWrite(result.changes, state, status, result.isImport);
           requireCapacity(result.changes, state, this.bytesMax);

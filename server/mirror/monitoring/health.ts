@@ -51,7 +51,7 @@ const PROBLEMS = {
     text: (n: number) =>
       `The source has records written after the promotion of ${pluralize(n, "topic")}`,
     remedy: "Move the source's producers to this cluster, and copy those records if you need " +
-      'them. "takhin mirror stop" ends this check.',
+      'them (for _schemas, with "takhin schema import"). "takhin mirror stop" ends this check.',
   },
 } as const;
 

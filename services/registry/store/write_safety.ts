@@ -22,7 +22,7 @@ import {
   USED_SCHEMA_IDS,
   type UsedSchemaIds,
 } from "../../../config/used_schema_ids.ts";
-import type { Random } from "../../../lib/random.ts";
+import { type Random, systemRandom } from "../../../lib/random.ts";
 import { storeFailed } from "../core/errors.ts";
 import type { Change } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
@@ -49,10 +49,7 @@ export interface TopicStatus {
 /** A state that also treats the IDs that the topic's configs reserve as used. */
 export class StateWithReservedIds extends RegistryState {
   topicConfigs: TopicConfigs | null = null;
-
-  constructor(private readonly random: Random) {
-    super();
-  }
+  random: Random = systemRandom;
 
   override highestId(context: string): number {
     const { firstId = 0, usedIds } = this.topicConfigs ?? {};

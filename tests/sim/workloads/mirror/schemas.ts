@@ -124,7 +124,7 @@ class SchemaHistory {
   }
 
   async run(scenario: Scenario): Promise<void> {
-    const { pair, pair: { sim }, source, mirror } = this;
+    const { pair: { sim }, source, mirror } = this;
     const schemasIf = (...when: Scenario[]): string[] =>
       when.includes(scenario) ? [SCHEMAS_TOPIC] : [];
     await this.prepare(scenario);
