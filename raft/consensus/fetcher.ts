@@ -104,7 +104,7 @@ export class MetadataFetcher {
     return all[Math.floor(random.fraction() * all.length)];
   }
 
-  /** Records a fetch response that carried the leader's `highWatermark`. */
+  /** Records a fetch response that carried the leader's `highWatermark`, which is -1 if it has none yet. */
   recordResponse(leaderId: number, highWatermark: number, committed: number, nowMs: number): void {
     const { sentMs } = this;
     const repeatedMs = Math.min(this.lastFetchMs, nowMs - sentMs);
@@ -112,7 +112,7 @@ export class MetadataFetcher {
     this.lastFetchMs = nowMs - sentMs;
     this.lastLeaderContact = { leaderId, contactMs: sentMs };
     // Keep the target until it is reached, or a steady stream of records would keep moving it.
-    if (this.catchUpTarget.sentMs <= this.caughtUpMs) {
+    if (highWatermark >= 0 && this.catchUpTarget.sentMs <= this.caughtUpMs) {
       this.catchUpTarget = { sentMs, committed: highWatermark };
     }
     this.recordHighWatermark(committed);

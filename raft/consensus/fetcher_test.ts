@@ -171,3 +171,10 @@ Deno.test("fetcher: a new leader is fetched from without the backoff of the prev
   replica.respondToFetch(null);
   assertEquals(replica.receive({ kind: "beginEpoch", epoch: 4, leaderId: 3 }).at(-1), "fetch to 3");
 });
+
+Deno.test("fetcher: a response without a high watermark does not count as catching up", () => {
+  const replica = newFollower();
+  replica.respondToFetch({ highWatermark: -1 });
+  replica.flush();
+  assertEquals(replica.quorum.caughtUpMs(replica.nowMs), -Infinity);
+});

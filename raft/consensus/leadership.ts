@@ -114,18 +114,21 @@ export class QuorumLeadership {
     committed: number,
     nowMs: number,
   ): QuorumEffect[] {
+    const highWatermark = this.reportedHighWatermark(committed);
     const isUpToDate = request.fetchOffset === this.options.log.endOffset &&
-      request.highWatermark >= committed;
+      request.highWatermark >= highWatermark;
     if (!isUpToDate || validateFetchOffset(this.options.log, request).kind !== "records") {
       return [this.reply(request, token, committed)];
     }
-    const replaced = this.delayed.add(request, token, nowMs);
+    // Kafka 3.9 sends no high watermark, and must still learn of the next one immediately.
+    const replaced = this.delayed.add({ ...request, highWatermark }, token, nowMs);
     return replaced === null ? [] : [this.reply(replaced.request, replaced.token, committed)];
   }
 
   /** Completes the delayed fetches for which there is now new data. */
   completeDelayed(committed: number): QuorumEffect[] {
-    const outdated = this.delayed.takeOutdated(this.options.log.endOffset, committed);
+    const highWatermark = this.reportedHighWatermark(committed);
+    const outdated = this.delayed.takeOutdated(this.options.log.endOffset, highWatermark);
     return outdated.map(({ request, token }) => this.reply(request, token, committed));
   }
 
@@ -134,8 +137,17 @@ export class QuorumLeadership {
     return this.delayed.takeAll().map(({ token }) => token);
   }
 
-  private reply(request: FetchRequest, token: ReplyToken, highWatermark: number): QuorumEffect {
+  /**
+   * Returns -1 until a record of this epoch is committed. A replica may have learned a higher value
+   * from the previous leader, and Kafka exits if its high watermark decreases.
+   */
+  private reportedHighWatermark(committed: number): number {
+    return committed > this.startOffset ? committed : -1;
+  }
+
+  private reply(request: FetchRequest, token: ReplyToken, committed: number): QuorumEffect {
     const { log, epoch, self } = this.options;
+    const highWatermark = this.reportedHighWatermark(committed);
     const outcome = validateFetchOffset(log, request);
     const leader = { epoch, leaderId: self.id };
     return {

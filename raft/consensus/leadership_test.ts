@@ -21,7 +21,7 @@ Deno.test("leader: commits and is announced only once a majority has a record of
   for (const logStartOffset of [undefined, 3]) {
     const replica = leader({ logStartOffset });
     assertEquals(replica.receiveFetch(2, { lastEpoch: 2, fetchOffset: 3 }), [
-      `records at 3, committed ${logStartOffset ?? 0}`,
+      "records at 3, committed -1",
     ]);
     assertStringIncludes(replica.quorum.voterChangeProblem!, "establish HWM");
     assertEquals(replica.receiveFetch(2), ["commit 4", "announce 1", "records at 4, committed 4"]);
@@ -41,7 +41,7 @@ Deno.test("leader: does not count observers, replaced disks, diverged logs or st
   const replica = leader();
   for (const id of [-1, 0]) assertEquals(replica.receiveFetch(id), []);
   assertEquals(replica.receiveFetch(2, { replica: { id: 2, directoryId: "new" } }), []);
-  assertEquals(replica.receiveFetch(3, { lastEpoch: 2 }), ["diverging at 3, committed 0"]);
+  assertEquals(replica.receiveFetch(3, { lastEpoch: 2 }), ["diverging at 3, committed -1"]);
   assertEquals(replica.receiveFetch(3, { epoch: 2 }), ["redirect to 1"]);
   assertEquals(replica.quorum.describe(0)!.observers.map(({ replica }) => replica.id), [0, 2]);
 });
@@ -60,10 +60,10 @@ Deno.test("leader: responds with records, the diverging epoch's end or a snapsho
       [3, 6, "diverging at 5"],
     ] as const
   ) {
-    assertEquals(replica.receiveFetch(2, { lastEpoch, fetchOffset }), [`${outcome}, committed 2`]);
+    assertEquals(replica.receiveFetch(2, { lastEpoch, fetchOffset }), [`${outcome}, committed -1`]);
   }
   const effects = leader().receiveFetch(2, { lastEpoch: 1, fetchOffset: 0 });
-  assertEquals(effects, ["records at 0, committed 0"], "a log that starts at 0 has no snapshot");
+  assertEquals(effects, ["records at 0, committed -1"], "a log that starts at 0 has no snapshot");
 });
 
 Deno.test("leader: delays a fetch until there is new data or the maximum wait elapses", () => {
@@ -81,7 +81,7 @@ Deno.test("leader: a replica's new fetch completes its delayed one", () => {
   replica.receiveFetch(7);
   replica.receiveFetch(8);
   replica.after(100);
-  assertEquals(replica.receiveFetch(7), ["records at 4, committed 0"]);
+  assertEquals(replica.receiveFetch(7), ["records at 4, committed -1"]);
   assertEquals([...replica.pending.keys()], [1, 2]);
   assertEquals([replica.msUntil("records"), replica.msUntil("records")], [400, 100]);
 });
@@ -189,4 +189,21 @@ Deno.test("leader: a voter that was removed during its election commits a record
   for (const name of ["pre-vote", "vote"] as const) replica.respond(name, 2, true);
   assertEquals(replica.flush(), []);
   assertEquals(replica.receiveFetch(2).slice(0, 3), ["commit 5", "announce 1", "endEpoch to 2"]);
+});
+
+Deno.test("leader: reports no high watermark before it commits in its epoch, because its own may be outdated", () => {
+  const replica = leader({ logStartOffset: 3 });
+  assertEquals(replica.receiveFetch(7, { highWatermark: 0 }), []);
+  assertEquals(replica.receiveFetch(7), ["records at 4, committed -1"]);
+});
+
+Deno.test("leader: a delayed fetch without a high watermark is completed by the next commit", () => {
+  const replica = established();
+  replica.append(3);
+  replica.flush();
+  assertEquals(replica.receiveFetch(7, { highWatermark: Infinity }), []);
+  assertEquals(
+    replica.receiveFetch(2).filter((each) => each === "records at 5, committed 5").length,
+    2,
+  );
 });
