@@ -35,8 +35,8 @@ export interface PartitionChangeContext {
   /** `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly elrEnabled: boolean;
-  /** Kafka's brokers do not compare logs, so the last leader is the only candidate (ADR 78). */
-  readonly hasKafkaNodes?: boolean;
+  /** Set during a migration: Kafka does not compare logs, so the last leader is the only candidate (ADR 78). */
+  readonly usesKafkaRules?: boolean;
   readonly recordVersion: number;
   readonly directoriesAssigned: boolean;
   readonly epochBumpedOnShrink: boolean;
@@ -172,7 +172,7 @@ class PartitionChange {
     const unclean = this.target.uncleanShutdownReplicas ?? [];
     this.elr = left.filter((replica) => !unclean.includes(replica));
     const lastLeader = partition.leader === NO_LEADER ? partition.lastKnownElr : [];
-    const candidates = this.context.hasKafkaNodes
+    const candidates = this.context.usesKafkaRules
       ? lastLeader
       : [...partition.lastKnownElr, ...left];
     this.lastKnownElr = [...new Set(candidates.filter(isOutOfIsr))]
@@ -220,7 +220,7 @@ class PartitionChange {
   private canElectLastKnownLeader(): boolean {
     const { isr, elr, lastKnownElr, replicas, context } = this;
     return elr.length === 0 && isr.length === 0 && lastKnownElr.length === 1 &&
-      (replicas.length === 1 || context.hasKafkaNodes === true) &&
+      (replicas.length === 1 || context.usesKafkaRules === true) &&
       context.isAcceptableLeader(lastKnownElr[0]);
   }
 
@@ -230,7 +230,9 @@ class PartitionChange {
    */
   private startComparison(): boolean {
     const { partition, replicas, target, change, context } = this;
-    if (target.election !== "unclean" || !context.elrEnabled || context.hasKafkaNodes) return false;
+    if (target.election !== "unclean" || !context.elrEnabled || context.usesKafkaRules) {
+      return false;
+    }
     if (replicas.some((replica) => this.isValidLeader(replica))) return false;
     const earlier = isUncleanElectionPending(partition) ? partition.lastKnownElr : [];
     const candidates = replicas.filter((replica) =>
@@ -278,7 +280,7 @@ class PartitionChange {
   private updateLastKnownElr(): void {
     const { partition, change } = this;
     if (!this.context.elrEnabled) return;
-    let lastKnownElr = this.context.hasKafkaNodes ? [] : this.lastKnownElr;
+    let lastKnownElr = this.context.usesKafkaRules ? [] : this.lastKnownElr;
     if (lastKnownElr.length === 0 && (change.leader ?? partition.leader) === NO_LEADER) {
       const last = partition.leader === NO_LEADER ? partition.lastKnownElr : [partition.leader];
       lastKnownElr = last.filter((replica) => replica !== this.target.emptiedReplica);

@@ -16,7 +16,7 @@ import type { Environment } from "./environment.ts";
 import { isCordoningSupported } from "../cluster/features.ts";
 import { hasKafkaSnapshot } from "../cluster/mixed/kafka_snapshot.ts";
 import { migrationOf } from "../cluster/mixed/migration.ts";
-import { settingsKafkaCannotHonor } from "../cluster/mixed/rules.ts";
+import { kafkaBlockers, settingsKafkaCannotHonor } from "../cluster/mixed/rules.ts";
 import { ConfigError } from "../config/parse.ts";
 import type { Migration } from "../protocol/node_report.ts";
 
@@ -39,7 +39,9 @@ function migrationState(options: NodeControlOptions): Migration["state"] {
   const { config, directories, environment, metadata: { raft, loader: { image } } } = options;
   const hasProof = hasKafkaSnapshot(environment.files, directories, image);
   const { state } = migrationOf(image, raft.voters, { id: directories.nodeId, hasProof });
-  const [problem] = state === "open" ? settingsKafkaCannotHonor(config) : [];
+  // If Kafka has joined a cluster that already needs Takhin, its nodes must still be able to restart.
+  const isProtected = state === "open" && kafkaBlockers(image).length === 0;
+  const [problem] = isProtected ? settingsKafkaCannotHonor(config) : [];
   if (problem !== undefined) throw new ConfigError(problem.split(" ")[0], problem);
   return state;
 }

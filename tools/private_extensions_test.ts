@@ -1,6 +1,6 @@
 /** Keeps a rule for mixed clusters on everything that Apache Kafka does not know (ADR 78). */
 import { existsSync } from "node:fs";
-import { ConfigResourceType } from "../cluster/image/metadata_image.ts";
+import { ConfigResourceType, EMPTY_IMAGE } from "../cluster/image/metadata_image.ts";
 import { requireKafkaCanHonor, settingsKafkaCannotHonor } from "../cluster/mixed/rules.ts";
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
@@ -40,8 +40,8 @@ const MIRROR_KEYS = `
   mirror.include mirror.principals.exclude mirror.principals.include mirror.source
   mirror.source.cluster.id mirror.throttled.rate`;
 
-function rule(rule: Rule, keys: string): Record<string, Rule> {
-  return Object.fromEntries(keys.trim().split(/\s+/).map((key) => [`takhin.${key}`, rule]));
+function rule(rule: Rule, keys: string, prefix = "takhin"): Record<string, Rule> {
+  return Object.fromEntries(keys.trim().split(/\s+/).map((key) => [`${prefix}.${key}`, rule]));
 }
 
 const CONFIG_RULES: readonly [number, readonly string[], Record<string, Rule>][] = [
@@ -55,7 +55,11 @@ const CONFIG_RULES: readonly [number, readonly string[], Record<string, Rule>][]
   [
     TOPIC,
     TOPIC_CONFIG_NAMES,
-    rule("open", "encryption mask.sources remote.lag.ms schemas.first.id"),
+    {
+      ...rule("open", "encryption mask.sources remote.lag.ms schemas.first.id"),
+      ...rule("open", "key.schema.validation key.subject.name.strategy", "confluent"),
+      ...rule("open", "value.schema.validation value.subject.name.strategy", "confluent"),
+    },
   ],
   [GROUP, GROUP_CONFIG_NAMES, {
     ...rule("open", "share.retry.backoff.ms share.retry.backoff.max.ms"),
@@ -63,14 +67,11 @@ const CONFIG_RULES: readonly [number, readonly string[], Record<string, Rule>][]
   }],
 ];
 
-function isRefused(type: number, key: string, migration: Partial<Migration>): boolean {
+function isRefused(type: number, key: string, fields: Partial<Migration>, level = 33): boolean {
+  const migration: Migration = { state: "open", nodes: [], kafkaNodes: [], ...fields };
+  const image = { ...EMPTY_IMAGE, features: new Map([["metadata.version", level]]) };
   try {
-    requireKafkaCanHonor(type, key, "true", {
-      state: "open",
-      nodes: [],
-      kafkaNodes: [],
-      ...migration,
-    });
+    requireKafkaCanHonor(type, key, "true", { image, migration });
     return false;
   } catch (error) {
     assert(error instanceof KafkaError && error.detail?.startsWith(key), String(error));
@@ -90,11 +91,18 @@ function actualRule(type: number, key: string): string {
 
 Deno.test("every private config has a rule for mixed clusters, which the product enforces", () => {
   for (const [type, declared, rules] of CONFIG_RULES) {
-    const keys = declared.filter((key) => key.startsWith("takhin."));
+    const keys = declared.filter((key) => /^(?:takhin|confluent)\./.test(key));
     const actual = Object.fromEntries(keys.map((key) => [key, actualRule(type, key)]));
     assertEquals(actual, rules, "decide in cluster/mixed/rules.ts, and list the result here");
   }
   assertEquals(actualRule(TOPIC, "remote.storage.enable"), "open");
+  for (const key of ["max.decompressed.message.bytes", "errors.deadletterqueue.group.enable"]) {
+    assertEquals([21, 30, 33].map((level) => isRefused(TOPIC, key, {}, level)), [
+      true,
+      true,
+      false,
+    ]);
+  }
 });
 
 const CORE = /^(?:protocol|raft|cluster|coordinator|broker|storage|peers|config)\//;

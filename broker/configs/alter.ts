@@ -176,7 +176,7 @@ function* prepare<R extends AlteredResource>(
       // A Kafka controller would store any broker config.
       for (const [key, operation] of change?.operations ?? []) {
         if ("set" in operation) {
-          requireKafkaCanHonor(resource.resourceType, key, operation.set, migration);
+          requireKafkaCanHonor(resource.resourceType, key, operation.set, { image, migration });
         }
       }
       const dryRun = change &&

@@ -122,7 +122,7 @@ function removeFromIsr(
   const isr = partition.isr.filter((replica) => replica !== removed);
   // An incomplete leader needs no successor in the ISR: the ELR or a log comparison provides one.
   const hasSuccessor = isr.some(partitionContext.isAcceptableLeader) ||
-    (removesLeader && partitionContext.elrEnabled && !partitionContext.hasKafkaNodes);
+    (removesLeader && partitionContext.elrEnabled && !partitionContext.usesKafkaRules);
   if (removed === NO_LEADER || (partition.isr.includes(removed) && !hasSuccessor)) {
     return { errorCode: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE };
   }

@@ -199,7 +199,7 @@ function checkAllowed(
   value: string | null,
   { image, config, migration }: ControllerContext,
 ): void {
-  requireKafkaCanHonor(resource.type, name, value, migration);
+  requireKafkaCanHonor(resource.type, name, value, { image, migration });
   const reject = (message: string): never => {
     throw new KafkaError("INVALID_CONFIG", message);
   };

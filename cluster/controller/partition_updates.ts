@@ -48,7 +48,7 @@ function changeContextFactory(
     topicId: topic.id,
     minIsr: minIsrOf(topic.name, context),
     elrEnabled: isElrEnabled(image),
-    hasKafkaNodes: (context.migration?.kafkaNodes.length ?? 0) > 0,
+    usesKafkaRules: context.migration?.state === "open",
     recordVersion: partitionRecordVersion(image),
     directoriesAssigned: areDirectoriesAssigned(image),
     epochBumpedOnShrink: isEpochBumpedOnShrink(image),

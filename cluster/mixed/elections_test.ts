@@ -9,6 +9,7 @@ import { isActive, NO_LEADER } from "../image/metadata_image.ts";
 import { IsrRemoval } from "../isr_removal.ts";
 import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { KAFKA_4_4, takhinFeatures } from "../testing/test_migration.ts";
+import { finishMigrationRecords } from "./migration.ts";
 
 const BROKERS = [1, 2, 3];
 const featuresOf = (id: number) => id === 1 ? KAFKA_4_4 : takhinFeatures("open");
@@ -20,9 +21,14 @@ function mixedCluster(replicas: number[], configs: Record<string, string> = {}):
   return cluster;
 }
 
-function restart(cluster: TestController, id: number, isClean: boolean): void {
+function restart(
+  cluster: TestController,
+  id: number,
+  isClean: boolean,
+  features = featuresOf(id),
+): void {
   const previousBrokerEpoch = isClean ? cluster.image.brokers.get(id)!.epoch : -1;
-  cluster.addBroker(id, { features: featuresOf(id), previousBrokerEpoch });
+  cluster.addBroker(id, { features, previousBrokerEpoch });
 }
 
 function propose(cluster: TestController, brokerId: number, isr: readonly number[], state = 0) {
@@ -67,10 +73,13 @@ Deno.test("mixed elections: a follower cannot remove the only ISR member as inco
   assertEquals([error, cluster.partition("t").leader], ["ELIGIBLE_LEADERS_NOT_AVAILABLE", 1]);
 });
 
-Deno.test("mixed elections: the replicas compare their logs again once Kafka is replaced", () => {
+Deno.test("mixed elections: the replicas compare their logs again only once the migration is finished", () => {
   const cluster = mixedCluster([2, 3]);
   cluster.addBroker(1, { features: takhinFeatures("open") });
   cluster.fence(3);
+  restart(cluster, 2, false);
+  assertEquals(cluster.partition("t").leader, 2);
+  cluster.apply(finishMigrationRecords(cluster.image));
   restart(cluster, 2, false);
   assertEquals([cluster.partition("t").leader, cluster.partition("t").lastKnownElr], [-1, [2]]);
 });
@@ -89,8 +98,9 @@ Deno.test("mixed elections: after any faults, a partition has a leader when Kafk
     let lastLeader = replicas[0];
     for (let step = 0; step < 30; step++) {
       const [before, id, action] = [cluster.partition("t"), BROKERS[below(3)], below(5)];
+      // Each start may be of either product, but the migration stays open.
       if (action < 2) cluster.fence(id);
-      else if (action < 4) restart(cluster, id, action === 2);
+      else if (action < 4) restart(cluster, id, action === 2, featuresOf(below(3)));
       else if (before.leader !== NO_LEADER) propose(cluster, before.leader, replicas.filter(isUp));
       const { leader, elr, lastKnownElr } = cluster.partition("t");
       const where = `seed ${seed}, step ${step}: ${JSON.stringify(cluster.partition("t"))}`;

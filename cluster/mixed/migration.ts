@@ -46,9 +46,9 @@ function stateOf({ features }: Registered): Migration["state"] {
   return STATES[features.find(({ name }) => name === MIGRATION_FEATURE)?.max ?? -1] ?? "none";
 }
 
-/** Whether the registration proves that the cluster has, or recently had, a Kafka node. */
+/** Whether the registration proves that the cluster has, or has had, a Kafka node. */
 function provesKafka(node: Registered): boolean {
-  if (stateOf(node) === "open") return true;
+  if (stateOf(node) !== "none") return true;
   if (isKnownTakhin(node)) return false;
   const features = node.features.filter(({ name }) => !name.startsWith("takhin."));
   return features.map(({ name }) => name.split(".")[0]).join() !== EARLIER_FEATURES ||
@@ -79,7 +79,9 @@ export function migrationOf(
     return { id, software: isTakhin ? "Takhin" as const : "Kafka" as const };
   });
   const kafkaNodes = nodes.filter(({ software }) => software === "Kafka").map(({ id }) => id);
-  const stored = STATES.find((state) => all.some((each) => stateOf(each) === state)) ?? "none";
+  // A node that was starting during the finish can still register the open state, so the later state applies.
+  const states = all.filter(isKnownTakhin).map(stateOf);
+  const stored = STATES.findLast((state) => states.includes(state)) ?? "none";
   return { nodes, kafkaNodes, state: kafkaNodes.length > 0 ? "open" : stored };
 }
 

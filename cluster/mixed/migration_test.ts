@@ -105,6 +105,14 @@ Deno.test("migration: finishing changes only the state, survives a snapshot, and
   assertEquals([image.brokers, image.controllers], [expected.brokers, expected.controllers]);
   const reloaded = applyRecords(EMPTY_IMAGE, imageRecords(image), 9, 1).image;
   assertEquals(summary(reloaded, voters(1)), "finished []");
-  assertEquals(summary(imageOf({ 1: finished, 2: TAKHIN_0_2 }), []), "finished []");
+  assertEquals(summary(imageOf({ 1: finished, 2: open }), []), "finished []");
+  assertEquals(summary(imageOf({ 1: finished }, { 9: TAKHIN_0_2 }), voters(9)), "open [9]");
   assertEquals(summary(imageOf({ 1: finished, 2: KAFKA_4_4 }), []), "open [2]");
+});
+
+Deno.test("migration: replacing a Kafka node that joined by mistake opens none", () => {
+  const { features } = withKafkaMark({ features: TAKHIN_0_2 }, "apache-kafka-java");
+  const image = imageOf({ 1: takhinFeatures(), 2: takhinFeatures() }, { 2: features });
+  assertEquals(summary(image, voters(2)), "open [2]");
+  assertEquals(summary(image, voters(2), { id: 2, hasProof: false }), "none []");
 });

@@ -8,6 +8,7 @@ import { USED_SCHEMA_IDS } from "../../config/used_schema_ids.ts";
 import { ENCRYPTION } from "../../protocol/derived_topic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { FINISH_MIGRATION, type Migration } from "../../protocol/node_report.ts";
+import { IBP_4_3_IV0, metadataVersion } from "../features.ts";
 import { incarnationOf } from "../image/incarnation.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
 import { mirrorSettingsOf } from "../image/mirror_topics.ts";
@@ -23,6 +24,9 @@ const REFUSED_SETTINGS = [
 
 /** Kafka never has to validate these two. It rejects or drops every other private topic or group config. */
 const ALLOWED: readonly string[] = [USED_SCHEMA_IDS, DEAD_LETTER_OWNER];
+
+/** Kafka 4.4 added these topic configs. */
+const RECENT_KEYS = /^(?:max\.decompressed\.|errors\.deadletterqueue\.group\.)/;
 
 const isOn = (value: string | null | undefined): boolean =>
   !["", "false"].includes(value?.trim().toLowerCase() ?? "");
@@ -46,10 +50,11 @@ export function requireKafkaCanHonor(
   type: number,
   key: string,
   value: string | null,
-  migration: Migration | undefined,
+  { image, migration }: { readonly image: MetadataImage; readonly migration?: Migration },
 ): void {
   if (value === null || migration?.state !== "open") return;
-  if (isRefused(type, key, value, migration)) requireNoMigration(key, migration);
+  const isTooRecent = RECENT_KEYS.test(key) && metadataVersion(image) <= IBP_4_3_IV0;
+  if (isTooRecent || isRefused(type, key, value, migration)) requireNoMigration(key, migration);
 }
 
 function isRefused(type: number, key: string, value: string, { kafkaNodes }: Migration): boolean {
@@ -57,7 +62,7 @@ function isRefused(type: number, key: string, value: string, { kafkaNodes }: Mig
   // These leave nothing behind that would affect a rollback.
   if (key === REASSIGNMENT_RATE || key === FINISH_MIGRATION) return kafkaNodes.length > 0;
   if (type === ConfigResourceType.BROKER) return isMirrorKey(key);
-  return key.startsWith("takhin.") && !ALLOWED.includes(key);
+  return /^(?:takhin|confluent)\./.test(key) && !ALLOWED.includes(key);
 }
 
 /** Describes the settings with which a node must not start during a migration. */

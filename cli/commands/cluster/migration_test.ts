@@ -108,11 +108,7 @@ Deno.test("a migration refuses what Kafka cannot honor, from the first Kafka nod
       await assertAccepted("cluster status"),
       "rollback to Kafka: closed; Kafka cannot serve encrypted topics",
     );
-    await assertRejects(
-      () => restart({}),
-      ConfigError,
-      "takhin.encryption.new.topics is not available",
-    );
+    await restart({});
   });
 });
 
@@ -122,4 +118,12 @@ Deno.test("a stopped broker of an earlier release opens no migration", async () 
   await cluster.node.restart();
   await cluster.assertAccepted(ENCRYPTED);
   assertEquals((await cluster.assertAccepted("cluster status")).includes("Kafka"), false);
+});
+
+Deno.test("a node that would encrypt new topics does not start beside Kafka", async () => {
+  await using cluster = await startNode();
+  assertEquals(await cluster.register(KAFKA_4_4, "apache-kafka-java"), "NONE");
+  const configs = { "takhin.encryption.new.topics": "true" };
+  const restart = () => cluster.node.restart({ configs });
+  await assertRejects(restart, ConfigError, "takhin.encryption.new.topics is not available");
 });
