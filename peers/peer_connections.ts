@@ -161,7 +161,7 @@ export class PeerConnections {
     let version = latest;
     try {
       if (!isProbe && link.versions === null) {
-        await (link.negotiation ??= negotiate(link, connection, readTimeoutMs));
+        await (link.negotiation ??= negotiate(link, connection));
       }
       version = isProbe
         ? API_VERSIONS_VERSION
@@ -264,7 +264,9 @@ export class PeerConnections {
 }
 
 /** Kafka closes the connection if it receives a version that it lacks. A new connection may reach another release. */
-async function negotiate(link: Link, connection: PeerConnection, timeoutMs: number): Promise<void> {
+async function negotiate(link: Link, connection: PeerConnection): Promise<void> {
+  // Requests with a read timeout may wait for this one, whichever request has started it.
+  const timeoutMs = link.readTimeoutMs;
   try {
     const response = await connection.request(
       ApiVersions,
@@ -274,6 +276,9 @@ async function negotiate(link: Link, connection: PeerConnection, timeoutMs: numb
     );
     // An error response lists no other API, so requests then use their latest version.
     link.versions = new Map(response.apiKeys.map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
+  } catch (error) {
+    if (error instanceof ReadTimeoutError) link.readTimeoutMs = 2 * timeoutMs;
+    throw error;
   } finally {
     link.negotiation = null;
   }

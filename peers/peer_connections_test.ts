@@ -22,12 +22,14 @@ class TestConnection {
   private readonly responses: PromiseWithResolvers<never>[] = [];
 
   negotiations = 0;
+  negotiationTimeoutMs = 0;
 
   constructor(private readonly apiKeys: readonly object[] = []) {}
 
   request(api: Api, version: number, body: never, readTimeoutMs: number): Promise<unknown> {
     if (api.key === ApiVersions.key && !("isProbe" in body)) {
       this.negotiations++;
+      this.negotiationTimeoutMs = readTimeoutMs;
       return Promise.resolve({ apiKeys: this.apiKeys });
     }
     encodeFrame(api, version, { correlationId: 0, clientId: null }, body, new Writer());
@@ -230,4 +232,14 @@ Deno.test("PeerConnections: a field that the other node lacks fails with UNSUPPO
   const topics = [{ partitions: [{ preVote: true }] }];
   await assertRejects(() => peers.request(2, Vote, { topics }), KafkaError, "preVote");
   assertEquals([opened[0].requests, opened[0].isClosed], [[], false]);
+});
+
+Deno.test("PeerConnections: the negotiation has a read timeout, even if its request has none", async () => {
+  const { opened, peers } = testPeers();
+  const response = peers.request(2, Envelope, {});
+  await nextTick();
+  assertEquals([opened[0].negotiationTimeoutMs, opened[0].readTimeoutMs], [1000, [Infinity]]);
+  opened[0].respond();
+  await response;
+  peers.close();
 });

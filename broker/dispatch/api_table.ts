@@ -230,8 +230,8 @@ export function apiEntry(key: number): ApiEntry | undefined {
   return byKey[key];
 }
 
-/** Both roles serve these without forwarding: Fetch, ApiVersions and DescribeCluster. */
-const NEVER_FORWARDED: readonly number[] = [1, 18, 60];
+/** Both roles serve these without forwarding: Fetch, ApiVersions, SASL, and the Describe APIs other than DescribeQuorum. */
+const NEVER_FORWARDED: readonly number[] = [1, 17, 18, 29, 32, 36, 41, 50, 60];
 
 /**
  * Returns the APIs that ApiVersions advertises on listeners with this role. As in Kafka, a broker
@@ -245,7 +245,9 @@ export function advertisedApis(
     .map(({ key, listeners, advertisedMin, max }) => {
       const isForwarded = role === "broker" && listeners.includes("controller") &&
         !NEVER_FORWARDED.includes(key);
-      const maxVersion = Math.min(max, isForwarded ? controllerVersions?.get(key) ?? max : max);
+      const maxVersion = isForwarded && controllerVersions?.size
+        ? Math.min(max, controllerVersions.get(key) ?? -1)
+        : max;
       return { apiKey: key, minVersion: advertisedMin, maxVersion };
-    });
+    }).filter(({ maxVersion }) => maxVersion >= 0);
 }

@@ -2,6 +2,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
@@ -25,7 +26,7 @@ import { TestCluster } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import { advertisedApis } from "./api_table.ts";
+import { adminHandlers, advertisedApis, API_ENTRIES } from "./api_table.ts";
 
 const timeoutMs = 10_000;
 const TOPIC = 2;
@@ -200,17 +201,29 @@ Deno.test("forwarding: a former controller fails the envelope of DescribeQuorum,
   assertEquals([await errorOf(active), await errorOf(other)], [0, ErrorCode.NOT_CONTROLLER]);
 });
 
-Deno.test("forwarding: a broker advertises no version of a forwarded API that the controller lacks", () => {
-  const older = new Map([[UpdateFeatures.key, 1], [Metadata.key, 1], [1, 17], [
-    CreateTopics.key,
-    99,
-  ]]);
-  const changes = (role: "broker" | "controller") => {
-    const own = advertisedApis(role);
-    return advertisedApis(role, older).filter(({ maxVersion }, i) =>
-      maxVersion !== own[i].maxVersion
+Deno.test("forwarding: a broker advertises no forwarded API or version that the controller lacks", () => {
+  const versionsOf = (...args: Parameters<typeof advertisedApis>) =>
+    new Map(advertisedApis(...args).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
+  const [older, expected] = [versionsOf("controller"), versionsOf("broker")];
+  assertEquals(versionsOf("broker", older), expected);
+  older.set(Fetch.key, 17).set(CreateTopics.key, 99);
+  for (const each of [older, expected]) {
+    each.set(UpdateFeatures.key, 1).delete(UnregisterBroker.key);
+  }
+  assertEquals(versionsOf("broker", older), expected);
+  assertEquals(versionsOf("controller", older), versionsOf("controller"));
+});
+
+Deno.test("forwarding: only forwarded APIs depend on the controller's versions", async () => {
+  await adminHandlers.load();
+  const independent = advertisedApis("broker", new Map([[-1, 0]])).map(({ apiKey }) => apiKey);
+  for (
+    const { key, listeners, handler } of API_ENTRIES.filter(({ listeners }) => listeners.length > 1)
+  ) {
+    assertEquals(
+      independent.includes(key),
+      handler.forwards === undefined,
+      `API ${key} on ${listeners}`,
     );
-  };
-  assertEquals(changes("broker"), [{ apiKey: UpdateFeatures.key, minVersion: 0, maxVersion: 1 }]);
-  assertEquals(changes("controller"), []);
+  }
 });
