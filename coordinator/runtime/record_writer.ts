@@ -113,7 +113,8 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     if (records.length === 0) return;
     const { producerId, producerEpoch } = producer;
     const { encoded } = this.encodeAtomic(records);
-    const options = { producerId, producerEpoch, transactional: true };
+    // The sequence is not checked, but Kafka's cleaner fails on a batch that has none.
+    const options = { producerId, producerEpoch, baseSequence: 0, transactional: true };
     this.appendSeparateBatch(records, encoded, options, transaction);
   }
 

@@ -135,3 +135,9 @@ Deno.test("runtime: the state is discarded if the log has records that it has no
   await environment.settle();
   assertEquals([result.error, failed.length], ["UNKNOWN_SERVER_ERROR", 1]);
 });
+
+Deno.test("runtime: a transactional batch has base sequence 0, which Kafka's cleaner requires", async () => {
+  const { runtime, log } = await loaded();
+  await runtime.writeTransactional({ producerId: 7, producerEpoch: 0 }, null, set("a", 1));
+  assertEquals(log.batches.map((batch) => new BatchView(batch).baseSequence), [0]);
+});
