@@ -1,4 +1,5 @@
 /** A failover, which never contacts the source. Each topic is promoted as soon as its abort markers are replicated. */
+import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import type { ClusterClient } from "../cluster.ts";
 import {
   filterTopics,
@@ -12,9 +13,10 @@ import {
   transition,
   unstableTopics,
 } from "./cutover.ts";
-import { readLayout } from "./logs/layout.ts";
+import { isClusterError, readLayout } from "./logs/layout.ts";
 import { isUnpromoted, type PromotionOptions } from "./planned_promotion.ts";
 import { leaderReports, readMirrorReports } from "./reports.ts";
+import { readVersions } from "./schemas.ts";
 
 /** A forced seal cannot be undone, so the brokers get this long even if the timeout is shorter. */
 const TIMEOUT_MS_MIN = 10_000;
@@ -68,6 +70,14 @@ export class ForcedPromotion {
     const leaders = await readLeaders(client, sealed);
     const waiting = unstableTopics(sealed, leaders);
     const reasons = new Map(waiting.map(({ resource, message }) => [resource, message]));
+    let highestSchemaId = 0;
+    try {
+      const versions = leaders.settled.has(SCHEMAS_TOPIC) ? await readVersions(client) : [];
+      highestSchemaId = versions.reduce((highest, { id }) => Math.max(highest, id), 0);
+    } catch (error) {
+      if (!isClusterError(error)) throw error;
+      reasons.set(SCHEMAS_TOPIC, `cannot read its schema IDs: ${error.message}`);
+    }
     const ready = filterTopics(sealed, (_, name) => !reasons.has(name));
     for (const name of ready.keys()) {
       const counts = leaders.settled.get(name)!.map((each) => each.abortedTransactions);
@@ -76,6 +86,7 @@ export class ForcedPromotion {
     const promoted = await transition(client, ready, (name) => ({
       kind: "promote",
       endOffsets: leaders.settled.get(name)!.map(({ logEndOffset }) => logEndOffset),
+      ...name === SCHEMAS_TOPIC && { highestSchemaId },
     }));
     this.rejected.push(...unknown, ...seal.findings, ...promoted.findings);
     if (reasons.size > 0) {

@@ -24,7 +24,7 @@ type Version = ReturnType<typeof schemaFieldsOf>;
 const nameOf = ({ subject, id }: Version): string => `${subject} (ID ${id})`;
 
 /** Both logs are equal up to a planned promotion, so `copy` limits the result to the later versions. */
-async function readVersions(client: ClusterClient, copy?: MirrorTopic): Promise<Version[]> {
+export async function readVersions(client: ClusterClient, copy?: MirrorTopic): Promise<Version[]> {
   const from = copy?.isForced ? 0 : copy?.promotionOffsets?.[0] ?? 0;
   const bounds = await readBounds(client, [SCHEMAS_TOPIC]);
   const { start = 0, end = 0 } = bounds.get(SCHEMAS_TOPIC)?.partitions[0] ?? {};

@@ -20,7 +20,8 @@ function isValid(action: MirrorAction | undefined): boolean {
     case "seal":
       return typeof action.isForced === "boolean";
     case "promote":
-      return Array.isArray(action.endOffsets) && action.endOffsets.every(isCount);
+      return Array.isArray(action.endOffsets) && action.endOffsets.every(isCount) &&
+        (action.highestSchemaId === undefined || isCount(action.highestSchemaId));
     case "unseal":
     case "roll-back":
     case "copied-back":

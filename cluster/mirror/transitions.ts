@@ -141,11 +141,13 @@ function changedFields(action: MirrorAction, topic: MirrorTopic): Partial<Mirror
 /** The source may have assigned IDs that were not copied, although records that use them were. */
 function firstSchemaIdRecords(image: MetadataImage, action: MirrorAction): MetadataRecord[] {
   if (action.kind !== "promote") return [];
-  const unread = action.endOffsets.reduce((sum, end) => sum + end, 0);
+  const { highestSchemaId, endOffsets } = action;
+  const unread = highestSchemaId === undefined ? endOffsets.reduce((sum, end) => sum + end, 0) : 0;
+  const highest = Math.max(reservedSchemaIdOf(image), highestSchemaId ?? 0);
   return [metadataRecord("ConfigRecord", 0, {
     resourceType: ConfigResourceType.TOPIC,
     resourceName: SCHEMAS_TOPIC,
     name: FIRST_SCHEMA_ID,
-    value: String(firstSchemaIdAfter(reservedSchemaIdOf(image), unread)),
+    value: String(firstSchemaIdAfter(highest, unread)),
   })];
 }

@@ -100,10 +100,10 @@ Deno.test("mirror transitions: only a forced promotion of _schemas sets the firs
   for (const isForced of [false, true]) {
     const controller = new MirrorController();
     controller.addMirrorTopic("_schemas", 1, { state: "sealed", isForced, hasFinalMetadata: true });
-    const { all } = usedSchemaIdsOf(controller.image);
-    const action = { kind: "promote", endOffsets: [3] } as const;
+    const highestSchemaId = usedSchemaIdsOf(controller.image).all + 100_001;
+    const action = { kind: "promote", endOffsets: [3], highestSchemaId } as const;
     assertEquals(controller.change("_schemas", action), "NONE");
-    assertEquals(firstSchemaIdOf(controller.image), isForced ? all + 10_003 : 0);
+    assertEquals(firstSchemaIdOf(controller.image), isForced ? highestSchemaId + 10_000 : 0);
   }
 });
 

@@ -71,7 +71,12 @@ export type MirrorAction =
   | { readonly kind: "caught-up"; readonly atMs: number }
   | { readonly kind: "seal"; readonly isForced: boolean }
   | { readonly kind: "unseal" }
-  | { readonly kind: "promote"; readonly endOffsets: readonly number[] }
+  | {
+    readonly kind: "promote";
+    readonly endOffsets: readonly number[];
+    /** For a forced promotion of `_schemas`, the highest ID in its records. */
+    readonly highestSchemaId?: number;
+  }
   | { readonly kind: "roll-back" }
   | { readonly kind: "copied-back" };
 
