@@ -62,6 +62,7 @@ Deno.test("a snapshot has a header, records and a footer, in batches with consec
   assertEquals(readSnapshot(files, PATH), {
     values,
     quorum: { kraftVersion: 0, voters: null },
+    hasEndOffset: true,
   });
   assertEquals(readSnapshotTimestamp(files, PATH), TIME - 1000);
   assertEquals(files.openHandles, 0);
