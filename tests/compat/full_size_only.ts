@@ -9,6 +9,7 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "directories": ["rounds 4 and later", "the comparison of feature levels"],
   "executable": ["the system tests, other targets, an executable that does not start"],
   "gray_failures": ["the other faults, Apache Kafka"],
+  "in_place": ["the other layouts, a kill at each stage, ZooKeeper"],
   "incidents": ["waiting for the abandoned group's alert to end"],
   "kafka_releases": ["the commands, older releases"],
   "kerberos": ["kafka-python, TLS"],

@@ -2,6 +2,7 @@
 import { credentials } from "./credentials/drill.ts";
 import { disaster } from "./disaster/drill.ts";
 import { grayFailures } from "./gray_failures/mod.ts";
+import { inPlace } from "./in_place/mod.ts";
 import { incidents } from "./incidents/mod.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
@@ -515,6 +516,20 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "cli/commands/cluster/",
       "tests/compat/gray_failures/",
       "tests/support/network/",
+    ],
+  },
+  in_place: {
+    run: inPlace,
+    lane: "exclusive",
+    rotates: true,
+    seconds: { small: 120, full: 900 },
+    protects: [
+      "raft/",
+      "peers/",
+      "cluster/controller/",
+      "cluster/partition_change.ts",
+      "broker/lifecycle/",
+      "tests/compat/in_place/",
     ],
   },
   incidents: {

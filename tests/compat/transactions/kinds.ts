@@ -12,6 +12,8 @@ export interface ProcessorKind {
   /** Whether the first processor is a static member (KIP-345). */
   readonly hasStatic: boolean;
   readonly command: readonly string[];
+  /** The default is short enough for `Pipeline.stall` to exceed it. */
+  readonly transactionTimeoutMs?: number;
 }
 
 const JAVA_HEAP_MIB = 64;

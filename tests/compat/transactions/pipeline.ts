@@ -32,8 +32,8 @@ export class Pipeline implements AsyncDisposable {
   readonly output: string;
   readonly group: string;
   readonly counts: ProcessorCounts = noCounts();
-  /** The record count of each input partition. */
-  readonly sizes: readonly number[];
+  /** The record count of each input partition. A caller that does not use `fill` sets it before `finish`. */
+  sizes: readonly number[];
   /** The processors that may be running, by slot, newest last. */
   private readonly processors: Processor[][];
   private readonly failedStarts: number[];
@@ -90,7 +90,8 @@ export class Pipeline implements AsyncDisposable {
     const instance = kind.hasStatic && slot === 0 ? id : "-";
     const log = joinPath(this.directory, `${id}.log`);
     const target = [this.bootstrap(), group, input, output, id, instance];
-    const command = [...kind.command, ...target, String(TRANSACTION_TIMEOUT_MS), kind.protocol];
+    const { transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } = kind;
+    const command = [...kind.command, ...target, String(transactionTimeoutMs), kind.protocol];
     const processor = new Processor(
       `${id}, start ${++this.started}`,
       command,

@@ -1,0 +1,125 @@
+/** The processes of a cluster in which each node runs either product on the same files. */
+import { readClientConfig } from "../../../cli/connection/client_config.ts";
+import { createSecureConnect } from "../../../cli/connection/client_security.ts";
+import { ClusterClient } from "../../../client/cluster.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { type ProgramResult, runText } from "../../support/processes/run.ts";
+import {
+  type RunningNode,
+  startKafka,
+  startKafkaRelease,
+  startTakhin,
+} from "../../support/processes/running_node.ts";
+import { takhinInvocation } from "../../support/processes/takhin.ts";
+import { requireTrue } from "../report.ts";
+import { adminProperties, type Layout, type PlannedNode, writeNodeConfigs } from "./layout.ts";
+
+export type Software = "Kafka" | "Takhin";
+
+export const WAIT_TIMEOUT_MS = 180_000;
+
+export class MixedCluster implements AsyncDisposable {
+  /** In the order of their replacement. */
+  readonly nodes: readonly PlannedNode[];
+  private readonly adminConfig: string;
+  private readonly processes = new Map<PlannedNode, RunningNode>();
+  private readonly installed = new Map<PlannedNode, Software>();
+
+  constructor(readonly layout: Layout, readonly directory: string) {
+    this.nodes = writeNodeConfigs(layout, directory);
+    this.adminConfig = joinPath(directory, "admin.properties");
+    const servers = this.brokers.map(({ adminPort }) => `${HOST}:${adminPort}`);
+    const properties = `bootstrap.servers=${servers}\n${adminProperties(layout)}\n`;
+    Deno.writeTextFileSync(this.adminConfig, properties);
+  }
+
+  get brokers(): PlannedNode[] {
+    return this.nodes.filter(({ isBroker }) => isBroker);
+  }
+
+  /** The plaintext addresses, for the load. */
+  get bootstrap(): string {
+    return this.brokers.map(({ port }) => `${HOST}:${port}`).join();
+  }
+
+  /** The product that last ran on the node. */
+  software(node: PlannedNode): Software {
+    return this.installed.get(node) ?? "Kafka";
+  }
+
+  get isMixed(): boolean {
+    return new Set(this.nodes.map((node) => this.software(node))).size > 1;
+  }
+
+  process(node: PlannedNode): RunningNode {
+    return this.processes.get(node)!;
+  }
+
+  async start(node: PlannedNode, software: Software = this.software(node)): Promise<void> {
+    this.installed.set(node, software);
+    this.processes.set(node, await this.launch(node, software));
+  }
+
+  /** Starts nodes that need each other to become ready. */
+  async startTogether(nodes: readonly PlannedNode[]): Promise<void> {
+    const starts = nodes.map((node) => this.start(node));
+    // After a failure, the other nodes must still be recorded, so that they are killed.
+    await Promise.allSettled(starts);
+    await Promise.all(starts);
+  }
+
+  private launch(node: PlannedNode, software: Software): Promise<RunningNode> {
+    if (software === "Takhin") {
+      // The nodes share a machine, so they cannot use the default HTTP ports.
+      return startTakhin(node, {
+        TAKHIN_HTTP_ADDRESS: `${HOST}:${freePort()}`,
+        TAKHIN_REGISTRY_ADDRESS: "",
+        TAKHIN_PROXY_ADDRESS: "",
+        TAKHIN_CONNECT_ADDRESS: "",
+      });
+    }
+    const { release } = this.layout;
+    return release === null
+      ? startKafka(node, node.formatOptions)
+      : startKafkaRelease(release, node, node.formatOptions);
+  }
+
+  /** Calls `run` with a new client of the operator, which has no metadata from before a restart. */
+  async withAdmin<T>(run: (client: ClusterClient) => Promise<T>): Promise<T> {
+    const { bootstrapServers, security } = readClientConfig(this.adminConfig, console.error);
+    using client = new ClusterClient({
+      bootstrapServers: bootstrapServers!,
+      connect: security && await createSecureConnect(security),
+      retryTimeoutMs: WAIT_TIMEOUT_MS,
+    });
+    return await run(client);
+  }
+
+  /** Runs a `takhin` command as the operator, and appends its output to `operator.log`. */
+  async tryCommand(...args: string[]): Promise<ProgramResult> {
+    const result = await runText(
+      ...takhinInvocation([...args, "--command-config", this.adminConfig]),
+    );
+    const { code, stdout, stderr } = result;
+    const heading = `${new Date().toISOString()} takhin ${args.join(" ")}: exit code ${code}`;
+    const path = joinPath(this.directory, "operator.log");
+    await Deno.writeTextFile(path, `${heading}\n${stdout}${stderr}\n`, { append: true });
+    return result;
+  }
+
+  /** Like `tryCommand`, but returns the output. Throws `CheckError` if the command fails. */
+  async command(...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.tryCommand(...args);
+    requireTrue(code === 0, `takhin ${args.join(" ")} exited with ${code}: ${stdout}${stderr}`);
+    return stdout;
+  }
+
+  async waitUntilInSync(): Promise<void> {
+    await this.command("cluster", "wait", "--timeout", String(WAIT_TIMEOUT_MS / 1000));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.processes.values().map((process) => process.kill()));
+  }
+}
