@@ -158,6 +158,7 @@ Deno.test("cluster status: shows nodes, the controller, and offline and under-re
   assertEquals(rest.slice(4), [
     "faulty nodes: 2",
     "nodes without a report on their links: 1, 3, 4",
+    "software: no running broker identifies itself as Takhin",
     "offline partitions: 1",
     "  t-2  leader none  replicas 2  ISR none",
     "under-replicated partitions: 1",

@@ -17,7 +17,7 @@ import { errorCodeOf, systemFiles } from "../../../lib/fs/files.ts";
 import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { readMetaProperties } from "../../../storage/manager/meta_properties.ts";
 import { MalformedFileError } from "../../../storage/text_formats.ts";
-import { type Command, ExitCode, JSON_OPTION } from "../../command.ts";
+import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { readConfigFile } from "../../config/file.ts";
 import { loadRawConfig } from "../../config/load.ts";
 import { CONFIG_OPTIONS } from "../../config/options.ts";
@@ -156,6 +156,7 @@ export const clusterPreflight: Command = {
     "finds a blocker. It needs Describe and DescribeConfigs on the cluster and all topics, and Read\n" +
     "on the topics to check their message format. A check that cannot run is listed as unknown.",
   async run(args) {
+    noArguments(args);
     const path = args.text("config");
     if (path === undefined) throw new ArgumentError("missing option: --config FILE");
     const preflight = new Preflight();
