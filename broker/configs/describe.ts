@@ -116,6 +116,11 @@ function defaultTopicEntries(config: BrokerConfig, options: DescribeOptions): Co
   });
 }
 
+/** Clients name a private key to detect whether they can use it (ADR 45). During a migration, they cannot. */
+function isProbed({ image, raft }: Services, { hasKeys }: DescribeOptions): boolean {
+  return hasKeys === true && migrationOf(image, raft.voters).state !== "open";
+}
+
 function topicEntries(topic: string, services: Services, options: DescribeOptions): ConfigEntry[] {
   const { image, config } = services;
   const problem = topicNameProblem(topic);
@@ -126,10 +131,7 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
   const overrides = configsOf(image, ConfigResourceType.TOPIC, topic);
   const defaults = options.shared.getOrCreate("topics", () => defaultTopicEntries(config, options));
   const values = new TopicConfig(overrides, config);
-  // Clients name this key to detect whether the broker supports it (ADR 45).
-  const isProbe = (name: string) =>
-    options.hasKeys && name === MASK_SOURCES &&
-    migrationOf(image, services.raft.voters).state !== "open";
+  const isProbe = (name: string) => name === MASK_SOURCES && isProbed(services, options);
   return TOPIC_CONFIG_NAMES
     .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name) || isProbe(name))
     .map((name) => {
@@ -216,7 +218,7 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   const isListed = (name: string) =>
     !groupConfigKey(name)!.internal || overrides.has(name) ||
     defaults.get(name)!.configSource !== ConfigSource.DEFAULT_CONFIG ||
-    (options.hasKeys && name.startsWith("takhin."));
+    (name.startsWith("takhin.") && isProbed(services, options));
   return GROUP_CONFIG_NAMES.filter(isListed).map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
     const value = storedGroupConfigText(name, overrides, config);

@@ -3,7 +3,7 @@ import { CLUSTER_ID, idOf } from "../../../cluster/testing/test_controller.ts";
 import { type Features, KAFKA_4_4, TAKHIN_0_2 } from "../../../cluster/testing/test_migration.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { errorName } from "../../../protocol/errors.ts";
+import { errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { BrokerRegistration } from "../../../protocol/messages/62_broker_registration.ts";
@@ -44,8 +44,8 @@ async function startNode() {
       assertEquals(code, 0, `${line}: ${err}`);
       return out;
     },
-    async describes(topic: string, key: string): Promise<boolean> {
-      const resources = [{ resourceType: 2, resourceName: topic, configurationKeys: [key] }];
+    async describes(resourceName: string, key: string, resourceType = 2): Promise<boolean> {
+      const resources = [{ resourceType, resourceName, configurationKeys: [key] }];
       const { results } = await (await node.connect()).request(DescribeConfigs, 4, { resources });
       return results[0].configs.length > 0;
     },
@@ -75,6 +75,9 @@ Deno.test("a migration refuses what Kafka cannot honor, from the first Kafka nod
     await assertRefused("cluster finish-migration", "Apache Kafka runs on node 2");
     assertEquals(await describes("_schemas", "takhin.schemas.used.ids"), false);
     assertEquals(await describes("_schemas", "takhin.mask.sources"), false);
+    assertEquals(await describes("jobs", "takhin.share.retry.backoff.ms", 32), false);
+    const { connect } = node.broker.serviceHost;
+    await assertRejects(() => connect.createTopics(), KafkaError, `Takhin's Connect ${reason}`);
   });
 
   await t.step("a node that starts now passes the state on", async () => {
@@ -99,6 +102,7 @@ Deno.test("a migration refuses what Kafka cannot honor, from the first Kafka nod
     assertStringIncludes(await assertAccepted("cluster status"), "rollback to Kafka: closed");
     assertStringIncludes(await assertAccepted("cluster finish-migration"), "No migration");
     assertEquals(await describes("_schemas", "takhin.mask.sources"), true);
+    assertEquals(await describes("jobs", "takhin.share.retry.backoff.ms", 32), true);
     assertEquals(await cluster.register(KAFKA_4_4, "apache-kafka-java"), "UNSUPPORTED_VERSION");
   });
 
