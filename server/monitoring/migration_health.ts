@@ -19,6 +19,8 @@ export function migrationProblems({ kafkaNodes, blockers }: MigrationReport): Pr
     problem: `Node ${kafkaNodes.join(", ")} runs Apache Kafka, which cannot serve ${
       blockers.join(" or ")
     }.`,
-    remedy: "Stop Kafka now, and start Takhin in its place.",
+    remedy:
+      "Stop Kafka now. Its metadata snapshots omit Takhin's topic configs, so start Takhin in " +
+      "its place as after a lost disk. See docs/reference/mixed-clusters.md.",
   }];
 }

@@ -56,7 +56,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   kafkaNodeUnsafe: () => ({
     message: "有节点正在运行 Apache Kafka，而它无法处理此集群已使用的功能。",
-    remedy: "请立即停止 Kafka，并在该节点上启动 Takhin。运行 takhin cluster status 可查看详情。",
+    remedy: "请立即停止 Kafka，并按更换磁盘的步骤在该节点上启动 Takhin。",
   }),
   replicasColocated: (values) => ({
     message: `${partitionCount(values)}的所有副本都位于同一台机器上。`,
