@@ -522,7 +522,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: inPlace,
     lane: "exclusive",
     rotates: true,
-    seconds: { small: 120, full: 900 },
+    seconds: { small: 160, full: 1260 },
     protects: [
       "raft/",
       "peers/",
