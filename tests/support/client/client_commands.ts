@@ -89,6 +89,9 @@ export const COMMAND_CASES: readonly CommandCase[] = [
   ["broker alter 1 --config message.max.bytes=3000000", /message\.max\.bytes/],
   ["cluster status", /controller 1[^]*offline partitions: none/, { polls: true }],
   ["cluster preflight --config DIR/node.properties", /no node 9|ZooKeeper/, { fails: true }],
+  ["cluster finish-migration --dry-run", /No migration|no broker has identified/, {
+    mayFail: true,
+  }],
   ["cluster wait --timeout 30", /in sync/],
   ["cluster set-min-isr 1 --dry-run", /min\.insync/],
   ["cluster set-min-isr 1", /min\.insync/],
