@@ -13,7 +13,7 @@ const NODE_CODE = /^(?:broker|server|cluster|coordinator|raft|storage)\//;
 
 /** The commands that run a node, validate its configuration or read its files. */
 const NODE_COMMANDS =
-  /^(?:start|dump-log|log repair|cluster recover|debug bundle|(?:config|snapshot|remote) .*)$/;
+  /^(?:start|dump-log|log repair|cluster (?:recover|preflight)|debug bundle|(?:config|snapshot|remote) .*)$/;
 
 const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$|lmdb$)/;
 
