@@ -61,6 +61,19 @@ async function replicasOf(fixture: ClusterFixture, id: number): Promise<number> 
   return nodes.find((node) => node.id === id)!.replicas;
 }
 
+/** The cleanup of a drain can outdate the preview, and the dialog then offers a new plan. */
+async function startRebalance(dialog: Locator): Promise<void> {
+  const start = button(dialog, "Start rebalance");
+  const outdated = dialog.getByText("The cluster has changed since the preview");
+  await start.click();
+  await waitUntil(
+    async () => !await dialog.isVisible() || await outdated.isVisible(),
+    "the rebalance to start, or its preview to be rejected",
+    POLL,
+  );
+  if (await outdated.isVisible()) await start.click();
+}
+
 async function startDrain(page: Page, throttle: string): Promise<void> {
   await button(page, "Drain broker 3").click();
   await inDialog(page, async (dialog) => {
@@ -219,7 +232,7 @@ const HEALTHY: Scenarios<ClusterFixture> = {
     assertEquals(await replicasOf(fixture, 3), 0);
     await link(page, "Overview").click();
     await link(page, "Rebalance…").click();
-    await inDialog(page, (dialog) => button(dialog, "Start rebalance").click());
+    await inDialog(page, startRebalance);
     await waitUntil(
       async () =>
         await replicasOf(fixture, 3) > 0 &&
