@@ -34,7 +34,7 @@ export interface NodeControlOptions {
   readonly onFatal: (error: Error) => void;
 }
 
-/** The only node of a cluster never runs beside Kafka, so replacing it opens no migration. */
+/** A cluster of one node is never mixed, so replacing that node opens no migration. */
 function migrationState(options: NodeControlOptions): Migration["state"] {
   const { config, directories, environment, metadata: { raft, loader: { image } } } = options;
   const hasProof = hasKafkaSnapshot(environment.files, directories, image);

@@ -23,6 +23,7 @@ export function hasKafkaSnapshot(
   image: MetadataImage,
 ): boolean {
   const unknown = [...image.brokers.values()].filter((broker) => !isKnownTakhin(broker));
+  if (unknown.length === 0) return false;
   const id = listSnapshots(files, log)
     .find(({ endOffset }) => unknown.some(({ epoch }) => epoch < endOffset));
   const snapshot = id && readIfIntact(files, snapshotPath(log, id));

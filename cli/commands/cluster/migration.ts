@@ -60,16 +60,17 @@ export const clusterFinishMigration: Command = {
         );
       }
       const result = { dryRun: args.has("dry-run"), wasOpen: migration.state === "open" };
-      const validateOnly = result.dryRun;
-      if (result.wasOpen) {
-        await writeConfigs(cluster, brokerResource(), [[FINISH_MIGRATION, "true"]], {
-          validateOnly,
-        });
+      if (!result.wasOpen) {
+        printResult(args, result, ["No migration is in progress."]);
+        return ExitCode.OK;
       }
-      if (!result.wasOpen) printResult(args, result, ["No migration is in progress."]);
-      else if (result.dryRun) {
-        reportDryRun(args, result, `Would finish the migration. ${NO_ROLLBACK}`);
-      } else printResult(args, result, ["Finished the migration. All features are available."]);
+      await writeConfigs(cluster, brokerResource(), [[FINISH_MIGRATION, "true"]], {
+        validateOnly: result.dryRun,
+      });
+      if (result.dryRun) {
+        return reportDryRun(args, result, `Would finish the migration. ${NO_ROLLBACK}`);
+      }
+      printResult(args, result, ["Finished the migration. All features are available."]);
       return ExitCode.OK;
     });
   },

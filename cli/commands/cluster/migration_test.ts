@@ -124,7 +124,7 @@ Deno.test("a stopped broker of an earlier release opens no migration", async () 
   assertEquals((await cluster.assertAccepted("cluster status")).includes("Kafka"), false);
 });
 
-Deno.test("a node that would encrypt new topics does not start beside Kafka", async () => {
+Deno.test("a node that would encrypt new topics does not start in a mixed cluster", async () => {
   await using cluster = await startNode();
   assertEquals(await cluster.register(KAFKA_4_4, "apache-kafka-java"), "NONE");
   const configs = { "takhin.encryption.new.topics": "true" };
