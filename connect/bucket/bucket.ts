@@ -7,7 +7,7 @@ import { retryRequest } from "../../lib/object_store/retrying_store.ts";
 import { S3Store } from "../../lib/object_store/s3/s3_store.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { PluginContext } from "../plugins/plugin.ts";
-import { bucketAccess, SETTINGS_BY_VARIABLE } from "./bucket_access.ts";
+import { bucketAccess, hasCredentials, SETTINGS_BY_VARIABLE } from "./bucket_access.ts";
 import type { BucketConfig } from "./bucket_config.ts";
 import type { NodeRole } from "./node_role.ts";
 
@@ -35,6 +35,9 @@ function translated(error: unknown, { configKeys, permissions }: BucketConfig): 
   }
   return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
 }
+
+const isDenied = (error: unknown): boolean =>
+  isStoreError(error, "misconfigured") && error.message.includes("AccessDenied");
 
 export type BucketContext = Pick<PluginContext, "clock" | "logger"> & {
   readonly nodeRole?: NodeRole;
@@ -72,7 +75,7 @@ export class Bucket {
       await this.store.list(this.probePrefix, { isShallow: true });
     } catch (error) {
       // The sink itself does not need the permission to list.
-      if (isStoreError(error, "misconfigured") && error.message.includes("AccessDenied")) return;
+      if (isDenied(error)) return;
       throw translated(error, this.config);
     }
   }
@@ -136,6 +139,18 @@ export class Bucket {
     try {
       await this.retry(() => this.store.put(key, bytes, { metadata }));
     } catch (error) {
+      throw translated(error, this.config);
+    }
+  }
+
+  /** Returns false if deleting is not permitted. The node's role never deletes. */
+  async delete(key: string): Promise<boolean> {
+    if (!hasCredentials(this.config)) return false;
+    try {
+      await this.retry(() => this.store.delete([key]));
+      return true;
+    } catch (error) {
+      if (isDenied(error)) return false;
       throw translated(error, this.config);
     }
   }

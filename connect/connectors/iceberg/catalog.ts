@@ -68,6 +68,8 @@ export interface TableFiles {
   /** Returns null if the file does not exist. */
   read(location: string): Promise<Uint8Array | null>;
   write(location: string, bytes: Uint8Array): Promise<void>;
+  /** Returns true if the file no longer exists, or never did, and false if deleting is not permitted. */
+  delete(location: string): Promise<boolean>;
   close(): void;
 }
 

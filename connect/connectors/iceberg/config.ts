@@ -36,6 +36,7 @@ export interface SinkSettings {
   readonly evolvesSchema: boolean;
   readonly createProperties: Properties;
   readonly branch: string;
+  readonly maintenance: "created" | "all" | "none";
   readonly commitIntervalMs: number;
   readonly bufferBytesMax: number;
   readonly codec: ParquetCodec;
@@ -95,6 +96,7 @@ export function sinkSettings(raw: RawConfig): SinkSettings {
     evolvesSchema: config["iceberg.tables.evolve-schema-enabled"],
     createProperties: withoutPrefix(raw, CREATE_PREFIX),
     branch: config["iceberg.tables.default-commit-branch"] || "main",
+    maintenance: config["iceberg.tables.maintenance"],
     commitIntervalMs: config["iceberg.control.commit.interval-ms"],
     bufferBytesMax: config["buffer.max.bytes"],
     codec: codec === "uncompressed" ? "none" : codec,

@@ -50,6 +50,11 @@ export const ICEBERG_KEYS = {
   ),
   "iceberg.tables.evolve-schema-enabled": flag("Add missing columns, and widen column types."),
   "iceberg.tables.default-commit-branch": optional("Branch to commit to (default: main)."),
+  "iceberg.tables.maintenance": key.oneOf(["created", "all", "none"], {
+    doc: "Tables whose snapshots the sink expires, and whose small files it merges: " +
+      "those that it created, all, or none.",
+    default: "created",
+  }),
   "iceberg.tables.write-props.write.parquet.compression-codec": key.oneOf([
     "zstd",
     "snappy",

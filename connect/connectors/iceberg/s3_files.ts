@@ -57,6 +57,10 @@ export class S3Files implements TableFiles {
     return this.use(location, (bucket, key) => bucket.put(key, bytes, {}));
   }
 
+  delete(location: string): Promise<boolean> {
+    return this.use(location, (bucket, key) => bucket.delete(key));
+  }
+
   close(): void {
     this.isClosed = true;
     for (const bucket of this.buckets.values()) bucket.close();

@@ -23,6 +23,7 @@ const [A, B] = ["db.a", "db.b"];
 const BOTH = { tables: [A, B].map((name) => ({ name, routeRegex: null })) };
 const DYNAMIC = { tables: [], isDynamic: true, routeField: "to" };
 const SETTINGS: SinkSettings = {
+  maintenance: "created",
   tables: [BOTH.tables[0]],
   isDynamic: false,
   routeField: null,

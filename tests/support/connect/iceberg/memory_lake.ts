@@ -119,6 +119,13 @@ export class MemoryLake implements Catalog, TableFiles {
     return this.serve("write", () => void this.files.set(location, bytes.slice()));
   }
 
+  delete(location: string): Promise<boolean> {
+    return this.serve("delete", () => {
+      this.files.delete(location);
+      return true;
+    });
+  }
+
   close(): void {}
 
   change(name: string, change: Partial<TableMetadata>): void {
