@@ -14,7 +14,7 @@ import {
 import type { TableSchema } from "./table_schema.ts";
 
 /** Only the sink's own manifests are merged, because other writers store fields that it does not know. */
-const MANIFEST_SUFFIX = "-takhin-m0.avro";
+const MANIFEST_SUFFIX = "-m7474.avro";
 /** Iceberg's default for `commit.manifest.min-count-to-merge`. */
 const MERGE_COUNT = 100;
 const MERGEABLE_BYTES_MAX = 128 * 1024;

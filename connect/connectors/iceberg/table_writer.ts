@@ -33,11 +33,6 @@ import { parseTableSchema, tableSchemaJson } from "./table_schema.ts";
 const NO_SEPARATOR = new Uint8Array(0);
 const NO_SCHEMA = {};
 
-/** What a snapshot adds to a table's metadata, without the offsets in its summary. */
-const SNAPSHOT_BYTES = 600;
-/** Half of the largest response that the catalog client accepts. */
-const HISTORY_BYTES_WARNING = 16 * 1024 * 1024;
-
 /** The buffered rows were selected for another state of the table, so the task must read them again. */
 export class StaleWriterError extends RetriableError {}
 
@@ -196,7 +191,6 @@ export class TableWriter {
     // An earlier attempt may have succeeded, whatever its response was.
     if (this.isSame(offsets, withEnds(this.offsets, ends, context.restore?.id))) return;
     if (table === null || !this.isSame(offsets, this.offsets)) throw this.stale();
-    this.checkHistory(table);
     if (offsets.length === 0) await this.checkMigration(table);
     const sequence = nextSequence(table);
     const topics = withEnds(offsets, ends, context.restore?.id);
@@ -211,14 +205,6 @@ export class TableWriter {
       if (current?.["last-updated-ms"] === table["last-updated-ms"]) throw error;
       throw new RetriableError(error.message, { cause: error });
     }
-  }
-
-  private checkHistory({ snapshotCount = 0, properties }: TableMetadata): void {
-    const { name, parts: { warnings } } = this;
-    const bytes = snapshotCount * (SNAPSHOT_BYTES + (properties[this.key]?.length ?? 0));
-    if (bytes < HISTORY_BYTES_WARNING) return warnings.remove("too_many_snapshots", name);
-    const cause = `The table has ${snapshotCount} snapshots. Twice as many can block the task.`;
-    warnings.add("too_many_snapshots", name, cause);
   }
 
   /** The Java connector commits a record's offset before its row, which waits in a control topic. */

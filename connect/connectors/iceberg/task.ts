@@ -12,6 +12,7 @@ import type {
   SinkTaskContext,
 } from "../../plugins/plugin.ts";
 import type { SinkSettings } from "./config.ts";
+import { Maintenance } from "./maintenance.ts";
 import { type InputPartition, inputPartition, nameOf, notedPosition } from "./offsets.ts";
 import { type ProblemCode, tableProblem, Warnings } from "./problems.ts";
 import { createRouter, type Router } from "./routing.ts";
@@ -35,6 +36,7 @@ export class IcebergSinkTask implements SinkTask {
   private readonly fresh = new Set<TableWriter>();
   private readonly route: Router;
   private readonly parts: WriterParts;
+  private readonly maintenance: Maintenance;
   /** An upper bound, because a writer also uploads its rows when the table's schema changes. */
   private byteCount = 0;
   /** The first commit is immediate, so that a task that restarts often still makes progress. */
@@ -48,6 +50,7 @@ export class IcebergSinkTask implements SinkTask {
   ) {
     const { partitions } = this;
     this.parts = { ...ports, settings, context, partitions, warnings: new Warnings(context) };
+    this.maintenance = new Maintenance(this.parts);
     this.route = createRouter(settings);
     context.signal.addEventListener("abort", this.onAbort);
   }
@@ -108,11 +111,13 @@ export class IcebergSinkTask implements SinkTask {
     const writers = [...this.writers.values()];
     const isFull = writers.reduce((sum, { fileCount }) => sum + fileCount, 0) >= FILES_MAX;
     if (!hasRows || isForced || isRevoking || isFull || clock.monotonic() >= this.commitDueMs) {
+      const written = writers.filter((each) => each.hasRows).map(({ name }) => name);
       for (const writer of writers) await this.retry(writer, () => writer.commit());
       this.writers.clear();
       this.byteCount = 0;
       for (const input of this.partitions.values()) input.pendingOffset = Infinity;
       if (hasRows) this.commitDueMs = clock.monotonic() + this.settings.commitIntervalMs;
+      if (!isForced && !isRevoking) await this.maintenance.run(written);
     }
     this.report();
     return [...this.partitions.values()].filter(({ topicId }) => topicId).map(notedPosition);
