@@ -36,8 +36,9 @@ function translated(error: unknown, { configKeys, permissions }: BucketConfig): 
   return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
 }
 
+/** A managed bucket, as in S3 Tables, may not allow the method at all. */
 const isDenied = (error: unknown): boolean =>
-  isStoreError(error, "misconfigured") && error.message.includes("AccessDenied");
+  isStoreError(error, "misconfigured") && /AccessDenied|MethodNotAllowed/.test(error.message);
 
 export type BucketContext = Pick<PluginContext, "clock" | "logger"> & {
   readonly nodeRole?: NodeRole;

@@ -25,7 +25,9 @@ function keyTable(definitions: ConfigDef): string {
     ([, key]) => key.isUnsupported ? "unsupported" : "supported",
   );
   const rows = supported.map(([name, key]) => {
-    const values = key.choices ? ` Values: ${key.choices.map(code).join(", ")}.` : "";
+    const values = key.choices
+      ? ` Values: ${key.choices.filter(Boolean).map(code).join(", ")}.`
+      : "";
     return [code(name), key.type.toLowerCase(), defaultOf(key), escapeText(key.doc) + values];
   });
   const rejected = unsupported.map(([name]) => code(name)).join(", ");

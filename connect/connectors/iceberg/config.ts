@@ -24,7 +24,7 @@ import {
   type IcebergConfig,
   NO_PARTITIONS,
   NO_UPSERTS,
-  NO_VENDING,
+  USE_VENDING,
 } from "./config_keys.ts";
 
 export interface SinkSettings {
@@ -42,6 +42,7 @@ export interface SinkSettings {
   readonly codec: ParquetCodec;
 }
 
+export const DELEGATION_HEADER = "x-iceberg-access-delegation";
 const HEADER_PREFIX = "iceberg.catalog.header.";
 const CREATE_PREFIX = "iceberg.tables.auto-create-props.";
 
@@ -59,7 +60,7 @@ const PER_TABLE_KEYS: ConfigDef = {
   "commit-branch": key.unsupported("Use iceberg.tables.default-commit-branch."),
 };
 
-function fail(name: string, problem: string): never {
+export function fail(name: string, problem: string): never {
   throw new ConfigError(name, `${name}: ${problem}`);
 }
 
@@ -85,6 +86,9 @@ export function sinkSettings(raw: RawConfig): SinkSettings {
   }
   const invalid = names.find((name) => !isTableName(name));
   if (invalid !== undefined) fail("iceberg.tables", `"${invalid}" must be namespace.table`);
+  // S3 Tables, also behind Glue, maintains its tables, but not those with `history.expire.*` properties.
+  const isS3Tables = config["iceberg.catalog.rest.signing-name"] === "s3tables" ||
+    config["iceberg.catalog.warehouse"].includes(":s3tablescatalog/");
   return {
     tables: names.map((name) => ({
       name,
@@ -96,7 +100,7 @@ export function sinkSettings(raw: RawConfig): SinkSettings {
     evolvesSchema: config["iceberg.tables.evolve-schema-enabled"],
     createProperties: withoutPrefix(raw, CREATE_PREFIX),
     branch: config["iceberg.tables.default-commit-branch"] || "main",
-    maintenance: config["iceberg.tables.maintenance"],
+    maintenance: config["iceberg.tables.maintenance"] ?? (isS3Tables ? "none" : "created"),
     commitIntervalMs: config["iceberg.control.commit.interval-ms"],
     bufferBytesMax: config["buffer.max.bytes"],
     codec: codec === "uncompressed" ? "none" : codec,
@@ -122,7 +126,9 @@ export function catalogHeaders(config: IcebergConfig, raw: RawConfig): Propertie
   const { "iceberg.catalog.token": token, "iceberg.catalog.credential": credential } = config;
   const headers = new Map<string, string>();
   const add = (configKey: string, name: string, value: string): void => {
-    if (name === "x-iceberg-access-delegation") fail(configKey, NO_VENDING);
+    if (name === DELEGATION_HEADER && value !== "vended-credentials") {
+      fail(configKey, `Remote signing is not supported. ${USE_VENDING}`);
+    }
     if (!HEADER_NAME.test(name) || !HEADER_VALUE.test(value)) {
       fail(configKey, "A header must be printable ASCII, and must not be empty");
     }

@@ -7,15 +7,14 @@ export const NO_UPSERTS = key.unsupported(
   "false",
 );
 export const NO_PARTITIONS = key.unsupported("The sink writes only unpartitioned tables.");
-export const NO_VENDING = "The sink uses no vended credentials or remote signing. Set " +
-  "iceberg.catalog.s3.access-key-id and iceberg.catalog.s3.secret-access-key, or allow the " +
-  "node's AWS role in takhin.connect.s3.role.locations.";
+export const USE_VENDING =
+  "Set iceberg.catalog.header.X-Iceberg-Access-Delegation=vended-credentials.";
 const ONLY_REST = "Use a REST catalog.";
-const NO_SIGV4 =
-  "Use a token or OAuth client credentials; SigV4 and other schemes are not implemented.";
 
 const optional = (doc: string) => key.string({ doc, default: "" });
 const secret = (doc: string) => key.password({ doc, default: null });
+const choice = (doc: string, ...choices: string[]) =>
+  key.oneOf([...choices, ""], { doc, default: "" });
 const flag = (doc: string) => key.boolean({ doc, default: "false" });
 
 export const ICEBERG_KEYS = {
@@ -28,6 +27,16 @@ export const ICEBERG_KEYS = {
   "iceberg.catalog.scope": key.string({ doc: "OAuth scope.", default: "catalog" }),
   "iceberg.catalog.audience": optional("OAuth audience."),
   "iceberg.catalog.resource": optional("OAuth resource."),
+  "iceberg.catalog.rest.auth.type": choice("`sigv4` signs requests.", "none", "oauth2", "sigv4"),
+  "iceberg.catalog.rest.sigv4-enabled": choice("Older way to select SigV4.", "true", "false"),
+  "iceberg.catalog.rest.signing-name": optional("Service for SigV4 (default: execute-api)."),
+  "iceberg.catalog.rest.signing-region": optional("Region for SigV4 (default: the bucket's)."),
+  "iceberg.catalog.rest.access-key-id": key.string({
+    doc: "Access key ID for SigV4 (default: the configured S3 keys, but never the node's role).",
+    default: null,
+  }),
+  "iceberg.catalog.rest.secret-access-key": secret("Secret access key for SigV4."),
+  "iceberg.catalog.rest.session-token": secret("Token of temporary credentials for SigV4."),
   "iceberg.catalog.ssl.truststore.certificates": secret(
     "CAs of the catalog and the token endpoint, as PEM text. They replace the defaults.",
   ),
@@ -52,8 +61,8 @@ export const ICEBERG_KEYS = {
   "iceberg.tables.default-commit-branch": optional("Branch to commit to (default: main)."),
   "iceberg.tables.maintenance": key.oneOf(["created", "all", "none"], {
     doc: "Tables whose snapshots the sink expires, and whose small files it merges: " +
-      "those that it created, all, or none.",
-    default: "created",
+      "those that it created, all, or none (default: created, but none in S3 Tables).",
+    default: null,
   }),
   "iceberg.tables.write-props.write.parquet.compression-codec": key.oneOf([
     "zstd",
@@ -80,9 +89,12 @@ export const ICEBERG_KEYS = {
     "org.apache.iceberg.aws.s3.S3FileIO",
     "org.apache.iceberg.io.ResolvingFileIO",
   ),
-  "iceberg.catalog.rest.auth.type": key.unsupported(NO_SIGV4, "none", "oauth2"),
-  "iceberg.catalog.rest.sigv4-enabled": key.unsupported(NO_SIGV4, "false"),
-  "iceberg.catalog.s3.remote-signing-enabled": key.unsupported(NO_VENDING, "false"),
+  "iceberg.catalog.rest.auth.sigv4.delegate-auth-type": key.unsupported(
+    "Use OAuth.",
+    "none",
+    "oauth2",
+  ),
+  "iceberg.catalog.s3.remote-signing-enabled": key.unsupported(USE_VENDING, "false"),
   "iceberg.catalog.s3.sse.type": key.unsupported("Set the bucket's default encryption.", "none"),
   "iceberg.tables.upsert-mode-enabled": NO_UPSERTS,
   "iceberg.tables.cdc-field": NO_UPSERTS,

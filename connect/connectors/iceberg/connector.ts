@@ -55,7 +55,7 @@ async function checkServers(
   context: PluginContext,
 ): Promise<ConfigProblem[]> {
   const catalog = new RestCatalog(raw, context.clock);
-  const files = new S3Files(raw, context);
+  const files = new S3Files(raw, context, catalog.vended);
   try {
     const check = checkTables(settings, catalog, files);
     const timeout = `The catalog or S3 did not respond within ${VALIDATION_TIMEOUT_MS} ms.`;
@@ -91,7 +91,7 @@ export const ICEBERG_SINK: SinkConnector = {
     // Listing and validating connectors does not need the Parquet writer.
     const { IcebergSinkTask } = await import("./task.ts");
     const catalog = new RestCatalog(raw, context.clock);
-    const files = new S3Files(raw, context);
+    const files = new S3Files(raw, context, catalog.vended);
     const task = new IcebergSinkTask(sinkSettings(raw), { catalog, files }, context);
     try {
       // Otherwise an incorrect address or credential would go unnoticed until the first record.

@@ -9,6 +9,7 @@ import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import { Catalog } from "../../plugins/catalog.ts";
 import { validateConfig } from "../../validation/validate.ts";
 import type { NodeRole } from "../../bucket/node_role.ts";
+import { sinkSettings } from "./config.ts";
 import { ICEBERG_SINK } from "./connector.ts";
 import { RestCatalog } from "./rest_catalog.ts";
 import { S3Files } from "./s3_files.ts";
@@ -149,9 +150,10 @@ Deno.test("Iceberg sink: validation rejects unsupported settings and tables by n
     "table.db.t.route-regex": "a",
     "catalog.type": "hive",
     "catalog.catalog-impl": "org.apache.iceberg.aws.glue.GlueCatalog",
-    "catalog.rest.sigv4-enabled": "true",
-    "catalog.rest.auth.type": "sigv4",
-    "catalog.header.X-Iceberg-Access-Delegation": "vended-credentials",
+    "catalog.rest.signing-name": "glue",
+    "catalog.rest.secret-access-key": "unused",
+    "catalog.rest.auth.type": "google",
+    "catalog.header.X-Iceberg-Access-Delegation": "remote-signing",
     "catalog.header.Host": "a",
     "catalog.token": "a\nb",
     "catalog.uri": server.url.replace("//", "//user:password@"),
@@ -317,6 +319,64 @@ Deno.test("RestCatalog: renews expired and rejected tokens, and hides secrets", 
     "grant_type=client_credentials&client_id=id&client_secret=very%3Asecret&scope=catalog",
   );
   assertEquals(headers.get("x-key"), null);
+});
+
+Deno.test("RestCatalog: derives a table's location from its namespace if the catalog requires one", async () => {
+  await using server = new Server();
+  const create = () => server.open().createTable("db.t", SCHEMA, {});
+  const required = () => error(400, "Location information cannot be null");
+  server.script(error(409), required(), Response.json({ properties: { location: "s3://a/db/" } }));
+  await create();
+  const [first, namespace, second] = server.requests.slice(2);
+  assertEquals(namespace.path, "/v1/namespaces/db");
+  assertEquals(JSON.parse(second.body), { ...JSON.parse(first.body), location: "s3://a/db/t" });
+  server.script(error(409), required(), Response.json({ properties: {} }));
+  await assertRejects(create, RetriableError, "Set the location of its namespace");
+});
+
+Deno.test("RestCatalog: signs with the catalog's keys or else those for S3, and hides them", async () => {
+  await using server = new Server();
+  const signed = async (config: RawConfig) => {
+    await server.open(config).loadTable("db.t");
+    return server.requests.at(-1)!.headers;
+  };
+  const legacy = { "iceberg.catalog.rest.sigv4-enabled": "true" };
+  assertStringIncludes(
+    (await signed(legacy)).get("authorization")!,
+    "Credential=id/19700101/us-east-1/execute-api/",
+  );
+  const config = {
+    "iceberg.catalog.rest.auth.type": "SigV4",
+    "iceberg.catalog.rest.signing-name": "glue",
+    "iceberg.catalog.rest.signing-region": "eu-west-1",
+    "iceberg.catalog.rest.access-key-id": "rest",
+    "iceberg.catalog.rest.secret-access-key": "made-up",
+    "iceberg.catalog.rest.session-token": "session-token",
+    "iceberg.catalog.token": "bearer-token",
+  };
+  const headers = await signed(config);
+  assertStringIncludes(headers.get("authorization")!, "Credential=rest/19700101/eu-west-1/glue/");
+  assertEquals(headers.get("original-authorization"), "Bearer bearer-token");
+  server.script(Response.json({ message: "session-token bearer-token" }, { status: 403 }));
+  await assertRejects(() => signed(config), RetriableError, "([hidden] [hidden])");
+
+  const invalid = { "secret-access-key": "", "session-token": "a\nb", "signing-name": "a/b" };
+  for (const [name, value] of Object.entries(invalid)) {
+    const key = `iceberg.catalog.rest.${name}`;
+    assertEquals(await problemsOf({ ...server.config, ...config, [key]: value }), [`error ${key}`]);
+  }
+  const withoutKeys = { ...legacy, "iceberg.tables": "db.t", "iceberg.catalog.uri": server.url };
+  assertEquals(await problemsOf(withoutKeys), ["error iceberg.catalog.rest.access-key-id"]);
+});
+
+Deno.test("Iceberg sink: leaves the maintenance to S3 Tables by default", () => {
+  const maintenanceOf = (config: RawConfig) =>
+    sinkSettings({ "iceberg.tables": "db.t", "iceberg.catalog.uri": "", ...config }).maintenance;
+  const s3Tables = { "iceberg.catalog.rest.signing-name": "s3tables" };
+  assertEquals(maintenanceOf({}), "created");
+  assertEquals(maintenanceOf(s3Tables), "none");
+  assertEquals(maintenanceOf({ "iceberg.catalog.warehouse": "1:s3tablescatalog/a" }), "none");
+  assertEquals(maintenanceOf({ ...s3Tables, "iceberg.tables.maintenance": "all" }), "all");
 });
 
 Deno.test("S3Files: each location must be allowed for the node's role", async () => {

@@ -1,20 +1,23 @@
 /** The routes of Iceberg's REST catalog API, and the meaning of their statuses. */
 import type { Clock } from "../../../lib/async/clock.ts";
+import { uriEncode } from "../../../lib/object_store/s3/signer.ts";
 import { parseConfig, type RawConfig } from "../../config/config_def.ts";
 import { FatalError, RetriableError } from "../../data/errors.ts";
 import { isRetriable } from "../http/endpoint.ts";
 import type { Catalog, CommitResult, Properties, TableCommit, TableMetadata } from "./catalog.ts";
-import { catalogHeaders, checkCatalogUrls } from "./config.ts";
+import { catalogHeaders, checkCatalogUrls, DELEGATION_HEADER } from "./config.ts";
 import { ICEBERG_KEYS, type IcebergConfig } from "./config_keys.ts";
 import { type CatalogResponse, RestClient } from "./rest_client.ts";
 import { parseTableMetadata } from "./table_metadata.ts";
 import type { TableSchema } from "./table_schema.ts";
+import { VendedCredentials } from "./vended_credentials.ts";
 
 interface Routes {
   /** The URL of the collection. */
   readonly namespaces: string;
   /** Joins the levels of a namespace. It is already percent-encoded. */
   readonly separator: string;
+  readonly properties: Properties;
 }
 
 /** Some catalogs report a concurrent commit to another branch with status 400. */
@@ -33,7 +36,8 @@ function failure(action: string, { status, reason }: CatalogResponse): Error {
   if (status === null || isRetriable(status) || status === 409) return new RetriableError(message);
   if ([401, 403, 419].includes(status)) {
     const advice =
-      "Check iceberg.catalog.token or iceberg.catalog.credential, and its privileges. " +
+      "Check iceberg.catalog.token, iceberg.catalog.credential or the SigV4 keys, and the " +
+      "privileges. " +
       "If the secret has changed, restart the task.";
     return new RetriableError(`${message}. ${advice}`);
   }
@@ -43,6 +47,8 @@ function failure(action: string, { status, reason }: CatalogResponse): Error {
 }
 
 export class RestCatalog implements Catalog {
+  /** Null unless the config requests them. */
+  readonly vended: VendedCredentials | null;
   private readonly config: IcebergConfig;
   private readonly client: RestClient;
   private routes: Routes | null = null;
@@ -51,7 +57,9 @@ export class RestCatalog implements Catalog {
   constructor(raw: RawConfig, clock: Clock) {
     this.config = parseConfig(ICEBERG_KEYS, raw);
     checkCatalogUrls(this.config);
-    this.client = new RestClient(this.config, catalogHeaders(this.config, raw), clock);
+    const headers = catalogHeaders(this.config, raw);
+    this.client = new RestClient(this.config, headers, clock);
+    this.vended = DELEGATION_HEADER in headers ? new VendedCredentials(this, clock) : null;
   }
 
   /** Requests the catalog's config, unless it is cached. */
@@ -60,7 +68,7 @@ export class RestCatalog implements Catalog {
     const { "iceberg.catalog.warehouse": warehouse, "iceberg.catalog.prefix": prefix } =
       this.config;
     const { uri } = this.client;
-    const query = warehouse === "" ? "" : `?${new URLSearchParams({ warehouse })}`;
+    const query = warehouse === "" ? "" : `?warehouse=${uriEncode(warehouse)}`;
     const response = await this.client.send(`${uri}/v1/config${query}`);
     if (response.status !== 200 || response.json === null) {
       throw failure("get the catalog's config", response);
@@ -71,13 +79,14 @@ export class RestCatalog implements Catalog {
     const base = URL.parse(merged.uri)?.origin === new URL(uri).origin ? merged.uri : uri;
     const parts = [base.replace(/\/+$/, ""), "v1", merged.prefix, "namespaces"];
     const separator = merged["namespace-separator"] || "%1F";
-    return this.routes = { namespaces: parts.filter(Boolean).join("/"), separator };
+    const namespaces = parts.filter(Boolean).join("/");
+    return this.routes = { namespaces, separator, properties: merged };
   }
 
   async loadTable(name: string, snapshots: "refs" | "all" = "refs"): Promise<TableMetadata | null> {
     const response = await this.client.send(`${await this.tableUrl(name)}?snapshots=${snapshots}`);
     if (isNotFound(response)) return null;
-    const table = parseTableMetadata(name, response.json?.metadata, snapshots);
+    const table = this.tableOf(name, response, snapshots);
     if (table === null) throw failure(`load table ${name}`, response);
     return table;
   }
@@ -97,16 +106,23 @@ export class RestCatalog implements Catalog {
       if ([200, 201, 409].includes(response.status ?? 0)) namespaceError = null;
       else namespaceError ??= failure(`create namespace ${namespace.join(".")}`, response);
     }
-    const response = await this.client.send(await this.tablesUrl(levels.slice(0, -1)), {
+    const url = await this.namespaceUrl(name);
+    const request = {
       "name": levels.at(-1),
       "schema": { "schema-id": 0, ...schema },
       "stage-create": false,
       "properties": { ...properties, "format-version": "2" },
-    });
+    };
+    let response = await this.client.send(`${url}/tables`, request);
+    // Glue assigns no location. Other catalogs may reject one that the client chose.
+    if (response.status === 400 && /\blocation\b/i.test(response.reason)) {
+      const location = `${await this.namespaceLocation(name, response)}/${levels.at(-1)}`;
+      response = await this.client.send(`${url}/tables`, { ...request, location });
+    }
     if (namespaceError !== null && isNotFound(response)) throw namespaceError;
     const table = response.status === 409
       ? await this.loadTable(name)
-      : parseTableMetadata(name, response.json?.metadata);
+      : this.tableOf(name, response);
     if (table === null) throw failure(`create table ${name}`, response);
     return table;
   }
@@ -127,13 +143,31 @@ export class RestCatalog implements Catalog {
     this.client.close();
   }
 
-  private async tablesUrl(namespace: readonly string[]): Promise<string> {
+  private tableOf(
+    name: string,
+    { json }: CatalogResponse,
+    snapshots?: "refs" | "all",
+  ): TableMetadata | null {
+    const table = parseTableMetadata(name, json?.metadata, snapshots);
+    if (table !== null) this.vended?.update(name, table, json!, this.routes!.properties);
+    return table;
+  }
+
+  private async namespaceLocation(name: string, { reason }: CatalogResponse): Promise<string> {
+    const response = await this.client.send(await this.namespaceUrl(name));
+    if (response.status !== 200) throw failure(`load the namespace of table ${name}`, response);
+    const location = (response.json?.properties as Properties | undefined)?.location;
+    if (location) return location.replace(/\/+$/, "");
+    const advice = "Set the location of its namespace (in Glue, of the database).";
+    throw new RetriableError(`Failed to create table ${name}: ${reason}. ${advice}`);
+  }
+
+  private async namespaceUrl(table: string): Promise<string> {
     const { namespaces, separator } = await this.connect();
-    return `${namespaces}/${namespace.map(encodeURIComponent).join(separator)}/tables`;
+    return `${namespaces}/${table.split(".").slice(0, -1).map(uriEncode).join(separator)}`;
   }
 
   private async tableUrl(name: string): Promise<string> {
-    const levels = name.split(".");
-    return `${await this.tablesUrl(levels.slice(0, -1))}/${encodeURIComponent(levels.at(-1)!)}`;
+    return `${await this.namespaceUrl(name)}/tables/${uriEncode(name.split(".").at(-1)!)}`;
   }
 }

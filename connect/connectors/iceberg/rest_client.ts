@@ -9,6 +9,7 @@ import { AccessToken, parseToken, type Token } from "../http/access_token.ts";
 import { isRetriable, type Reply, retryAfterMs } from "../http/endpoint.ts";
 import type { Properties } from "./catalog.ts";
 import type { IcebergConfig } from "./config_keys.ts";
+import { type SigV4, sigV4Of } from "./sigv4.ts";
 
 const TIMEOUT_MS = 30_000;
 /** Each snapshot adds about 500 bytes to a table's metadata. */
@@ -51,6 +52,7 @@ export class RestClient {
   readonly uri: string;
   private readonly closed = new AbortController();
   private readonly token: AccessToken | null;
+  private readonly sigV4: SigV4 | null;
   private readonly clientId: string;
   private readonly clientSecret: string;
 
@@ -60,6 +62,7 @@ export class RestClient {
     private readonly clock: Clock,
   ) {
     this.uri = config["iceberg.catalog.uri"].replace(/\/+$/, "");
+    this.sigV4 = sigV4Of(config);
     const credential = config["iceberg.catalog.credential"] ?? "";
     const colon = credential.indexOf(":");
     this.clientId = credential.slice(0, Math.max(colon, 0));
@@ -81,7 +84,8 @@ export class RestClient {
       const headers: Record<string, string> = { ...this.headers };
       if (body !== undefined) headers["content-type"] = "application/json";
       if (this.token !== null) headers.authorization = await this.token.header();
-      const reply = await this.exchange(url, { method, headers, body, ...limits });
+      const signed = await this.sign(method, url, headers, body);
+      const reply = await this.exchange(url, { method, headers: signed, body, ...limits });
       const response = this.describe(reply, headers.authorization);
       const { status } = response;
       const needsToken = this.token !== null && status !== null && TOKEN_REJECTED.includes(status);
@@ -98,6 +102,19 @@ export class RestClient {
   /** Fails the requests in flight. */
   close(): void {
     this.closed.abort();
+  }
+
+  private async sign(
+    method: string,
+    url: string,
+    all: Properties,
+    payload = "",
+  ): Promise<Properties> {
+    if (this.sigV4 === null) return all;
+    const { authorization, ...rest } = all;
+    const headers = { ...rest, ...authorization && { "original-authorization": authorization } };
+    const request = { method, url: new URL(url), headers, payload };
+    return await this.sigV4.signer.sign(request, this.sigV4.credentials, this.clock.now());
   }
 
   /** Returns the reason if no response arrived. A pooled connection could repeat a commit, so each is new. */
@@ -122,11 +139,13 @@ export class RestClient {
   private describe(reply: TypedReply | string, authorization = ""): CatalogResponse {
     if (typeof reply === "string") return { status: null, json: null, reason: reply };
     const json = parseBody(reply.body);
-    const message = (json?.error as { readonly message?: unknown } | undefined)?.message;
+    // AWS rejects a signature without the API's error object, and quotes the signed headers.
+    const { message } = (json?.error ?? json ?? {}) as { readonly message?: unknown };
     let reason = `the catalog responded with status ${reply.status}`;
     if (typeof message === "string") {
       const token = authorization.replace(/^\S+ /, "");
-      const redact = redactor([token, this.clientSecret, ...Object.values(this.headers)]);
+      const secrets = Object.values({ ...this.headers, ...this.sigV4?.credentials }) as string[];
+      const redact = redactor([token, this.clientSecret, ...secrets]);
       reason += ` (${redact(message).slice(0, MESSAGE_LENGTH_MAX)})`;
     }
     return { status: reply.status, isJson: reply.isJson, json, reason };

@@ -1,4 +1,4 @@
-/** Reads and writes a table's files. The catalog selects the bucket and key, but never the endpoint or credentials. */
+/** Reads and writes a table's files. The catalog selects an endpoint or region only for the credentials that it vends. */
 import { storeUrlProblem } from "../../../lib/object_store/store_url.ts";
 import { parseConfig, type RawConfig } from "../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
@@ -6,7 +6,9 @@ import { Bucket, type BucketContext } from "../../bucket/bucket.ts";
 import { bucketAccess, hasCredentials } from "../../bucket/bucket_access.ts";
 import type { BucketConfig } from "../../bucket/bucket_config.ts";
 import type { TableFiles } from "./catalog.ts";
-import { ICEBERG_KEYS, NO_VENDING } from "./config_keys.ts";
+import { fail } from "./config.ts";
+import { ICEBERG_KEYS, USE_VENDING } from "./config_keys.ts";
+import type { Grant, VendedCredentials } from "./vended_credentials.ts";
 
 const BUCKETS_MAX = 1000;
 
@@ -20,13 +22,31 @@ const BUCKET_KEYS = {
   sessionToken: "iceberg.catalog.s3.session-token",
 } as const;
 
+const VENDED_KEYS = {
+  ...BUCKET_KEYS,
+  accessKeyId: "s3.access-key-id",
+  secretAccessKey: "s3.secret-access-key",
+  sessionToken: "s3.session-token",
+};
+
+const USE_KEYS = `Set ${BUCKET_KEYS.accessKeyId} and ${BUCKET_KEYS.secretAccessKey}, or allow ` +
+  "the node's AWS role in takhin.connect.s3.role.locations.";
+
 export class S3Files implements TableFiles {
   private readonly config: Omit<BucketConfig, "bucket">;
   private readonly buckets = new Map<string, Bucket>();
+  /** Vended credentials change with each load of a table, so each request has a new client. */
+  private readonly inFlight = new Set<Bucket>();
+  private readonly hasOwnAccess: boolean;
+  private readonly hasTlsCatalog: boolean;
   private isClosed = false;
 
   /** Sends no request. Throws `ConfigError`. */
-  constructor(raw: RawConfig, private readonly context: BucketContext) {
+  constructor(
+    raw: RawConfig,
+    private readonly context: BucketContext,
+    private readonly vended: VendedCredentials | null = null,
+  ) {
     const config = parseConfig(ICEBERG_KEYS, raw);
     this.config = {
       configKeys: BUCKET_KEYS,
@@ -38,9 +58,11 @@ export class S3Files implements TableFiles {
       putHeaders: {},
       permissions: "s3:GetObject and s3:PutObject",
     };
-    if (!hasCredentials(this.config) && context.nodeRole === undefined) {
+    this.hasOwnAccess = hasCredentials(this.config) || context.nodeRole !== undefined;
+    this.hasTlsCatalog = /^https:/i.test(config["iceberg.catalog.uri"]);
+    if (!this.hasOwnAccess && vended === null) {
       const key = BUCKET_KEYS.accessKeyId;
-      throw new ConfigError(key, `${key} is missing. ${NO_VENDING}`);
+      throw new ConfigError(key, `${key} is missing. ${USE_KEYS} Or: ${USE_VENDING}`);
     }
   }
 
@@ -63,14 +85,13 @@ export class S3Files implements TableFiles {
 
   close(): void {
     this.isClosed = true;
-    for (const bucket of this.buckets.values()) bucket.close();
+    for (const bucket of [...this.buckets.values(), ...this.inFlight]) bucket.close();
   }
 
   private async use<T>(
     location: string,
     request: (bucket: Bucket, key: string) => Promise<T>,
   ): Promise<T> {
-    if (this.isClosed) throw new RetriableError("The task stopped before a request to S3.");
     // Iceberg does not percent-decode a location, so it is not parsed as a URL.
     const [, name, key] = /^s3[an]?:\/\/([\w.-]+)\/(.*)$/.exec(location) ?? [];
     if (name === undefined || storeUrlProblem(`s3://${name}`) !== null) {
@@ -78,10 +99,41 @@ export class S3Files implements TableFiles {
         `The location ${location} is not in S3. Use a warehouse with s3:// locations.`;
       throw new ConfigError("iceberg.tables", message);
     }
-    return await request(this.bucketFor(name, key), key);
+    // Servers report an expired token with various codes, so any rejection renews the credentials once.
+    for (let isRetry = false;; isRetry = true) {
+      const grant = await this.vended?.find(location, isRetry);
+      if (this.isClosed) throw new RetriableError("The task stopped before a request to S3.");
+      if (!grant) return await request(this.bucketFor(name, key), key);
+      const bucket = this.vendedBucket(name, key, grant);
+      this.inFlight.add(bucket);
+      try {
+        const result = await request(bucket, key);
+        if (result !== false || isRetry) return result;
+      } catch (error) {
+        if (!(error instanceof FatalError)) throw error;
+        const subject = `The credentials that the catalog vended for table ${grant.table}`;
+        if (isRetry) throw new RetriableError(`${subject} do not work: ${error.message}`);
+      } finally {
+        this.inFlight.delete(bucket);
+        bucket.close();
+      }
+    }
+  }
+
+  private vendedBucket(bucket: string, key: string, { access }: Grant): Bucket {
+    if (!this.config.endpoint && this.hasTlsCatalog && /^http:/i.test(access.endpoint)) {
+      fail(BUCKET_KEYS.endpoint, "Must be set, because the catalog's S3 endpoint has no TLS");
+    }
+    const endpoint = this.config.endpoint || access.endpoint;
+    const region = access.region || this.config.region;
+    const config = { ...this.config, ...access, bucket, endpoint, region, configKeys: VENDED_KEYS };
+    return new Bucket(config, key, { clock: this.context.clock, logger: this.context.logger });
   }
 
   private bucketFor(name: string, key: string): Bucket {
+    if (!this.hasOwnAccess) {
+      fail(BUCKET_KEYS.accessKeyId, `The catalog vended none for s3://${name}/${key}. ${USE_KEYS}`);
+    }
     const config = { ...this.config, bucket: name };
     // The node's role may be allowed for only a part of a bucket that is already open.
     bucketAccess(config, key, this.context.nodeRole);
