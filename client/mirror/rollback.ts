@@ -1,4 +1,5 @@
 /** `mirror rollback`: returns promoted topics to the source (ADR 59). It can be rerun after an interruption at any point. */
+import { forEachConcurrently } from "../../lib/async/concurrently.ts";
 import { isSystemTopic } from "../../config/internal_topics.ts";
 import type { MirrorState } from "../../config/mirror/model.ts";
 import { isRetriable } from "../../protocol/errors.ts";
@@ -22,7 +23,6 @@ import {
   transition,
   unstableTopics,
 } from "./cutover.ts";
-import { forEachConcurrently } from "./logs/log_reader.ts";
 import { commitInSource, hasLaterRecords, missingRecords } from "./rollback_groups.ts";
 import { blockOnError, planRollback, type RollbackPlan } from "./rollback_plan.ts";
 import { strandedSchemas } from "./schemas.ts";

@@ -1,4 +1,5 @@
 /** Reads the groups' offsets in rolled-back topics, and commits their translations in the source. */
+import { forEachConcurrently } from "../../lib/async/concurrently.ts";
 import { decodeOrigin, ORIGIN_TAG } from "../../protocol/data/offset_origin.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
@@ -37,7 +38,6 @@ import {
 } from "./copy_back/resolve_commit.ts";
 import { type Finding, groupFinding } from "./cutover.ts";
 import { isClusterError } from "./logs/layout.ts";
-import { forEachConcurrently } from "./logs/log_reader.ts";
 import { grantRemedy } from "./source_access.ts";
 
 /** The last version that reports the permissions for a group that does not exist or is not classic. */

@@ -1,5 +1,6 @@
 /** Reads everything that a rollback would copy, and finds what prevents it. It changes nothing. */
 import type { MirrorTopic } from "../../config/mirror/model.ts";
+import { forEachConcurrently } from "../../lib/async/concurrently.ts";
 import { groupSelector } from "../../config/mirror/topic_selection.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { NEVER_COPIED } from "../../protocol/data/offset_origin.ts";
@@ -26,7 +27,7 @@ import {
 } from "./cutover.ts";
 import { CONCURRENT_KEY_COMPARISONS } from "./logs/compare.ts";
 import { type DescribedLogs, describeLogs, isClusterError, isCompacted } from "./logs/layout.ts";
-import { forEachConcurrently, LogReader } from "./logs/log_reader.ts";
+import { LogReader } from "./logs/log_reader.ts";
 import { type Findings, missingRecords, planCommits, readGroupOffsets } from "./rollback_groups.ts";
 import { grantRemedy } from "./source_access.ts";
 import { readMirrorSettings } from "./state.ts";

@@ -1,5 +1,6 @@
 /** `mirror verify`: compares mirror topics with the source. A topic that cannot be read completely does not pass. */
 import type { MirrorChange, MirrorTopic } from "../../config/mirror/model.ts";
+import { forEachConcurrently } from "../../lib/async/concurrently.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { failedTo } from "../admin/requests.ts";
 import type { ClusterClient } from "../cluster.ts";
@@ -12,7 +13,7 @@ import {
   type Difference,
 } from "./logs/compare.ts";
 import { type DescribedLogs, describeLogs, isClusterError, isCompacted } from "./logs/layout.ts";
-import { forEachConcurrently, LogReader } from "./logs/log_reader.ts";
+import { LogReader } from "./logs/log_reader.ts";
 import { hasGaps } from "./logs/scan.ts";
 import { changeMirrorTopics } from "./state.ts";
 import { unmirroredTopics } from "./unmirrored.ts";

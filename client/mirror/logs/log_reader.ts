@@ -1,4 +1,5 @@
 /** Lets many partitions be read sequentially and independently, while their fetches share requests. */
+import { CONCURRENCY } from "../../../lib/async/concurrently.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
@@ -19,9 +20,6 @@ const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const FETCH_WAIT_MS = 100;
 const BACKOFF_MS = 50;
 
-/** Each partition in progress can retain one response from each cluster. */
-const CONCURRENT_PARTITIONS = 32;
-
 interface ReplicaPosition extends FetchPosition {
   /** The broker to read from (default: the current leader). */
   readonly replicaId?: number;
@@ -29,22 +27,6 @@ interface ReplicaPosition extends FetchPosition {
 
 interface QueuedFetch extends FetchPosition {
   readonly result: PromiseWithResolvers<FetchedBatches>;
-}
-
-/** Runs `task` for a bounded number of items at a time. After a failure, it waits for running tasks and throws. */
-export async function forEachConcurrently<T>(
-  items: readonly T[],
-  task: (item: T) => Promise<void>,
-  concurrency = CONCURRENT_PARTITIONS,
-): Promise<void> {
-  const errors: unknown[] = [];
-  let next = 0;
-  await Promise.all(Array.from({ length: concurrency }, async () => {
-    while (next < items.length && errors.length === 0) {
-      await task(items[next++]).catch((error) => errors.push(error));
-    }
-  }));
-  if (errors.length > 0) throw errors[0];
 }
 
 export class LogReader {
@@ -83,7 +65,7 @@ export class LogReader {
       if (end >= 0 && offset >= end) return fetched;
       if (batchesOf(fetched.bytes).some(({ nextOffset }) => nextOffset > offset)) return fetched;
       // A large batch is returned only when its partition is the first in a response.
-      if (attempt >= CONCURRENT_PARTITIONS) await sleep(clock, BACKOFF_MS);
+      if (attempt >= CONCURRENCY) await sleep(clock, BACKOFF_MS);
     }
     throw new KafkaError(
       "KAFKA_STORAGE_ERROR",

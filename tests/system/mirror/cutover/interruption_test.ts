@@ -1,7 +1,7 @@
 /** Kills `promote` and `rollback` at each request that changes something, or at every request at full size. */
+import { forEachConcurrently } from "../../../../lib/async/concurrently.ts";
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { IS_FULL_SIZE } from "../../../../lib/testing/runs.ts";
-import { forEachConcurrently } from "../../../../client/mirror/logs/log_reader.ts";
 import {
   commit,
   committed,
