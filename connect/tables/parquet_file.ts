@@ -128,13 +128,30 @@ function statisticsOf({ id, type, path }: Leaf, chunks: ChunkMetadata[]): Column
   return { id, type, nullCount, bounds: { lower: sorted[0], upper: sorted.at(-1)! } };
 }
 
+interface RowGroup {
+  readonly rowCount: number;
+  /** It is called once for each leaf, in file order. */
+  read(leaf: Leaf): Chunk;
+}
+
 /**
  * `rows` is the concatenated output of a `RowEncoder` for these columns. Equal input gives equal bytes.
  * It fails only if the signal is aborted.
  */
-export async function writeParquet(
+export function writeParquet(
   columns: readonly Column[],
   rows: Uint8Array,
+  options: ParquetOptions,
+): Promise<ParquetFile> {
+  const groups = rowGroups(rows).map((cursors): RowGroup => (
+    { rowCount: cursors.length, read: (leaf) => readChunk(rows, cursors, leaf) }
+  ));
+  return writeGroups(columns, groups, options);
+}
+
+export async function writeGroups(
+  columns: readonly Column[],
+  inputs: Iterable<RowGroup>,
   { codec, signal, omitsFieldIds }: ParquetOptions,
 ): Promise<ParquetFile> {
   const leaves = leavesOf(columns);
@@ -143,11 +160,11 @@ export async function writeParquet(
   const groups: Parameters<typeof writeMetadata>[1]["row_groups"] = [];
   let rowCount = 0;
   let sliceBytes = 0;
-  for (const cursors of rowGroups(rows)) {
+  for (const input of inputs) {
     const chunks: ChunkMetadata[] = [];
     for (const leaf of leaves) {
       signal.throwIfAborted();
-      const entries = readChunk(rows, cursors, leaf);
+      const entries = input.read(leaf);
       chunks.push(writeChunk(writer, leaf, entries, codec));
       sliceBytes += entries.byteCount;
       if (sliceBytes < SLICE_BYTES) continue;
@@ -155,8 +172,8 @@ export async function writeParquet(
       sliceBytes = 0;
     }
     const size = chunks.reduce((sum, each) => sum + each.meta_data!.total_uncompressed_size, 0n);
-    groups.push({ columns: chunks, num_rows: BigInt(cursors.length), total_byte_size: size });
-    rowCount += cursors.length;
+    groups.push({ columns: chunks, num_rows: BigInt(input.rowCount), total_byte_size: size });
+    rowCount += input.rowCount;
   }
   const elements = [...new Set(leaves.flatMap(({ path }) => path))];
   writeMetadata(writer, {

@@ -24,8 +24,8 @@ const HEADER_BYTES = 8;
 const ROW_ENTRIES_MAX = 2 ** 21;
 
 /** A row group ends with the row that reaches either limit. They bound the memory of one chunk. */
-const GROUP_BYTES = 8 * 1024 * 1024;
-const CHUNK_ENTRIES = 32_768;
+export const GROUP_BYTES = 8 * 1024 * 1024;
+export const CHUNK_ENTRIES = 32_768;
 
 /** A power of two. */
 const RECENT_VALUES = 2048;
