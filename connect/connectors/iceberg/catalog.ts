@@ -13,10 +13,12 @@ export interface Snapshot {
   readonly summary?: Properties;
 }
 
-/** It may also have retention settings, which an update must repeat. */
+/** An update must repeat its retention settings. */
 export interface SnapshotRef {
   readonly type: "branch" | "tag";
   readonly "snapshot-id": bigint;
+  readonly "max-snapshot-age-ms"?: number;
+  readonly "min-snapshots-to-keep"?: number;
 }
 
 /** The metadata of an unpartitioned table of format version 2. */

@@ -10,6 +10,7 @@ import type { Properties } from "./catalog.ts";
 
 /** These types have only the fields that the sink inspects. The objects retain the others. */
 export interface DataFile {
+  readonly file_path: string;
   readonly record_count: bigint;
   readonly file_size_in_bytes: bigint;
   readonly [field: string]: unknown;
@@ -32,6 +33,7 @@ export interface ManifestFile {
 
 export const EXISTING = 0;
 export const ADDED = 1;
+export const DELETED = 2;
 
 /** Writers differ in the names of fields, so files are read by field ID. */
 const namesById = new Map<number, string>();
@@ -72,8 +74,11 @@ const FIELD_SUMMARY = record("r508", [
   optional(511, "upper_bound", "bytes"),
 ]);
 
-export interface FileFormat<T> {
+export interface FileReader<T> {
   read(bytes: Uint8Array): T[];
+}
+
+interface FileFormat<T> extends FileReader<T> {
   write(records: Iterable<T> | AsyncIterable<T>, properties: Properties): Promise<Uint8Array>;
 }
 
@@ -107,6 +112,11 @@ export const MANIFEST: FileFormat<ManifestEntry> = fileFormat("manifest_entry", 
   optional(4, "file_sequence_number", "long"),
   field(2, "data_file", DATA_FILE),
 ]);
+
+/** A deleted entry only records what the manifest's first snapshot removed. */
+export const LIVE_ENTRIES: FileReader<ManifestEntry> = {
+  read: (bytes) => MANIFEST.read(bytes).filter(({ status }) => status !== DELETED),
+};
 
 export const MANIFEST_LIST: FileFormat<ManifestFile> = fileFormat("manifest_file", [
   field(500, "manifest_path", "string"),

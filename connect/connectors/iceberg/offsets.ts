@@ -50,7 +50,7 @@ export interface InputPartition extends SinkPartition {
 export const nameOf = ({ topic, partition }: SinkPartition): string =>
   partitionName(topic, partition);
 
-function parse<T>(schema: z.ZodType<T>, text = ""): T | null {
+export function parseProperty<T>(schema: z.ZodType<T>, text = ""): T | null {
   try {
     return schema.parse(JSON.parse(text));
   } catch {
@@ -60,6 +60,10 @@ function parse<T>(schema: z.ZodType<T>, text = ""): T | null {
 
 /** The key of the table property, and of its copy in each snapshot's summary. */
 export const offsetsKey = (connector: string): string => `takhin.offsets.${connector}`;
+
+/** Whether any connector of this kind committed the snapshot. */
+export const isOwnSnapshot = ({ summary = {} }: Snapshot): boolean =>
+  Object.keys(summary).some((key) => key.startsWith(offsetsKey("")));
 
 export const tableKey = (name: string): string =>
   createHash("sha256").update(name).digest("base64url").slice(0, 8);
@@ -81,10 +85,10 @@ export function branchOffsets(
   history: readonly Snapshot[],
 ): TableOffsets | null {
   if (property === undefined) return [];
-  const stored = parse(PROPERTY, property);
+  const stored = parseProperty(PROPERTY, property);
   if (stored === null) return null;
   const own = history.find(({ summary }) => summary?.[key] !== undefined);
-  if (own !== undefined) return parse(PROPERTY, own.summary![key])?.topics ?? null;
+  if (own !== undefined) return parseProperty(PROPERTY, own.summary![key])?.topics ?? null;
   const oldest = history.at(-1);
   if (oldest === undefined || !hasParent(oldest)) return [];
   return (oldest["sequence-number"] ?? 0) >= stored.sequence ? stored.topics : null;
@@ -121,7 +125,7 @@ export function withEnds(
 export function inputPartition(
   { topic, partition, offset, metadata }: SinkPosition,
 ): InputPartition {
-  const note = parse(NOTE, metadata);
+  const note = parseProperty(NOTE, metadata);
   // Records from the committed offset on are read again, so no table needs to have them.
   const ends = Object.entries(note?.icebergTables ?? {})
     .map(([table, end]) => [table, Math.min(end, offset)] as const);

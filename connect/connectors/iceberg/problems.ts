@@ -20,9 +20,19 @@ const REMEDIES = {
     "Create it, or set iceberg.tables.auto-create-enabled=true and use records with a schema. " +
     `Then run ${restartCommand(connector)}.`,
   too_many_tables: () => "Check iceberg.tables.route-field, or split the topics among connectors.",
-  too_many_snapshots: (_, table) =>
-    `Run \`CALL system.expire_snapshots('${table}')\` in Spark daily. If that is not enough, ` +
-    "retain fewer snapshots, or increase iceberg.control.commit.interval-ms.",
+  too_many_snapshots: () =>
+    "Set iceberg.tables.maintenance=all, or none if something else maintains the table. If " +
+    "snapshots already expire, reduce the table's history.expire.max-snapshot-age-ms, or " +
+    "increase iceberg.control.commit.interval-ms.",
+  too_many_small_files: (_, table) =>
+    "Set iceberg.tables.maintenance=all. If the table has delete files or other writers, run " +
+    `\`CALL system.rewrite_data_files('${table}')\` in Spark daily.`,
+  files_not_deleted: (_, table) =>
+    "Use S3 credentials that allow s3:DeleteObject; the node's role never deletes. To delete the " +
+    `files so far, run \`CALL system.remove_orphan_files('${table}')\` in Spark.`,
+  maintenance_failed: () =>
+    "Fix the cause, and the sink tries again after the next commit. If something else maintains " +
+    "the table, set iceberg.tables.maintenance=none.",
   schema_incompatible: (connector) => `Then run ${restartCommand(connector)}.`,
   table_lost_rows: (connector) =>
     `To write the missing rows that the topics still have, run ${replay(connector)}. ` +
@@ -69,7 +79,8 @@ export class Warnings {
   }
 
   remove(code: ProblemCode, table: string): void {
-    this.set(this.current.filter((each) => each.code !== code || each.table !== table));
+    const others = this.current.filter((each) => each.code !== code || each.table !== table);
+    if (others.length < this.current.length) this.set(others);
   }
 
   set(problems: readonly TaskProblem[]): void {

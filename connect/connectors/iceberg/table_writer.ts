@@ -14,6 +14,7 @@ import { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { Catalog, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
 import { evolve } from "./evolution.ts";
+import { createProperties } from "./maintenance.ts";
 import { type DataFile, dataFile } from "./manifests.ts";
 import {
   branchOffsets,
@@ -27,7 +28,13 @@ import {
   withEnds,
 } from "./offsets.ts";
 import { type ProblemCode, tableProblem, type Warnings } from "./problems.ts";
-import { currentSchema, directoryOf, historyOf, nextSequence, prepareAppend } from "./snapshots.ts";
+import {
+  currentSchema,
+  directoryOf,
+  historyOf,
+  nextSequence,
+  prepareSnapshot,
+} from "./snapshots.ts";
 import { parseTableSchema, tableSchemaJson } from "./table_schema.ts";
 
 const NO_SEPARATOR = new Uint8Array(0);
@@ -100,7 +107,7 @@ export class TableWriter {
       throw new DataError("the route field names a table that does not exist; create the table");
     }
     const json = tableSchemaJson(columnsOf(schema));
-    await catalog.createTable(this.name, json, settings.createProperties);
+    await catalog.createTable(this.name, json, createProperties(settings));
     if (await this.refresh() === null) throw new RetriableError("the new table is not visible yet");
   }
 
@@ -197,7 +204,9 @@ export class TableWriter {
     const properties = { [this.key]: JSON.stringify({ sequence, topics }) };
     const nowMs = context.clock.now();
     try {
-      await this.send(await prepareAppend(files, { table, branch, dataFiles, properties, nowMs }));
+      await this.send(
+        await prepareSnapshot(files, { table, branch, dataFiles, properties, nowMs }),
+      );
     } catch (error) {
       if (!(error instanceof FatalError)) throw error;
       // A concurrent commit can expire the parent's files, or take the sequence number on another branch.

@@ -11,7 +11,7 @@ import type {
   TableMetadata,
 } from "../../../../connect/connectors/iceberg/catalog.ts";
 import {
-  MANIFEST,
+  LIVE_ENTRIES,
   MANIFEST_LIST,
   type ManifestEntry,
   type ManifestFile,
@@ -50,6 +50,14 @@ function changeOf(
       };
     case "set-properties":
       return { properties: { ...table.properties, ...update.updates as Properties } };
+    case "remove-properties": {
+      const isKept = ([key]: string[]) => !(update.removals as string[]).includes(key);
+      return { properties: Object.fromEntries(Object.entries(table.properties).filter(isKept)) };
+    }
+    case "remove-snapshots": {
+      const ids = update["snapshot-ids"] as bigint[];
+      return { snapshots: table.snapshots.filter((each) => !ids.includes(each["snapshot-id"])) };
+    }
     case "add-schema":
       return {
         schemas: [...table.schemas, update.schema as TableSchema],
@@ -103,7 +111,9 @@ export class MemoryLake implements Catalog, TableFiles {
   commit(name: string, { requirements, updates }: TableCommit): Promise<CommitResult> {
     return this.serve("commit", (): CommitResult => {
       const table = this.tables.get(name);
-      if (!table || !requirements.every((each) => isMet(table, each))) {
+      const sequence = (updates[0].snapshot as Snapshot)?.["sequence-number"] ?? Infinity;
+      const isCurrent = table && sequence > table["last-sequence-number"];
+      if (!isCurrent || !requirements.every((each) => isMet(table, each))) {
         return { outcome: "conflict", reason: "a requirement failed" };
       }
       for (const update of updates) this.change(name, changeOf(this.tables.get(name)!, update));
@@ -167,7 +177,7 @@ export class MemoryLake implements Catalog, TableFiles {
 
   entries(name: string): ManifestEntry[] {
     return this.manifests(name).flatMap((each) =>
-      MANIFEST.read(this.files.get(each.manifest_path)!)
+      LIVE_ENTRIES.read(this.files.get(each.manifest_path)!)
     );
   }
 

@@ -1,0 +1,446 @@
+import { parquetReadObjects } from "hyparquet";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { seeds } from "../../../lib/testing/runs.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { MemoryLake } from "../../../tests/support/connect/iceberg/memory_lake.ts";
+import {
+  jsonDecoder,
+  sinkRecord,
+  TestSinkContext,
+} from "../../../tests/support/connect/sink_context.ts";
+import { RetriableError } from "../../data/errors.ts";
+import type { Properties, Snapshot, SnapshotRef, TableMetadata } from "./catalog.ts";
+import type { SinkSettings } from "./config.ts";
+import { AGE_KEY, EXPIRED_KEY, expiredSnapshots } from "./expiry.ts";
+import { createProperties, Maintenance } from "./maintenance.ts";
+import {
+  type DataFile,
+  LIVE_ENTRIES,
+  MANIFEST,
+  MANIFEST_LIST,
+  type ManifestFile,
+} from "./manifests.ts";
+import { inputPartition } from "./offsets.ts";
+import { Warnings } from "./problems.ts";
+import { groupsToMerge } from "./small_files.ts";
+import { historyOf } from "./snapshots.ts";
+import { TableWriter } from "./table_writer.ts";
+
+const TABLE = "db.a";
+const COMMIT_MS = 1_000;
+const SETTINGS = {
+  autoCreates: true,
+  evolvesSchema: true,
+  createProperties: { [AGE_KEY]: String(10 * COMMIT_MS) },
+  branch: "main",
+  codec: "none",
+  commitIntervalMs: COMMIT_MS,
+  bufferBytesMax: 1024 * 1024,
+  maintenance: "created",
+} as unknown as SinkSettings;
+
+const decode = jsonDecoder({});
+const SCHEMA = { type: "struct", fields: [{ field: "id", type: "int32" }] };
+const row = (id: number) => decode(JSON.stringify({ schema: SCHEMA, payload: { id } }));
+const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
+
+/** A table, its sink, and another engine. */
+class Site {
+  readonly lake = new MemoryLake();
+  readonly clock = new ManualClock(1_000_000);
+  readonly context = new TestSinkContext(false, this.clock);
+  readonly parts;
+  maintenance: Maintenance;
+  rowCount = 0;
+  /** The files of the other engine. */
+  readonly foreign: string[] = [];
+  private readonly parsed = new Map<string, string[]>();
+
+  constructor(settings: Partial<SinkSettings> = {}) {
+    const { lake, context } = this;
+    const warnings = new Warnings(context);
+    const ports = { catalog: lake, files: lake, context, warnings, partitions: new Map() };
+    this.parts = { ...ports, settings: { ...SETTINGS, ...settings } };
+    this.maintenance = new Maintenance(this.parts);
+  }
+
+  get table(): TableMetadata {
+    return this.lake.tables.get(TABLE)!;
+  }
+
+  get warnings(): string[] {
+    return this.context.problems.map(({ code }) => code);
+  }
+
+  /** Each writer is offered the previous row again, so it depends on the table's offsets. */
+  async append(): Promise<void> {
+    const input = { ...inputPartition({ topic: "t", partition: 0, offset: 0 }), rewind: null };
+    input.topicId = "id";
+    const writer = new TableWriter(TABLE, this.parts);
+    await writer.create(row(0).schema);
+    for (const id of [this.rowCount - 1, this.rowCount++].filter((id) => id >= 0)) {
+      if (writer.skip(input, id)) continue;
+      writer.add(input, id, writer.encode(sinkRecord(id, { value: row(id) })));
+    }
+    await writer.commit();
+    this.clock.advance(COMMIT_MS);
+  }
+
+  async commit(count = 1): Promise<this> {
+    for (let i = 0; i < count; i++) {
+      await this.append();
+      await this.maintenance.run([TABLE]);
+    }
+    return this;
+  }
+
+  setProperties(updates: Properties): void {
+    this.lake.change(TABLE, { properties: { ...this.table.properties, ...updates } });
+  }
+
+  setRef(name: string, ref: SnapshotRef | null): void {
+    const { [name]: _, ...others } = this.table.refs;
+    this.lake.change(TABLE, { refs: ref === null ? others : { ...others, [name]: ref } });
+  }
+
+  /** The other engine commits a snapshot. With `rewrites`, it lists the same data files in a manifest of its own. */
+  async snapshot(
+    operation: string,
+    { branch = "main", rewrites = false, added = [] as ManifestFile[] } = {},
+  ): Promise<void> {
+    const [parent] = historyOf(this.table, branch);
+    const store = (bytes: Uint8Array): string => {
+      this.foreign.push(`${this.table.location}/metadata/${crypto.randomUUID()}-m0.avro`);
+      this.lake.files.set(this.foreign.at(-1)!, bytes);
+      return this.foreign.at(-1)!;
+    };
+    let manifests = MANIFEST_LIST.read(this.lake.files.get(parent["manifest-list"])!);
+    if (rewrites) {
+      const entries = manifests.flatMap((each) =>
+        LIVE_ENTRIES.read(this.lake.files.get(each.manifest_path)!)
+      );
+      manifests = [{ ...manifests[0], manifest_path: store(await MANIFEST.write(entries, {})) }];
+    }
+    const sequence = this.table["last-sequence-number"] + 1;
+    const snapshot: Snapshot = {
+      "snapshot-id": BigInt(sequence),
+      "parent-snapshot-id": parent["snapshot-id"],
+      "sequence-number": sequence,
+      "timestamp-ms": this.clock.now(),
+      "manifest-list": store(await MANIFEST_LIST.write([...manifests, ...added], {})),
+      summary: { operation },
+    };
+    const snapshots = [...this.table.snapshots, snapshot];
+    this.lake.change(TABLE, { snapshots, "last-sequence-number": sequence });
+    this.setRef(branch, { type: "branch", "snapshot-id": BigInt(sequence) });
+  }
+
+  /** Returns the files that a query of the snapshot opens. Throws if one is missing. */
+  filesOf({ "manifest-list": list }: Snapshot): string[] {
+    const children = (location: string, parse: (bytes: Uint8Array) => string[]): string[] => {
+      assert(this.lake.files.has(location), `${location} was deleted`);
+      if (!this.parsed.has(location)) {
+        this.parsed.set(location, parse(this.lake.files.get(location)!));
+      }
+      return this.parsed.get(location)!;
+    };
+    const manifests = children(list, (b) => MANIFEST_LIST.read(b).map((m) => m.manifest_path));
+    const data = manifests.flatMap((each) =>
+      children(each, (b) => LIVE_ENTRIES.read(b).map((entry) => entry.data_file.file_path))
+    );
+    for (const each of data) children(each, () => []);
+    return [list, ...manifests, ...data];
+  }
+
+  async idsOf(ref: string): Promise<number[]> {
+    const data = this.filesOf(historyOf(this.table, ref)[0]).filter((f) => f.endsWith(".parquet"));
+    const rows = await Promise.all(
+      data.map((f) => parquetReadObjects({ file: this.lake.files.get(f)!.buffer as ArrayBuffer })),
+    );
+    return rows.flat().map(({ id }) => id).sort((a, b) => a - b);
+  }
+
+  get orphans(): string[] {
+    const reached = new Set(this.table.snapshots.flatMap((each) => this.filesOf(each)));
+    return [...this.lake.files.keys()].filter((f) => !reached.has(f) && !this.foreign.includes(f));
+  }
+
+  get mergeCount(): number {
+    return this.table.snapshots.filter(({ summary }) => summary?.["deleted-data-files"]).length;
+  }
+}
+
+Deno.test("maintenance: snapshots and files stay bounded, and no unreachable file remains", async () => {
+  const site = await new Site().commit(40);
+  for (let i = 0; i < 160; i++) {
+    await site.commit();
+    const opened = site.filesOf(site.lake.history(TABLE)[0]).length;
+    assert(opened >= 19 && opened <= 36, `a query opens ${opened} files`);
+    assert(site.table.snapshots.length <= 14, `${site.table.snapshots.length} snapshots`);
+    assertEquals(site.orphans, []);
+  }
+  assertEquals([await site.idsOf("main"), site.warnings], [range(200), []]);
+  const { summary } = site.lake.history(TABLE)[0];
+  const entries = site.lake.entries(TABLE);
+  const bytes = entries.reduce((sum, { data_file }) => sum + data_file.file_size_in_bytes, 0n);
+  assertEquals(
+    ["records", "data-files", "files-size"].map((name) => Number(summary![`total-${name}`])),
+    [200, entries.length, Number(bytes)],
+  );
+});
+
+/** The other engine acts between the requests of maintenance, which also fail, are lost, or are the last before a kill. */
+async function simulate(seed: number): Promise<void> {
+  const random = new SeededRandom(seed * 7919);
+  const site = await new Site().commit(22);
+  const { lake, lake: { serve } } = site;
+  const expected = new Map<string, number[]>();
+  const act = async (): Promise<void> => {
+    const [action, name] = [random.below(12), `ref${random.below(3)}`];
+    if (action < 4) {
+      const { "snapshot-id": id } = site.table.snapshots[random.below(site.table.snapshots.length)];
+      site.setRef(name, { type: action < 2 ? "tag" : "branch", "snapshot-id": id });
+      expected.set(name, await site.idsOf(name));
+    } else if (action < 8) site.setRef(name, null);
+    else if (action < 10) await site.snapshot("overwrite", { rewrites: action === 8 });
+    else if (site.table.refs[name]?.type === "branch") {
+      await site.snapshot("replace", { branch: name, rewrites: true });
+    }
+  };
+  let [isKilled, isExpiring, isChecking] = [false, false, Promise.resolve()];
+  const faulty: typeof serve = async (kind, apply) => {
+    if (isKilled) throw new RetriableError("killed");
+    const fault = random.below(kind === "commit" ? 10 : 150);
+    // As with any client, a ref that is created just before an expiry may be removed with its snapshot.
+    isExpiring = kind === "commit";
+    if (fault === 0) await (isChecking = isChecking.then(isExpiring ? rival : act));
+    if (fault === 1 || fault === 2) {
+      if (fault === 1) apply();
+      isKilled = random.below(2) === 0;
+      throw new RetriableError("no response");
+    }
+    // A proxy repeats the request.
+    if (fault === 3) apply();
+    return apply();
+  };
+  const rival = () => site.snapshot("overwrite");
+  for (let i = 0; i < 50; i++) {
+    await site.append();
+    if (random.below(5) === 0) await act();
+    lake.serve = faulty;
+    await site.maintenance.run([TABLE]);
+    lake.serve = serve;
+    if (isKilled) site.maintenance = new Maintenance(site.parts);
+    isKilled = false;
+    for (const snapshot of site.table.snapshots) site.filesOf(snapshot);
+  }
+  for (const name of Object.keys(site.table.refs)) {
+    assertEquals(await site.idsOf(name), expected.get(name) ?? range(site.rowCount), name);
+  }
+  assertEquals(site.foreign.filter((each) => !lake.files.has(each)), []);
+}
+
+Deno.test("maintenance: through faults and another engine's commits, every snapshot keeps its files", async () => {
+  for (const seed of seeds(6)) await simulate(seed);
+});
+
+Deno.test("maintenance: after a kill at any request, only the files of an uncommitted merge remain", async () => {
+  const base = await new Site().commit(35);
+  for (let killAt = 0, requests = 1; killAt <= requests; killAt++) {
+    const site = new Site();
+    for (const [location, bytes] of base.lake.files) site.lake.files.set(location, bytes);
+    site.lake.tables.set(TABLE, base.table);
+    site.rowCount = base.rowCount;
+    site.clock.advance(base.clock.now() - site.clock.now());
+    await site.append();
+    const { serve } = site.lake;
+    const before = new Set(site.lake.files.keys());
+    requests = 0;
+    site.lake.serve = (kind, apply) =>
+      requests++ < killAt ? serve(kind, apply) : Promise.reject(new RetriableError("killed"));
+    await site.maintenance.run([TABLE]);
+    const written = [...site.lake.files.keys()].filter((each) => !before.has(each));
+    const isMerged = site.lake.history(TABLE)[0].summary!.operation === "replace";
+    assert(isMerged || requests > killAt, "a merge is due");
+    site.lake.serve = serve;
+    site.maintenance = new Maintenance(site.parts);
+    await site.commit();
+    assertEquals(site.orphans, isMerged ? [] : written, `request ${killAt}`);
+    assertEquals([await site.idsOf("main"), site.table.properties[EXPIRED_KEY]], [
+      range(37),
+      undefined,
+    ]);
+  }
+});
+
+Deno.test("maintenance: a merge is abandoned after a conflict, and its files are deleted", async () => {
+  for (const branch of ["main", "other"]) {
+    const site = await new Site().commit(21);
+    const { serve } = site.lake;
+    await site.append();
+    site.lake.serve = async (kind, apply) => {
+      if (kind === "write") await site.snapshot("delete", { branch });
+      return serve(kind, apply);
+    };
+    await site.maintenance.run([TABLE]);
+    assert(site.foreign.length > 0, "a merge is due");
+    assertEquals([site.mergeCount, site.orphans, site.warnings], [0, [], []]);
+  }
+});
+
+Deno.test("maintenance: merges neither with delete files, nor while another engine's compaction is retained", async () => {
+  const site = await new Site({ createProperties: { [AGE_KEY]: "40000" } }).commit();
+  await site.snapshot("replace");
+  assertEquals((await site.commit(38)).mergeCount, 0);
+  assert((await site.commit(10)).mergeCount > 0);
+
+  const deleting = await new Site().commit();
+  const [manifest] = deleting.lake.manifests(TABLE);
+  const added = [{ ...manifest, content: 1, manifest_path: "s3://lake/deletes" }];
+  deleting.lake.files.set(added[0].manifest_path, await MANIFEST.write([], {}));
+  await deleting.snapshot("delete", { added });
+  await deleting.commit(40);
+  assertEquals([deleting.lake.entries(TABLE).length, deleting.table.snapshots.length], [41, 11]);
+});
+
+Deno.test("maintenance: an existing table is opt-in, and its backlog is then removed", async () => {
+  const site = await new Site({ maintenance: "none" }).commit(330);
+  const restart = (maintenance: SinkSettings["maintenance"]) => {
+    const settings = { ...SETTINGS, maintenance };
+    site.maintenance = new Maintenance({ ...site.parts, settings });
+    return site.commit();
+  };
+  await restart("created");
+  for (const key of ["takhin.maintenance.enabled", "gc.enabled"]) {
+    site.setProperties({ [key]: "false" });
+    await restart("all");
+    site.setProperties({ [key]: "TRUE" });
+  }
+  assertEquals([site.table.snapshots.length, site.lake.entries(TABLE).length], [333, 333]);
+  await (await restart("all")).commit(10);
+  assertEquals(site.table.properties["write.metadata.delete-after-commit.enabled"], "true");
+  assert(site.table.snapshots.length <= 14 && site.lake.entries(TABLE).length <= 28);
+  assertEquals([await site.idsOf("main"), site.orphans], [range(344), []]);
+});
+
+Deno.test("maintenance: large manifests of small files are merged too", async () => {
+  const site = await new Site({ maintenance: "none" }).commit(101);
+  const [manifest] = site.lake.manifests(TABLE);
+  site.lake.maintain(
+    TABLE,
+    await MANIFEST_LIST.write([{ ...manifest, manifest_length: 10n ** 6n }], {}),
+  );
+  const settings = { ...SETTINGS, maintenance: "all" } as const;
+  site.maintenance = new Maintenance({ ...site.parts, settings });
+  await site.commit(8);
+  assert(site.lake.entries(TABLE).length <= 20);
+  assertEquals(await site.idsOf("main"), range(109));
+});
+
+Deno.test("maintenance: snapshots still expire without the permission to delete, with a warning", async () => {
+  const site = new Site();
+  site.lake.delete = () => Promise.resolve(false);
+  await site.commit(15);
+  assertEquals([site.warnings, site.table.snapshots.length <= 13], [["files_not_deleted"], true]);
+  site.lake.delete = MemoryLake.prototype.delete;
+  assertEquals((await site.commit()).warnings, []);
+});
+
+Deno.test("maintenance: a repeated failure is reported, and a failed merge does not stop the expiry", async () => {
+  const site = await new Site().commit(21);
+  const paths = site.lake.entries(TABLE).map(({ data_file }) => data_file.file_path);
+  const originals = paths.map((each) => site.lake.files.get(each)!);
+  for (const each of paths) site.lake.files.set(each, new Uint8Array(1));
+  assertEquals((await site.commit(2)).warnings, []);
+  assertEquals((await site.commit()).warnings, ["maintenance_failed"]);
+  assertEquals([site.table.snapshots.length <= 13, site.orphans], [true, []]);
+  paths.forEach((each, i) => site.lake.files.set(each, originals[i]));
+  assertEquals((await site.commit()).warnings, []);
+  site.setProperties({ [AGE_KEY]: "1d" });
+  const count = site.table.snapshots.length;
+  assertEquals((await site.commit(3)).warnings, ["maintenance_failed"]);
+  assertEquals(site.table.snapshots.length, count + 3);
+});
+
+Deno.test("maintenance: warns of a history that nothing bounds, and of many small files", async () => {
+  const cases: [SinkSettings["maintenance"], Properties, number, string[]][] = [
+    ["created", {}, 999, []],
+    ["created", {}, 1_000, ["too_many_snapshots"]],
+    ["created", { "write.metadata.delete-after-commit.enabled": "true" }, 8_000, []],
+    ["none", {}, 8_000, []],
+    ["none", {}, 14_000, ["too_many_snapshots"]],
+    ["all", {}, 8_000, []],
+    ["all", {}, 14_000, ["too_many_snapshots"]],
+  ];
+  for (const [maintenance, properties, snapshotCount, warnings] of cases) {
+    const site = await new Site({ maintenance }).commit();
+    site.lake.change(TABLE, { properties, snapshotCount });
+    await site.maintenance.run([TABLE]);
+    assertEquals(site.warnings, warnings, `${maintenance} ${snapshotCount}`);
+  }
+  for (const [files, bytes, isWarned] of [[1_999, 1, 0], [2_000, 1, 1], [2_000, 1e9, 0]]) {
+    const site = await new Site().commit();
+    const summary = { "total-data-files": String(files), "total-files-size": String(bytes) };
+    site.lake.change(TABLE, { snapshots: [{ ...site.table.snapshots[0], summary }] });
+    await site.maintenance.run([TABLE]);
+    assertEquals(site.warnings, isWarned ? ["too_many_small_files"] : []);
+  }
+});
+
+Deno.test("a new table retains 2,000 commits, within an hour and five days", () => {
+  const ageAt = (commitIntervalMs: number) =>
+    createProperties({ ...SETTINGS, createProperties: {}, commitIntervalMs })[AGE_KEY];
+  assertEquals([0, 60_000, 300_000].map(ageAt), ["3600000", "120000000", "432000000"]);
+  assertEquals(createProperties({ ...SETTINGS, maintenance: "none" }), SETTINGS.createProperties);
+});
+
+Deno.test("expiredSnapshots: follows the retention of each ref, and keeps what was current at the cutoff", () => {
+  // Snapshot N is N seconds old. 20 and 21 are on no branch.
+  const snapshots = [...range(10), 20, 21].map((id) => ({
+    "snapshot-id": BigInt(id),
+    "parent-snapshot-id": BigInt(id + 1),
+    "sequence-number": 100 - id,
+    "timestamp-ms": id === 20 ? 0 : -1000 * id,
+  }));
+  const expired = (refs: Record<string, object>, properties = {}): number[] => {
+    const main = { type: "branch", "snapshot-id": 0n, ...refs.main };
+    const table = {
+      snapshots,
+      refs: { ...refs, main },
+      properties: { [AGE_KEY]: "2500", ...properties },
+    };
+    return expiredSnapshots(table as unknown as TableMetadata, 0)
+      .map((each) => Number(each["snapshot-id"]));
+  };
+  assertEquals(expired({}), [21, 9, 8, 7, 6, 5, 4]);
+  assertEquals(expired({}, { "history.expire.min-snapshots-to-keep": "9" }), [21, 9]);
+  assertEquals(expired({ main: { "min-snapshots-to-keep": 8 } }), [21, 9, 8]);
+  assertEquals(expired({ main: { "max-snapshot-age-ms": 6500 } }), [21, 9, 8]);
+  const branch = { type: "branch", "snapshot-id": 7n, "min-snapshots-to-keep": 2 };
+  assertEquals(expired({ branch, tag: { type: "tag", "snapshot-id": 5n } }), [21, 9, 6, 4]);
+});
+
+Deno.test("groupsToMerge: over a year of commits, a row is rewritten a few times, within the memory limit", () => {
+  const bufferBytes = 16 * 1024 * 1024;
+  const fileOf = (rows: number): DataFile => (
+    { file_path: "", record_count: BigInt(rows), file_size_in_bytes: BigInt(3000 + 20 * rows) }
+  );
+  for (const rowsMax of [1, 100, 10_000]) {
+    const random = new SeededRandom(rowsMax);
+    let [small, written, rewritten]: [DataFile[], number, number] = [[], 0, 0];
+    for (let commit = 1; commit <= 105_000; commit++) {
+      small.push(fileOf(1 + random.below(rowsMax)));
+      written += Number(small.at(-1)!.record_count);
+      for (const group of commit % 7 === 0 ? groupsToMerge(small, bufferBytes) : []) {
+        const sum = (key: string) => group.reduce((sum, each) => sum + Number(each[key]), 0);
+        assert(sum("file_size_in_bytes") <= bufferBytes / 2);
+        rewritten += sum("record_count");
+        small = [...small.filter((each) => !group.includes(each)), fileOf(sum("record_count"))]
+          .filter((each) => each.file_size_in_bytes < bufferBytes / 8);
+      }
+      assert(small.length <= 27);
+    }
+    assert(rewritten < 7 * written, `a row was rewritten ${rewritten / written} times`);
+  }
+});

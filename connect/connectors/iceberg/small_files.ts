@@ -1,0 +1,128 @@
+/** Selects the sink's small data files that are worth merging, and writes their replacements. */
+import { forEachConcurrently } from "../../../lib/async/concurrently.ts";
+import type { ParquetOptions } from "../../tables/parquet_file.ts";
+import { mergeParquet } from "../../tables/parquet_merge.ts";
+import type { TableMetadata } from "./catalog.ts";
+import {
+  type DataFile,
+  dataFile,
+  LIVE_ENTRIES,
+  type ManifestEntry,
+  type ManifestFile,
+} from "./manifests.ts";
+import {
+  currentSchema,
+  directoryOf,
+  isMergeable,
+  isSmallManifest,
+  readFile,
+  type Replaced,
+  type Storage,
+  sumOf,
+} from "./snapshots.ts";
+import { parseTableSchema } from "./table_schema.ts";
+
+/** A merge is due once this many small manifests have accumulated. */
+const MANIFESTS_MIN = 8;
+const MANIFESTS_MAX = 100;
+/** This many small files remain, so that only files of similar size are merged, and a row is rewritten a few times. */
+const SMALL_FILES = 20;
+/** A merge may leave this many fewer. */
+const SLACK_FILES = 3;
+const GROUP_FILES_MAX = 100;
+const GROUPS_MAX = 5;
+
+/** The inputs of a group and its output fit in the sink's buffer size, and any four small files make a group. */
+const groupBytesMax = (bufferBytes: number): number => bufferBytes / 2;
+export const smallFileBytes = (bufferBytes: number): number => groupBytesMax(bufferBytes) / 4;
+
+/** Returns the run of `files`, which are sorted by rows, that grows its largest file the most. */
+function bestGroup(files: readonly DataFile[], countMax: number, bytesMax: number): DataFile[] {
+  let best = { start: 0, end: 0, growth: 1 };
+  for (let last = 1; last < files.length; last++) {
+    let [start, bytes, rows] = [last + 1, 0, 0];
+    while (start > 0 && last + 1 - start < countMax) {
+      bytes += Number(files[start - 1].file_size_in_bytes);
+      if (bytes > bytesMax) break;
+      rows += Number(files[--start].record_count);
+    }
+    const growth = rows / Number(files[last].record_count);
+    if (growth > best.growth) best = { start, end: last + 1, growth };
+  }
+  return files.slice(best.start, best.end);
+}
+
+export function groupsToMerge(small: readonly DataFile[], bufferBytes: number): DataFile[][] {
+  let left = small.toSorted((a, b) => Number(a.record_count - b.record_count));
+  const groups: DataFile[][] = [];
+  for (let excess = small.length - SMALL_FILES; excess > 0 && groups.length < GROUPS_MAX;) {
+    const countMax = Math.min(excess + 1 + SLACK_FILES, GROUP_FILES_MAX);
+    const group = bestGroup(left, countMax, groupBytesMax(bufferBytes));
+    if (group.length === 0) break;
+    groups.push(group);
+    left = left.filter((each) => !group.includes(each));
+    excess -= group.length - 1;
+  }
+  return groups;
+}
+
+/** Whether the sink should merge on top of a snapshot with these manifests. */
+export function isMergeDue(table: TableMetadata, current: readonly ManifestFile[]): boolean {
+  const hasDeletes = current.some((each) =>
+    each.content === 1 && (each.added_files_count !== 0 || each.existing_files_count !== 0)
+  );
+  const small = current.filter((each) => isMergeable(table, each) && isSmallManifest(each));
+  return !hasDeletes && small.length >= MANIFESTS_MIN;
+}
+
+/**
+ * Takes the small manifests, and one large one that has many small files, as after a time without merges. It adds
+ * the large ones that have few to `settled`, and does not read those again.
+ */
+export async function planMerge(
+  files: Storage,
+  table: TableMetadata,
+  current: readonly ManifestFile[],
+  bufferBytes: number,
+  settled: Set<string>,
+): Promise<Replaced> {
+  const own = current.filter((each) => isMergeable(table, each));
+  const manifests = own.filter(isSmallManifest).slice(0, MANIFESTS_MAX);
+  const smallOf = (entries: readonly ManifestEntry[]): DataFile[] =>
+    entries.map(({ data_file }) => data_file)
+      .filter((each) => each.file_size_in_bytes < smallFileBytes(bufferBytes));
+  const entries: ManifestEntry[] = [];
+  await forEachConcurrently(manifests, async ({ manifest_path }) => {
+    for (const entry of await readFile(files, LIVE_ENTRIES, manifest_path)) entries.push(entry);
+  });
+  const large = own.find((each) => !isSmallManifest(each) && !settled.has(each.manifest_path));
+  if (large !== undefined && smallOf(entries).length < GROUPS_MAX * GROUP_FILES_MAX) {
+    const more = await readFile(files, LIVE_ENTRIES, large.manifest_path);
+    if (smallOf(more).length <= 2 * SMALL_FILES) settled.add(large.manifest_path);
+    else {
+      manifests.push(large);
+      for (const entry of more) entries.push(entry);
+    }
+  }
+  return { manifests, entries, groups: groupsToMerge(smallOf(entries), bufferBytes) };
+}
+
+/** Writes the rows of a group to one file, with the table's current schema. */
+export async function mergeGroup(
+  files: Storage,
+  table: TableMetadata,
+  group: readonly DataFile[],
+  options: ParquetOptions,
+): Promise<DataFile> {
+  const inputs: Uint8Array[] = [];
+  await forEachConcurrently([...group.keys()], async (i) => {
+    [inputs[i]] = await readFile(files, { read: (bytes) => [bytes] }, group[i].file_path);
+  });
+  const merged = await mergeParquet(parseTableSchema(currentSchema(table)), inputs, options);
+  if (BigInt(merged.rowCount) !== sumOf(group, "record_count")) {
+    throw new Error("the data files do not have as many rows as their manifests state");
+  }
+  const location = `${directoryOf(table, "data")}/${crypto.randomUUID()}.parquet`;
+  await files.write(location, merged.bytes);
+  return dataFile(location, merged);
+}
