@@ -16,6 +16,7 @@ import { AGE_KEY, EXPIRED_KEY, expiredSnapshots } from "./expiry.ts";
 import { createProperties, Maintenance } from "./maintenance.ts";
 import {
   type DataFile,
+  DELETED,
   LIVE_ENTRIES,
   MANIFEST,
   MANIFEST_LIST,
@@ -272,6 +273,38 @@ Deno.test("maintenance: after a kill at any request, only the files of an uncomm
       undefined,
     ]);
   }
+});
+
+Deno.test("maintenance: tags and a cherry-pick keep their files, which are deleted with their last snapshot", async () => {
+  const site = await new Site().commit(5);
+  const [second, first, , , oldest] = site.lake.history(TABLE);
+  for (const [name, each] of Object.entries({ first, second, audit: oldest })) {
+    site.setRef(name, { type: "tag", "snapshot-id": each["snapshot-id"] });
+  }
+  await site.commit();
+  const added = site.lake.manifests(TABLE).slice(0, 1);
+  site.setRef("picked", { ...site.table.refs.main!, type: "tag" });
+  await site.commit(60);
+  await site.snapshot("append", { branch: "audit", added });
+  site.setRef("picked", null);
+  site.setRef("audit", { ...site.table.refs.audit!, "min-snapshots-to-keep": 2 });
+  await site.commit(2);
+  const ids = await Promise.all(["first", "second", "audit"].map((ref) => site.idsOf(ref)));
+  assertEquals(ids, [range(4), range(5), [0, 5]]);
+  for (const name of ["first", "second", "audit"]) site.setRef(name, null);
+  assertEquals((await site.commit(2)).orphans, []);
+});
+
+Deno.test("maintenance: a merge lists the files that it removed, and no later manifest restores them", async () => {
+  const site = await new Site().commit(22);
+  const [manifest] = site.lake.manifests(TABLE);
+  const deleted = MANIFEST.read(site.lake.files.get(manifest.manifest_path)!)
+    .filter(({ status }) => status === DELETED).map((each) => each.snapshot_id);
+  assert(deleted.length > 1);
+  const { "snapshot-id": id } = site.lake.history(TABLE)[0];
+  assertEquals(deleted, Array(manifest.deleted_files_count).fill(id));
+  for (let i = 0; i < 100; i++) await site.append();
+  assertEquals([site.lake.manifests(TABLE).length, await site.idsOf("main")], [1, range(122)]);
 });
 
 Deno.test("maintenance: a merge is abandoned after a conflict, and its files are deleted", async () => {
