@@ -292,7 +292,7 @@ Deno.test("maintenance: tags and a cherry-pick keep their files, which are delet
   const ids = await Promise.all(["first", "second", "audit"].map((ref) => site.idsOf(ref)));
   assertEquals(ids, [range(4), range(5), [0, 5]]);
   for (const name of ["first", "second", "audit"]) site.setRef(name, null);
-  assertEquals((await site.commit(2)).orphans, []);
+  assertEquals((await site.commit(12)).orphans, []);
 });
 
 Deno.test("maintenance: a merge lists the files that it removed, and no later manifest restores them", async () => {
