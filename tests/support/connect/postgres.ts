@@ -35,11 +35,14 @@ function isPublic(path: string): boolean {
 
 // `nobody` cannot run programs below a private directory such as /root.
 const cache = IS_ROOT && !isPublic(CACHE) ? `${tmpdir()}/takhin-cache/` : CACHE;
-const VERSION = Deno.env.get("TEST_POSTGRES_VERSION") ?? "18.6";
+const LATEST_VERSION = "18.6";
+const VERSION = Deno.env.get("TEST_POSTGRES_VERSION") ?? LATEST_VERSION;
 // The builds of PostgreSQL 12 need tzdata, but do not depend on it.
-const POSTGRES = new CondaPackage("postgresql", VERSION, cache, ["tzdata"]);
+const packageOf = (version: string): CondaPackage =>
+  new CondaPackage("postgresql", version, cache, ["tzdata"]);
+const POSTGRES = packageOf(VERSION);
 /** A data directory that each server starts from, because `initdb` takes about a second. */
-const TEMPLATE = POSTGRES.program("../data-template");
+const templateOf = (version: string): string => packageOf(version).program("../data-template");
 const SUPERUSER = { user: "postgres", password: "made-up-password" } as const;
 
 const DEFAULT_SETTINGS = {
@@ -68,8 +71,19 @@ export function postgresTest(name: string, fn: (context: Deno.TestContext) => Pr
   POSTGRES.test(name, fn);
 }
 
-function launch(program: string, args: readonly string[]): RunningProgram {
-  return new RunningProgram(program, [POSTGRES.program(program), ...args], AS_SERVER);
+function launch(
+  version: string,
+  program: string,
+  args: readonly string[],
+  cwd = "/",
+): RunningProgram {
+  const options = { ...AS_SERVER, cwd, env: { PGPASSWORD: SUPERUSER.password } };
+  return new RunningProgram(program, [packageOf(version).program(program), ...args], options);
+}
+
+async function run(...args: Parameters<typeof launch>): Promise<void> {
+  const program = launch(...args);
+  if (!(await program.waitForExit()).success) throw program.error("failed");
 }
 
 export async function giveToServer(path: string): Promise<void> {
@@ -77,30 +91,31 @@ export async function giveToServer(path: string): Promise<void> {
   if (IS_ROOT) await mustRun(["chown", "-R", `${NOBODY}:${NOBODY}`, path]);
 }
 
-export async function installPostgres(): Promise<void> {
-  await POSTGRES.install();
-  if (existsSync(TEMPLATE)) return;
-  using lock = await Deno.open(`${TEMPLATE}.lock`, { write: true, create: true });
+export async function installPostgres(version = VERSION): Promise<void> {
+  await packageOf(version).install();
+  const template = templateOf(version);
+  if (existsSync(template)) return;
+  using lock = await Deno.open(`${template}.lock`, { write: true, create: true });
   await lock.lock(true);
-  if (existsSync(TEMPLATE)) return;
+  if (existsSync(template)) return;
   await using directory = await TemporaryDirectory.create();
   await Deno.writeTextFile(directory.join("password"), SUPERUSER.password);
   await giveToServer(directory.path);
-  const initdb = launch("initdb", [
+  await run(version, "initdb", [
     `--pgdata=${directory.join("data")}`,
     `--username=${SUPERUSER.user}`,
     `--pwfile=${directory.join("password")}`,
     ...["--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--wal-segsize=1"],
-    ...POSTGRES_MAJOR_VERSION >= 16 ? ["--set=scram_iterations=1"] : [],
+    ...parseInt(version) >= 16 ? ["--set=scram_iterations=1"] : [],
   ]);
-  if (!(await initdb.waitForExit()).success) throw initdb.error("failed");
-  cpSync(directory.join("data"), `${TEMPLATE}.partial`, { recursive: true });
+  cpSync(directory.join("data"), `${template}.partial`, { recursive: true });
   // Another user may run the tests with this cache.
-  await mustRun(["chmod", "-R", "a+rX", `${TEMPLATE}.partial`]);
-  await Deno.rename(`${TEMPLATE}.partial`, TEMPLATE);
+  await mustRun(["chmod", "-R", "a+rX", `${template}.partial`]);
+  await Deno.rename(`${template}.partial`, template);
 }
 
 export interface PostgresOptions {
+  readonly version?: string;
   /** Server settings, such as `wal_sender_timeout`. */
   readonly settings?: Readonly<Record<string, string>>;
   /** Files to write into the data directory, such as `server.crt` or `pg_hba.conf`. */
@@ -117,14 +132,15 @@ export class PostgresServer implements AsyncDisposable {
   private constructor(
     private readonly directory: TemporaryDirectory,
     private readonly options: PostgresOptions,
+    private version: string = options.version ?? VERSION,
   ) {}
 
   static async start(options: PostgresOptions = {}): Promise<PostgresServer> {
-    await installPostgres();
+    await installPostgres(options.version);
     const directory = await TemporaryDirectory.create();
     const server = new PostgresServer(directory, options);
     try {
-      cpSync(TEMPLATE, directory.path, { recursive: true });
+      cpSync(templateOf(server.version), directory.path, { recursive: true });
       for (const [name, text] of Object.entries(options.files ?? {})) {
         await Deno.writeTextFile(directory.join(name), text, { mode: 0o600 });
       }
@@ -135,6 +151,63 @@ export class PostgresServer implements AsyncDisposable {
       await server[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  /** Starts a standby that streams from a new physical slot, and can synchronize failover slots. */
+  async startStandby(slot: string): Promise<PostgresServer> {
+    const directory = await TemporaryDirectory.create();
+    const source = `host=${this.host} port=${this.port} user=${this.user} dbname=postgres`;
+    const settings = {
+      primary_conninfo: `${source} password=${this.password}`,
+      primary_slot_name: slot,
+      hot_standby_feedback: "on",
+      wal_retrieve_retry_interval: "50",
+    };
+    const standby = new PostgresServer(directory, { settings }, this.version);
+    try {
+      await giveToServer(directory.path);
+      await run(this.version, "pg_basebackup", [
+        ...[`--pgdata=${directory.path}`, `--dbname=${source}`, `--slot=${slot}`, "--create-slot"],
+        ...["--write-recovery-conf", "--checkpoint=fast", "--no-sync"],
+      ]);
+      await standby.restart();
+      return standby;
+    } catch (error) {
+      await standby[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** Runs `pg_upgrade` on a stopped server. Its target is the latest version, even from that version. */
+  async upgrade(): Promise<void> {
+    await installPostgres(LATEST_VERSION);
+    await using work = await TemporaryDirectory.create();
+    const target = work.join("data");
+    cpSync(templateOf(LATEST_VERSION), target, { recursive: true });
+    await giveToServer(work.path);
+    await giveToServer(target);
+    // PostgreSQL 18 enables checksums by default, and both clusters must agree.
+    if (parseInt(this.version) < 18) {
+      await run(LATEST_VERSION, "pg_checksums", ["--disable", "--no-sync", target]);
+    }
+    const settings = "-c wal_level=logical -c fsync=off";
+    await run(LATEST_VERSION, "pg_upgrade", [
+      `--old-bindir=${dirname(packageOf(this.version).program("postgres"))}`,
+      ...[`--old-datadir=${this.directory.path}`, `--new-datadir=${target}`],
+      ...[`--old-options=${settings}`, `--new-options=${settings}`],
+      ...[`--username=${this.user}`, "--no-sync"],
+    ], work.path);
+    await Deno.remove(this.directory.path, { recursive: true });
+    await Deno.rename(target, this.directory.path);
+    this.version = LATEST_VERSION;
+  }
+
+  /** Returns the number after the colon in the `NextXID` of `pg_controldata`. */
+  async nextXid(): Promise<number> {
+    const program = launch(this.version, "pg_controldata", [this.directory.path]);
+    const line = await program.waitForLine(/NextXID/);
+    await program.waitForExit();
+    return Number(/(\d+)$/.exec(line)![1]);
   }
 
   /** Returns the superuser's settings for a database. */
@@ -182,13 +255,13 @@ export class PostgresServer implements AsyncDisposable {
   async restart(): Promise<void> {
     const settings = { ...DEFAULT_SETTINGS, port: this.port, ...this.options.settings };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-    this.program = launch("postgres", ["-D", this.directory.path, ...flags]);
+    this.program = launch(this.version, "postgres", ["-D", this.directory.path, ...flags]);
     await this.waitUntilReady();
   }
 
   /** Waits for the next time that the server becomes ready, such as after crash recovery. */
   async waitUntilReady(): Promise<void> {
-    await this.program!.waitForLine(/ready to accept connections/);
+    await this.program!.waitForLine(/ready to accept (?:read-only )?connections/);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -28,7 +28,9 @@ export class Session implements FormatSettings {
   phase: "snapshot" | "streaming" = "streaming";
   /** The current step of a snapshot, which completes the sentence "The snapshot is". */
   snapshotStep = "starting";
-  /** The age of the last transaction when it was read. It is 0 when idle, and null if unknown. */
+  /** The stream has read every transaction that committed before this LSN. */
+  streamedLsn = 0n;
+  /** The age of the last transaction when it was read. It is 0 after a keepalive, and null if unknown. */
   lagMs: number | null = null;
   /** Null until the stored offset has been checked. */
   walIdentity: WalIdentity | null = null;

@@ -23,6 +23,16 @@ const FIND_BLOCKER = `
     LEFT JOIN pg_stat_activity b ON b.pid = blocker
   WHERE own.application_name = current_setting('application_name') ORDER BY blocker LIMIT 1`;
 
+/** The sender of a failover slot waits for these slots, even if they do not exist. It needs no privilege. */
+const FIND_LAGGING_STANDBYS = `
+  SELECT name[1] FROM regexp_matches(lower(current_setting('synchronized_standby_slots')), '\\w+', 'g') name
+  WHERE NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_replication_slots
+    WHERE slot_name = name[1] AND slot_type = 'physical' AND restart_lsn - '0/0' >= $1)`;
+
+/** Beyond this, every other sample is dropped. */
+const SAMPLES_MAX = 1_000;
+const WAL_PAGE_BYTES = 8_192n;
+
 interface Blocker {
   /** It is 0 for a prepared transaction. */
   readonly pid: number;
@@ -39,6 +49,14 @@ function blockedProblem({ pid, role, database }: Blocker): TaskProblem {
     : `Wait for it to end, or abort it with \`SELECT pg_terminate_backend(${pid})\`.`;
   const cause = `A snapshot is waiting for ${blocker}, which delays the changes of all tables.`;
   return { code: "snapshot_blocked", table: null, cause, remedy };
+}
+
+function standbyProblem(name: string, waitEvent: string): TaskProblem {
+  const cause = `PostgreSQL withholds changes until the standby slot ${name} has received them ` +
+    `(wait event of the WAL sender: ${waitEvent}).`;
+  const remedy = "Start or repair that standby. If it is gone, as after a promotion, remove its " +
+    "slot from synchronized_standby_slots, and run `SELECT pg_reload_conf()`.";
+  return { code: "stream_blocked", table: null, cause, remedy };
 }
 
 const bytesBetween = (from: bigint, to: bigint) => Math.max(0, Number(to - from));
@@ -95,7 +113,9 @@ export async function monitorPausedSlot(raw: RawConfig, context: SourceTaskConte
 export class SlotMonitor implements Disposable {
   private timer: Timer | null = null;
   private slot: Slot | null = null;
-  private blocker: Blocker | null = null;
+  /** The ends of the server's WAL that the stream has yet to reach, with the oldest first. */
+  private samples: { readonly lsn: bigint; readonly timeMs: number }[] = [];
+  private blocker: TaskProblem | null = null;
   private blockedSinceMs = 0;
   private phaseStartMs = 0;
   private isQuerying = false;
@@ -111,7 +131,8 @@ export class SlotMonitor implements Disposable {
     this.timer = every(clock, periodMs, () => void this.refresh());
     this.session.phase = phase;
     this.session.snapshotStep = "starting";
-    this.phaseStartMs = this.blockedSinceMs = clock.monotonic();
+    this.phaseStartMs = clock.monotonic();
+    this.blocker = null;
     this.report();
     void this.refresh();
   }
@@ -124,12 +145,13 @@ export class SlotMonitor implements Disposable {
   private async refresh(): Promise<void> {
     if (this.isQuerying) return;
     this.isQuerying = true;
-    const { catalog, config, context, phase } = this.session;
+    const { catalog, config, context } = this.session;
     try {
       if (config["snapshot.mode"] !== "initial_only") this.slot = await findSlot(catalog, config);
-      const blockers = phase === "snapshot" ? await queryJson<Blocker>(catalog, FIND_BLOCKER) : [];
+      if (this.slot !== null) await this.sample(this.slot);
+      const blocker = await this.findBlocker();
       if (this.blocker === null) this.blockedSinceMs = context.clock.monotonic();
-      this.blocker = blockers.at(0) ?? null;
+      this.blocker = blocker;
     } catch (error) {
       context.logger.debug("failed to inspect the replication slot", { error: String(error) });
       this.slot = this.blocker = null;
@@ -138,16 +160,50 @@ export class SlotMonitor implements Disposable {
     if (!this.isStopped) this.report();
   }
 
+  /** A keepalive shows only how far the sender has read, which may be far from the end of the WAL. */
+  private async sample({ serverLsn, confirmedLsn }: Slot): Promise<void> {
+    const { streamedLsn, context: { clock } } = this.session;
+    if (serverLsn !== this.samples.at(-1)?.lsn) {
+      this.samples.push({ lsn: serverLsn, timeMs: clock.monotonic() });
+    }
+    // The server flushes whole pages of an open transaction, and a sender cannot read a part of a record.
+    const needsWal = serverLsn % WAL_PAGE_BYTES === 0n &&
+      /WaitForWal/i.test(await this.waitEvent());
+    const step = this.samples.length > SAMPLES_MAX ? 2 : 1;
+    this.samples = this.samples.filter(({ lsn }, i) =>
+      lsn > streamedLsn && lsn > confirmedLsn && !(needsWal && lsn === serverLsn) && i % step === 0
+    );
+  }
+
+  /** The sender has the task's role, so the task sees this unless an initial statement changes the role. */
+  private async waitEvent(): Promise<string> {
+    const sql = "SELECT wait_event FROM pg_stat_activity WHERE pid = $1";
+    const { rows } = await this.session.catalog.query(sql, [String(this.slot?.activePid ?? 0)]);
+    return rows.at(0)?.wait_event ?? "unknown";
+  }
+
+  private async findBlocker(): Promise<TaskProblem | null> {
+    const { slot, samples: [oldest], session: { catalog, context: { clock }, phase } } = this;
+    const isLate = oldest !== undefined && clock.monotonic() - oldest.timeMs > BLOCKED_MS_MAX;
+    if (isLate && slot?.isFailover && slot.activePid !== null) {
+      const { rows } = await catalog.query(FIND_LAGGING_STANDBYS, [String(oldest.lsn)]);
+      if (rows.length > 0) return standbyProblem(rows[0].name!, await this.waitEvent());
+    }
+    const [blocker] = phase === "snapshot" ? await queryJson<Blocker>(catalog, FIND_BLOCKER) : [];
+    return blocker === undefined ? null : blockedProblem(blocker);
+  }
+
   private report(): void {
     const { slot, blocker, session: { phase, lagMs, snapshotStep, context } } = this;
-    if (phase === "streaming") return context.report(progressOf(phase, slot, lagMs));
     const nowMs = context.clock.monotonic();
     const isBlocked = blocker !== null && nowMs - this.blockedSinceMs > BLOCKED_MS_MAX;
+    // New changes wait until the snapshot is complete.
+    const sinceMs = phase === "snapshot" ? this.phaseStartMs : this.samples.at(0)?.timeMs;
+    const waitMs = sinceMs === undefined ? null : Math.round(nowMs - sinceMs);
     context.report({
-      // New changes wait until the snapshot is complete.
-      ...progressOf(phase, slot, Math.max(lagMs ?? 0, Math.round(nowMs - this.phaseStartMs))),
-      activity: `The snapshot is ${snapshotStep}.`,
-      ...isBlocked && { blocker: blockedProblem(blocker) },
+      ...progressOf(phase, slot, waitMs === null ? lagMs : Math.max(lagMs ?? 0, waitMs)),
+      ...phase === "snapshot" && { activity: `The snapshot is ${snapshotStep}.` },
+      ...isBlocked && { blocker },
     });
   }
 }

@@ -99,6 +99,8 @@ export interface ServerInfo {
   readonly version: number;
   readonly walLevel: string;
   readonly isStandby: boolean;
+  /** `synchronized_standby_slots`, which is null before PostgreSQL 17. */
+  readonly standbySlots: string | null;
   readonly moneyScale: number;
   readonly canCreateInDatabase: boolean;
   readonly isSuperuser: boolean;
@@ -108,6 +110,7 @@ export async function readServerInfo(connection: PostgresConnection): Promise<Se
   const { rows } = await connection.query(`
     SELECT json_build_object('version', current_setting('server_version_num')::int,
       'walLevel', current_setting('wal_level'), 'isStandby', pg_is_in_recovery(),
+      'standbySlots', current_setting('synchronized_standby_slots', true),
       'moneyScale', scale(0::money::numeric), 'isSuperuser', current_setting('is_superuser')::bool,
       'canCreateInDatabase', has_database_privilege(current_database(), 'CREATE')) AS json`);
   return JSON.parse(rows[0].json!);

@@ -17,6 +17,8 @@ export interface Slot {
   readonly isInvalidated: boolean;
   /** Undefined before PostgreSQL 17. */
   readonly isFailover?: boolean;
+  /** Whether the server is a standby that copies the slot from its primary, and so cannot stream it. */
+  readonly awaitsPromotion: boolean;
   readonly confirmedLsn: bigint;
   readonly restartLsn: bigint | null;
   /** The end of the server's WAL. */
@@ -34,6 +36,8 @@ interface SlotRow {
   readonly conflicting?: boolean | null;
   readonly invalidation_reason?: string | null;
   readonly failover?: boolean;
+  readonly synced?: boolean;
+  readonly is_standby: boolean;
   readonly server_lsn: string;
 }
 
@@ -45,7 +49,7 @@ export async function findSlot(
   const name = config["slot.name"];
   const sql = `
     SELECT *, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
-      ELSE pg_current_wal_flush_lsn() END AS server_lsn
+      ELSE pg_current_wal_flush_lsn() END AS server_lsn, pg_is_in_recovery() AS is_standby
     FROM pg_replication_slots WHERE slot_name = $1`;
   const [row] = await queryJson<SlotRow>(connection, sql, name);
   if (row === undefined) return null;
@@ -59,13 +63,14 @@ export async function findSlot(
     activePid: row.active_pid,
     isInvalidated: row.wal_status === "lost" || Boolean(row.conflicting || row.invalidation_reason),
     isFailover: row.failover,
+    awaitsPromotion: row.is_standby && row.synced === true,
     confirmedLsn: parseLsn(row.confirmed_flush_lsn ?? "0/0"),
     restartLsn: row.restart_lsn === null ? null : parseLsn(row.restart_lsn),
     serverLsn: parseLsn(row.server_lsn),
   };
 }
 
-/** Like `findSlot`, but waits until the slot is not in use. Throws `RetriableError` if it stays so. */
+/** Like `findSlot`, but waits until the slot is not in use. Throws `RetriableError` if it is unavailable. */
 export async function findIdleSlot(
   connection: PostgresConnection,
   config: SourceConfig,
@@ -74,6 +79,13 @@ export async function findIdleSlot(
   const deadline = clock.monotonic() + RELEASE_TIMEOUT_MS;
   for (;;) {
     const slot = await findSlot(connection, config);
+    // The server's own error is SQLSTATE 55000, which it also uses for an invalidated slot.
+    if (slot?.awaitsPromotion && !slot.isInvalidated) {
+      throw new RetriableError(
+        `the server is a standby that synchronizes the replication slot ${config["slot.name"]}; ` +
+          "the task continues once it is promoted, or database.hostname leads to the primary",
+      );
+    }
     if (slot === null || slot.activePid === null) return slot;
     if (clock.monotonic() >= deadline) {
       throw new RetriableError(

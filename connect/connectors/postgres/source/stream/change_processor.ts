@@ -44,7 +44,7 @@ export class ChangeProcessor {
     private readonly start: Position,
     private readonly catchUp: CatchUp | null,
   ) {
-    this.lsn = start.lsn;
+    this.lsn = session.streamedLsn = start.lsn;
     this.lastCommitLsn = start.lastCommitLsn;
     this.resumed = start.partial;
   }
@@ -97,7 +97,7 @@ export class ChangeProcessor {
   }
 
   private advance(lsn: bigint): void {
-    if (lsn > this.lsn) this.lsn = lsn;
+    if (lsn > this.lsn) this.lsn = this.session.streamedLsn = lsn;
     if (this.resumed !== null && this.resumed.commitLsn < this.lsn) this.resumed = null;
   }
 
