@@ -17,11 +17,13 @@ const QUOTED_NAME_MAX = 100;
 
 const TOAST = new Placeholder(DEFAULT_PLACEHOLDER);
 const TOAST_FIX =
-  "Set REPLICA IDENTITY FULL on the source table. To replace the incomplete events, " +
+  "Set REPLICA IDENTITY FULL on the source table and on each of its partitions, which the " +
+  "source connector's status names. To replace the incomplete events, " +
   "set errors.tolerance=all until the sink has passed them, and take a snapshot of that table.";
 const VALUE_FIX =
   "Convert or exclude the field with a transform. In an Iceberg table, you can instead " +
-  "rename the column and add an optional one that fits: a string holds any date, time or decimal.";
+  "rename the column and add an optional one that fits: a string holds any date, time or decimal. " +
+  "For change events, do that in both before and after, and take a snapshot of the table.";
 const ROW_FIX =
   "Use a value.converter that gives structs or JSON objects, or the HoistField transform.";
 

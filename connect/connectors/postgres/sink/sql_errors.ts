@@ -53,7 +53,7 @@ export class UnavailableValueError extends FixableDataError {
     const columns = row.unavailable.map(({ sql }) => sql).join(", ");
     super(
       `failed to write to ${row.table.sql}: the record lacks the unchanged TOAST value of ` +
-        `${columns}, and ${reason}; REPLICA IDENTITY FULL on the source table prevents this`,
+        `${columns}, and ${reason}; REPLICA IDENTITY FULL on the source table and its partitions prevents this`,
       `Set \`unavailable.value.handling=report\`, and run ${snapshotAdvice(row.record)}.`,
     );
   }

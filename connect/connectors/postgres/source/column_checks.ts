@@ -4,7 +4,15 @@ import type { TaskProblem } from "../../../data/task_problem.ts";
 import { quoteIdentifier } from "../sql.ts";
 import { matchesAny, qualifiedName, type SourceConfig } from "./config/source_config.ts";
 import type { CatalogTable } from "./database/catalog.ts";
+import type { ServerInfo } from "./database/database.ts";
+import {
+  GENERATED_COLUMNS_SINCE_VERSION,
+  type PublishedPart,
+  withPublishedColumns,
+} from "./database/publication.ts";
 import type { FormatWarning, TableFormat } from "./events/table_format.ts";
+import { COLUMN_OMITTED } from "./tables/table_ledger.ts";
+import { includedColumns } from "./tables/table_shape.ts";
 
 const NAMED_COLUMNS_MAX = 50;
 const REPLACE_KEY = "replace.null.with.default";
@@ -75,6 +83,27 @@ export function nullWarnings(raw: RawConfig, tables: readonly TableFormat[]): Fo
       message: `NULL will be replaced by a default value in ${columns}. ${fix}`,
     }));
   });
+}
+
+/** A snapshot has these values, so a copy loses them with each update, unless its sink computes them. */
+export function generatedColumnProblems(
+  { config, server }: { readonly config: SourceConfig; readonly server: ServerInfo },
+  table: CatalogTable,
+  part: PublishedPart | undefined,
+): TaskProblem[] {
+  if (config["generated.column.headers"]) return [];
+  const canPublish = server.version >= GENERATED_COLUMNS_SINCE_VERSION;
+  const publish = `Run \`ALTER PUBLICATION ${quoteIdentifier(config["publication.name"])} ` +
+    "SET (publish_generated_columns = stored)`. Otherwise, add";
+  return includedColumns(config, withPublishedColumns(table, part))
+    .filter(({ name, isGenerated }) => isGenerated && !(canPublish && part?.columns.includes(name)))
+    .map(({ name, isVirtual }) => ({
+      code: COLUMN_OMITTED,
+      table: qualifiedName(table),
+      cause: `Only snapshots have the generated column ${name}, so each change loses its value.`,
+      remedy: `${canPublish && !isVirtual ? publish : "Add"} it to column.exclude.list. ` +
+        "If the sink computes it, as the PostgreSQL sink can, set generated.column.headers=true.",
+    }));
 }
 
 /** Two rows can share a deferrable key within a transaction, and their events then overwrite each other. */

@@ -94,6 +94,13 @@ class Coverage {
     return roots.at(-1) ?? table;
   }
 
+  /** Returns the partitioned table whose replica identity a captured partition should have. */
+  rootOf(table: ListedTable): ListedTable | undefined {
+    const source = this.streamedAs(table);
+    if (source === null || !isCaptured(this.config, source)) return undefined;
+    return source === table ? this.tree.partitionAncestors(table).at(-1) : source;
+  }
+
   /** Returns why a captured table's topic will lack changes, or null if it gets all of them. */
   findGap(table: ListedTable, keyless?: CatalogTable): Finding | null {
     const name = qualifiedName(table);
@@ -193,6 +200,24 @@ function generatedIdentityWarning(
   return [finding("publication.autocreate.mode", "writes_blocked", table, cause, fix)];
 }
 
+/** PostgreSQL logs old rows by the identity of the partition, which does not inherit that of its root. */
+function partitionIdentityWarning(
+  table: CatalogTable,
+  root: CatalogTable | undefined,
+  blocking: CatalogColumn | undefined,
+): Finding[] {
+  const logged = table.identityColumns;
+  if (root === undefined || logged === null) return [];
+  if (root.identityColumns?.every((name) => logged.includes(name))) return [];
+  const cause = `The partition ${qualifiedName(table)} has a weaker replica identity than ` +
+    `${qualifiedName(root)}, so its changes lack old values and unchanged large (TOAST) values.`;
+  const first = blocking === undefined
+    ? "Run"
+    : `Publish or drop the generated column ${blocking.name}, which would block updates. Then run`;
+  const remedy = `${first} \`ALTER TABLE ${quoted(table)} REPLICA IDENTITY FULL\`.`;
+  return [finding("replica.identity.autoset.values", "partition_identity", table, cause, remedy)];
+}
+
 /** Applies `replica.identity.autoset.values`. The key approximates `DEFAULT` and `USING INDEX`. */
 function withIdentity(table: CatalogTable, clause: string | null): CatalogTable {
   if (clause === null || clause === table.identityClause) return table;
@@ -238,10 +263,20 @@ export async function publicationWarnings(
   const warnings = [...omitted, ...gaps];
   if (!operations.includes("u") && !operations.includes("d")) return warnings;
   const withRows = [...coverage.members].filter((table) => !table.isPartitioned);
-  const blocked = (await describeTables(connection, withRows)).flatMap((current) => {
-    const table = withIdentity(current, configuredIdentity(config, current));
+  const roots = withRows.flatMap((table) => coverage.rootOf(table) ?? []);
+  const described = new Map<number | undefined, CatalogTable>(
+    (await describeTables(connection, [...withRows, ...new Set(roots)]))
+      .map((table) => [table.oid, withIdentity(table, configuredIdentity(config, table))]),
+  );
+  const blocked = withRows.flatMap((listed) => {
+    const [table, root] = [listed, coverage.rootOf(listed)].map((each) => described.get(each?.oid));
+    if (table === undefined) return [];
     if (lacksIdentity(table)) return [identityWarning(table)];
-    return generatedIdentityWarning(table, findBlockingColumn(table, server, publication));
+    const blockingIfFull = findBlockingColumn(withIdentity(table, "FULL"), server, publication);
+    return [
+      ...generatedIdentityWarning(table, findBlockingColumn(table, server, publication)),
+      ...partitionIdentityWarning(table, root, blockingIfFull),
+    ];
   });
   return [...warnings, ...blocked];
 }

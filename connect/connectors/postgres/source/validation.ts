@@ -4,7 +4,7 @@ import { ConfigError, FatalError, RetriableError } from "../../../data/errors.ts
 import { describeProblem } from "../../../data/task_problem.ts";
 import type { PluginContext } from "../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../connection.ts";
-import { deferrableKeyProblem, nullWarnings } from "./column_checks.ts";
+import { deferrableKeyProblem, generatedColumnProblems, nullWarnings } from "./column_checks.ts";
 import {
   isCaptured,
   isInSnapshot,
@@ -94,10 +94,16 @@ async function checkReplication(
   await (await database.connectReader("replication")).close();
   return await attempt("slot.name", async () => {
     const slot = await findSlot(connection, config);
-    if (slot === null || slot.activePid === null) return [];
+    const problems: ConfigProblem[] = [];
+    if ((config["slot.failover"] || slot?.isFailover) && server.standbySlots === "") {
+      const message = "The server's synchronized_standby_slots is empty, so the stream can pass " +
+        "the standby, and a failover then needs a snapshot. Set it to the standby's physical slot.";
+      problems.push(warning("slot.failover", message));
+    }
+    if (slot === null || slot.activePid === null) return problems;
     const message = `The replication slot ${config["slot.name"]} is in use. ` +
       "Unless this connector is using it, set another slot.name.";
-    return [warning("slot.name", message)];
+    return [...problems, warning("slot.name", message)];
   });
 }
 
@@ -197,13 +203,8 @@ function checkTable(
         (server.version >= GENERATED_COLUMNS_SINCE_VERSION && part?.columns.includes(name)))
     );
   problems.push(...checkStream(table, published === table ? format : compile(table), isStreamed));
-  for (const { definition: { name, index } } of format.valueColumns) {
-    if (!published.columns[index].isGenerated || isStreamed(name)) continue;
-    const message =
-      `The generated column ${qualifiedName(table)}.${name} is only in the snapshot, ` +
-      "unless it is stored and the publication has publish_generated_columns (PostgreSQL 18). " +
-      "With generated.column.headers=true, the PostgreSQL sink reports how to generate it in a copy.";
-    problems.push(warning("column.exclude.list", message));
+  for (const problem of generatedColumnProblems({ config, server }, table, part)) {
+    problems.push(warning("column.exclude.list", describeProblem(problem)));
   }
   return { format, problems };
 }

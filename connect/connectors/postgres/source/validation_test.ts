@@ -243,7 +243,7 @@ postgresTest("PostgreSQL source: validation", async (t) => {
       /^warning .*omits each delete/,
       /^warning .*omits public\.t, .*ADD TABLE/,
       /^warning .*public\.t\.id is not masked/,
-      /^warning .*generated column public\.t\.g/,
+      /^warning .*public\.t: .*generated column g/,
       /^warning .*public\.t\.l is omitted/,
       /^warning .*key column v is not in the replica identity/,
     );

@@ -342,12 +342,7 @@ export class TableLedger {
     const isComplete = this.knownOids.has(shape.oid)
       ? !takesSnapshots(config)
       : isStreamedSinceCreation(shape, this.publication?.memberships ?? []);
-    const gaps = isComplete ? [] : [{ ...NOT_SNAPSHOTTED, unlessEmpty: shape.storage }];
-    const generated = shape.columns.find((each) => each.isGenerated);
-    if (generated === undefined || config["generated.column.headers"]) return gaps;
-    const cause =
-      `Change events may lack the generated column ${generated.name}, and generated.column.headers is not set.`;
-    return [...gaps, { code: "column_changed", cause }];
+    return isComplete ? [] : [{ ...NOT_SNAPSHOTTED, unlessEmpty: shape.storage }];
   }
 
   private async addPossibleGaps(table: string, gaps: Iterable<PossibleGap>): Promise<void> {

@@ -7,7 +7,7 @@ import {
   type TaskProblem,
 } from "../../../../data/task_problem.ts";
 import { PostgresError, quoteIdentifier } from "../../connection.ts";
-import { deferrableKeyProblem } from "../column_checks.ts";
+import { deferrableKeyProblem, generatedColumnProblems } from "../column_checks.ts";
 import { isCaptured, isInSnapshot, qualifiedName } from "../config/source_config.ts";
 import {
   columnRuleWarnings,
@@ -22,7 +22,12 @@ import {
   type ListedTable,
   listTables,
 } from "../database/catalog.ts";
-import { findPublication, findPublishable, publishTable } from "../database/publication.ts";
+import {
+  findPublication,
+  findPublishable,
+  findPublishedParts,
+  publishTable,
+} from "../database/publication.ts";
 import { TableTree } from "../database/table_tree.ts";
 import type { Session } from "../session.ts";
 import { Repairs } from "./repairs.ts";
@@ -166,6 +171,8 @@ export class TableMonitor implements Disposable {
     const inSnapshot = new Set(
       captured.filter((table) => isInSnapshot(config, table)).map(qualifiedName),
     );
+    const parts = await findPublishedParts(catalog, config, server);
+    const streamed = new Set(publication?.publishedTables);
     this.coverage = [
       ...findings.map(({ problem }) =>
         problem.code === NOT_PUBLISHED && !config["follow.migrations"]
@@ -174,6 +181,8 @@ export class TableMonitor implements Disposable {
       )
         .filter(({ code, table }) => code !== IN_OTHER_TOPIC || inSnapshot.has(table!)),
       ...captured.flatMap((table) => deferrableKeyProblem(config, table) ?? []).map(withSnapshot),
+      ...captured.filter(({ oid }) => streamed.has(oid))
+        .flatMap((table) => generatedColumnProblems(this.session, table, parts.get(table.oid))),
     ];
     this.unreadable = new Map(
       captured.filter(({ isReadable, hidesRows }) => !isReadable || hidesRows).map((

@@ -11,7 +11,10 @@ import {
   summary,
 } from "../../../../../tests/support/connect/cdc/cdc_database.ts";
 import type { Committed, SourceRun } from "../../../../../tests/support/connect/cdc/source_run.ts";
-import { postgresTest } from "../../../../../tests/support/connect/postgres.ts";
+import {
+  POSTGRES_MAJOR_VERSION,
+  postgresTest,
+} from "../../../../../tests/support/connect/postgres.ts";
 import { TestSinkContext } from "../../../../../tests/support/connect/sink_context.ts";
 import type { RawConfig } from "../../../../config/config_def.ts";
 import { DataError } from "../../../../data/errors.ts";
@@ -42,7 +45,6 @@ const MIGRATIONS: readonly Migration[] = [
     "column_changed",
   ],
   [PLAIN, "ALTER TABLE @ ADD c serial", "column_changed"],
-  [PLAIN, "ALTER TABLE @ ADD c int GENERATED ALWAYS AS (id * 2) STORED", "column_changed"],
   [PLAIN, "ALTER TABLE @ RENAME v TO w", "column_changed"],
   [
     PLAIN,
@@ -268,8 +270,56 @@ async function configChanges(db: CdcDatabase): Promise<void> {
   };
   assertEquals(problemsOf(await catchUp(db, config, committed)), [
     "public.a key_changed",
-    ...["b", "c", "d", "g"].map((name) => `public.${name} column_changed`),
+    ...["b", "c", "d"].map((name) => `public.${name} column_changed`),
+    "public.g column_omitted",
   ]);
+}
+
+async function generatedColumns(db: CdcDatabase): Promise<void> {
+  await db.sql(PARTITIONED.replaceAll("@", "p") + FILL.replace("@", "t"));
+  const config = { "publish.via.partition.root": "true" };
+  const committed = await db.initialize(config);
+  const check = async (more: RawConfig = {}) =>
+    problemsOf(await catchUp(db, { ...config, ...more }, committed));
+  for (const table of ["p", "t"]) {
+    await db.sql(`ALTER TABLE ${table} ADD g int GENERATED ALWAYS AS (id * 2) STORED`);
+  }
+  assert((await check()).includes("public.t column_changed"));
+  committed.requests = [{ id: "1", tables: ["public.p", "public.t"] }];
+  assertEquals(await check(), ["public.p column_omitted", "public.t column_omitted"]);
+  assertEquals(await check({ "generated.column.headers": "true" }), []);
+  assertEquals(await check({ "column.exclude.list": "public.p.g" }), ["public.t column_omitted"]);
+  if (POSTGRES_MAJOR_VERSION < 18) return;
+  await db.sql("UPDATE t SET id = id + 2");
+  const [, publish] = (await catchUp(db, config, committed)).problems!
+    .find(({ code }) => code === "column_omitted")!.remedy.split("`");
+  await db.sql(publish);
+  await remedy(db, config, await catchUp(db, config, committed));
+  await db.sql("ALTER TABLE t ADD w int GENERATED ALWAYS AS (id) VIRTUAL");
+  committed.requests = [{ id: "2", tables: ["public.t"] }];
+  assertEquals(await check(), ["public.t column_omitted"]);
+}
+
+async function partitionIdentities(db: CdcDatabase): Promise<void> {
+  await db.sql(`${PARTITIONED.replaceAll("@", "p")} ${PARTITIONED.replaceAll("@", "uncaptured")}
+    ALTER TABLE uncaptured REPLICA IDENTITY FULL`);
+  const config = { "publish.via.partition.root": "true", "table.include.list": "public.p" };
+  const committed = await db.initialize(config);
+  assertEquals(problemsOf(await catchUp(db, config, committed)), []);
+  await db.sql(`ALTER TABLE p REPLICA IDENTITY FULL;
+    CREATE TABLE p_2 PARTITION OF p FOR VALUES FROM (5) TO (9) PARTITION BY RANGE (id);
+    CREATE TABLE p_2_1 PARTITION OF p_2 DEFAULT;
+    CREATE TABLE p_3 (LIKE p); ALTER TABLE p ATTACH PARTITION p_3 DEFAULT`);
+  const run = await catchUp(db, config, committed);
+  assertEquals(
+    problemsOf(run),
+    ["p_1", "p_2_1", "p_3"].map((name) => `public.${name} partition_identity`),
+  );
+  for (const { remedy } of run.problems!) await db.sql(remedy.split("`")[1]);
+  await db.sql(`INSERT INTO p SELECT 7, string_agg(md5(i::text), '') FROM generate_series(1, 300) i;
+    UPDATE p SET id = id`);
+  assertEquals(problemsOf(await catchUp(db, config, committed)), []);
+  await assertCopied(db, committed, "public.p");
 }
 
 async function unverifiedRows(db: CdcDatabase): Promise<void> {
@@ -453,6 +503,8 @@ postgresTest("PostgreSQL source: tables", async (t) => {
     "a rewritten table is checked once it is unlocked": lockedRewrite,
     "a dismissal is durable, and does not hide a later gap": dismissal,
     "omitted columns and changed configs are reported for the affected tables": configChanges,
+    "a generated column is reported for as long as changes omit it": generatedColumns,
+    "each partition with a weaker replica identity than its root is reported": partitionIdentities,
     "migrations that predate the ledger and partial snapshots are reported": unverifiedRows,
     "slot.failover applies to an existing slot": failover,
     "added, unpublished and republished tables are reported": publicationChanges,
