@@ -48,9 +48,10 @@ export class VendedCredentials {
       const all = { ...shared, ...own };
       const nowMs = this.clock.now();
       const expiresAtMs = Number(keys["s3.session-token-expires-at-ms"]) || Infinity;
+      // With blank keys, the S3 client would look for the machine's own credentials.
       const access = {
-        accessKeyId: String(keys["s3.access-key-id"] ?? ""),
-        secretAccessKey: String(keys["s3.secret-access-key"] ?? ""),
+        accessKeyId: String(keys["s3.access-key-id"] ?? "").trim(),
+        secretAccessKey: String(keys["s3.secret-access-key"] ?? "").trim(),
         sessionToken: String(keys["s3.session-token"] ?? ""),
         endpoint: String(all["s3.endpoint"] ?? ""),
         region: String(all["client.region"] ?? all["s3.region"] ?? ""),

@@ -195,8 +195,9 @@ Deno.test("vended credentials: the catalog's endpoint receives no other credenti
   };
   const headers = { host: new URL(configured.url).host, authorization: "Credential=own/1/role" };
   const sign = () => Promise.resolve({ headers, accessKeyId: "own" });
-  for (const omitted of ["s3.access-key-id", "s3.secret-access-key"]) {
-    lake.vend = (location) => ({ config: { ...lake.issue(location), [omitted]: "" } });
+  for (const [id, secret] of [["", "a"], ["a", ""], [" ", " "]]) {
+    const keys = { "s3.access-key-id": id, "s3.secret-access-key": secret };
+    lake.vend = (location) => ({ config: { ...lake.issue(location), ...keys } });
     await write({ ...OWN_KEYS, ...endpoint });
     const files = await write({}, { policy, sign, invalidate() {} });
     assertEquals(await files.delete("s3://lake/t/a"), false);
