@@ -25,8 +25,10 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "streams_groups": ["directory", "failover"],
   "tables": [
     "Spark and PyIceberg",
+    "vended credentials, SeaweedFS",
     "a frozen writer, a restore, Spark's maintenance",
     "the guide's view after incidents",
+    "one table's problem with PostgreSQL",
   ],
   "tiered": ["Kafka on the broker's data directory"],
 };

@@ -4,6 +4,8 @@ import type { ReaderName } from "../../support/connect/iceberg/readers.ts";
 import { S3_SKIP_REASON } from "../../support/s3_server.ts";
 import { installSparkAndPyIceberg } from "../install/tables.ts";
 import type { Report } from "../report.ts";
+import { checkIsolation } from "../tables/faults/isolation.ts";
+import { checkCatalogs } from "../tables/catalogs/mod.ts";
 import { checkFaults } from "../tables/faults/mod.ts";
 import { checkGuide } from "../tables/guide/mod.ts";
 import { checkTypes } from "../tables/types/mod.ts";
@@ -16,7 +18,9 @@ export async function tables(report: Report): Promise<void> {
   const readers: ReaderName[] = report.isSmall ? ["DuckDB"] : ["DuckDB", "PyIceberg", "Spark"];
   await Promise.all([
     report.runPart(() => checkTypes(report, lakehouse, readers)),
+    report.runPart(() => checkCatalogs(report, lakehouse)),
     report.runPart(() => checkFaults(report, lakehouse)),
     report.runPart(() => checkGuide(report, lakehouse)),
+    report.runPart(() => checkIsolation(report)),
   ]);
 }
