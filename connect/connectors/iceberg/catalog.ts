@@ -17,8 +17,8 @@ export interface Snapshot {
 export interface SnapshotRef {
   readonly type: "branch" | "tag";
   readonly "snapshot-id": bigint;
-  readonly "max-snapshot-age-ms"?: number;
-  readonly "min-snapshots-to-keep"?: number;
+  readonly "max-snapshot-age-ms"?: unknown;
+  readonly "min-snapshots-to-keep"?: unknown;
 }
 
 /** The metadata of an unpartitioned table of format version 2. */
@@ -36,6 +36,8 @@ export interface TableMetadata {
   readonly refs: Readonly<Record<string, SnapshotRef | undefined>>;
   /** Only the snapshots that `refs` point to, unless all were requested. */
   readonly snapshots: readonly Snapshot[];
+  /** When each snapshot became current on `main`, oldest first. Only if all snapshots were requested. */
+  readonly "snapshot-log"?: readonly Pick<Snapshot, "snapshot-id" | "timestamp-ms">[];
   /** A lower bound for the number of unexpired snapshots. It is not a field of the API. */
   readonly snapshotCount?: number;
 }

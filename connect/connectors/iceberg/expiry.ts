@@ -1,10 +1,18 @@
 /** Expires snapshots by the table's retention policy, and deletes the sink's files that only they reached. */
 import { z } from "zod";
 import { forEachConcurrently } from "../../../lib/async/concurrently.ts";
+import { numberOf } from "../../../lib/text/exact_json.ts";
 import { FatalError } from "../../data/errors.ts";
-import type { Snapshot, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
+import type {
+  Properties,
+  Snapshot,
+  SnapshotRef,
+  TableCommit,
+  TableFiles,
+  TableMetadata,
+} from "./catalog.ts";
 import { type FileReader, LIVE_ENTRIES, MANIFEST_LIST, type ManifestFile } from "./manifests.ts";
-import { isOwnSnapshot, parseProperty } from "./offsets.ts";
+import { branchOffsets, isOwnSnapshot, offsetsKey, parseProperty } from "./offsets.ts";
 import { directoryOf, historyOf, isOwnManifest, readFile } from "./snapshots.ts";
 
 export const AGE_KEY = "history.expire.max-snapshot-age-ms";
@@ -23,6 +31,8 @@ const EXPIRED = z.object({
 
 export const EXPIRED_SNAPSHOTS_MAX = 200;
 
+const NOT_PERMITTED = "The S3 credentials lack s3:DeleteObject, which the node's role never has.";
+
 /** Throws rather than expire more than the table's owner intended. */
 export function numberProperty(table: TableMetadata, key: string, otherwise: number): number {
   const text = table.properties[key] ?? String(otherwise);
@@ -32,32 +42,63 @@ export function numberProperty(table: TableMetadata, key: string, otherwise: num
 
 /**
  * Applies the specification's retention policy to a table with all its snapshots, and returns the oldest first. It also
- * retains the snapshot that was current at the cutoff, which a query may still read if the table was idle until now.
+ * retains each snapshot that was still current after the cutoff, however old it is, because a query may be reading it.
  */
 export function expiredSnapshots(table: TableMetadata, nowMs: number): Snapshot[] {
   const ageMs = numberProperty(table, AGE_KEY, AGE_MS_DEFAULT);
   const countMin = numberProperty(table, "history.expire.min-snapshots-to-keep", 1);
-  const referenced = new Set<Snapshot>();
-  const retained = new Set<Snapshot>();
+  const cutoffOf = (ref?: SnapshotRef): number =>
+    nowMs - (numberOf(ref?.["max-snapshot-age-ms"]) ?? ageMs);
+  const [referenced, retained] = [new Set<bigint>(), new Set<bigint>()];
   for (const [name, ref] of Object.entries(table.refs)) {
     const history = historyOf(table, name).slice(0, ref!.type === "tag" ? 1 : undefined);
-    const cutoffMs = nowMs - Number(ref!["max-snapshot-age-ms"] ?? ageMs);
-    for (const [i, snapshot] of history.entries()) {
-      referenced.add(snapshot);
-      const isRequired = i === 0 || i < Number(ref!["min-snapshots-to-keep"] ?? countMin);
-      if (isRequired || history[i - 1]["timestamp-ms"] >= cutoffMs) retained.add(snapshot);
+    for (const [i, { "snapshot-id": id }] of history.entries()) {
+      referenced.add(id);
+      const isRequired = i === 0 || i < (numberOf(ref!["min-snapshots-to-keep"]) ?? countMin);
+      if (isRequired || history[i - 1]["timestamp-ms"] >= cutoffOf(ref)) retained.add(id);
+    }
+  }
+  // A rollback or a fast-forward changes the current snapshot without adding one.
+  const log = table["snapshot-log"] ?? [];
+  for (let i = 1; i < log.length; i++) {
+    if (log[i]["timestamp-ms"] >= cutoffOf(table.refs.main)) {
+      retained.add(log[i - 1]["snapshot-id"]);
     }
   }
   return table.snapshots
-    .filter((each) =>
-      referenced.has(each) ? !retained.has(each) : each["timestamp-ms"] < nowMs - ageMs
+    .filter(({ "snapshot-id": id, "timestamp-ms": timeMs }) =>
+      !retained.has(id) && (referenced.has(id) || timeMs < cutoffOf())
     )
     .sort((a, b) => sequenceOf(a) - sequenceOf(b)).slice(0, EXPIRED_SNAPSHOTS_MAX);
 }
 
 const sequenceOf = (snapshot: Snapshot): number => snapshot["sequence-number"] ?? 0;
 
-export function expiryCommit(table: TableMetadata, expired: readonly Snapshot[]): TableCommit {
+/**
+ * Once a connector's snapshots have expired, it trusts its property. If its last commit was rolled back while it was
+ * idle, this sets the property to what the branch has, or to an invalid value if that is unknown.
+ */
+function rolledBackOffsets(table: TableMetadata, branch: string): Properties {
+  const histories = [branch, ...Object.keys(table.refs)].map((name) => historyOf(table, name));
+  const isOnBranch = (key: string, value: string): boolean =>
+    histories.some((history) => {
+      const own = history.find(({ summary }) => summary?.[key] !== undefined);
+      return own ? own.summary![key] === value : branchOffsets(key, value, history)?.length;
+    });
+  const copyOf = (key: string): string =>
+    histories[0].find(({ summary }) => summary?.[key] !== undefined)?.summary![key] ?? "unknown";
+  return Object.fromEntries(
+    Object.entries(table.properties)
+      .filter(([key, value]) => key.startsWith(offsetsKey("")) && !isOnBranch(key, value))
+      .map(([key]) => [key, copyOf(key)]),
+  );
+}
+
+export function expiryCommit(
+  table: TableMetadata,
+  branch: string,
+  expired: readonly Snapshot[],
+): TableCommit {
   // A snapshot of format version 1 may have no manifest list.
   const lists = (isOwn: boolean): string[] =>
     expired.flatMap((each) => isOwnSnapshot(each) === isOwn && each["manifest-list"] || []);
@@ -75,7 +116,10 @@ export function expiryCommit(table: TableMetadata, expired: readonly Snapshot[])
       ...expired.map((each) => (
         { action: "remove-snapshots", "snapshot-ids": [each["snapshot-id"]] }
       )),
-      { action: "set-properties", updates: { [EXPIRED_KEY]: value } },
+      {
+        action: "set-properties",
+        updates: { ...rolledBackOffsets(table, branch), [EXPIRED_KEY]: value },
+      },
     ],
   };
 }
@@ -141,18 +185,16 @@ async function findUnreachable(
   return [[...data], manifests, own.filter((each) => !lists.has(each))];
 }
 
-/** `table` has all snapshots, and the property of an expiry. Returns false if deleting is not permitted. */
-export async function deleteExpired(files: TableFiles, table: TableMetadata): Promise<boolean> {
+/** `table` has all snapshots, and the property of an expiry. Throws `FatalError` if repeating it would not help. */
+export async function deleteExpired(files: TableFiles, table: TableMetadata): Promise<void> {
   const expired = parseProperty(EXPIRED, table.properties[EXPIRED_KEY]);
-  if (expired === null) throw new FatalError(`the table property ${EXPIRED_KEY} is invalid`);
+  if (expired === null) throw new FatalError(`The table property ${EXPIRED_KEY} is invalid.`);
   // A table that was registered as a copy of another shares the files outside its own directories.
   const directories = [table.location, directoryOf(table, "data"), directoryOf(table, "metadata")];
-  let isPermitted = true;
   for (const locations of await findUnreachable(files, table, expired)) {
     await forEachConcurrently(locations, async (location) => {
-      if (!isPermitted || !directories.some((each) => location.startsWith(`${each}/`))) return;
-      if (!await files.delete(location)) isPermitted = false;
+      if (!directories.some((each) => location.startsWith(`${each}/`))) return;
+      if (!await files.delete(location)) throw new FatalError(NOT_PERMITTED);
     });
   }
-  return isPermitted;
 }

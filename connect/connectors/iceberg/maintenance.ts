@@ -1,5 +1,6 @@
 /** Keeps the metadata and the small files of the sink's tables bounded, or warns that they grow (ADR 80). */
 import { LRUCache } from "lru-cache";
+import { FatalError } from "../../data/errors.ts";
 import type { SinkTaskContext } from "../../plugins/plugin.ts";
 import type {
   Catalog,
@@ -113,8 +114,9 @@ export class Maintenance {
   }
 
   private async maintain(name: string, state: TableState): Promise<void> {
-    const { catalog, settings: { maintenance } } = this.parts;
-    const table = await catalog.loadTable(name);
+    const { catalog, settings: { maintenance, branch } } = this.parts;
+    // Only the snapshots of `main` can be counted without loading them.
+    const table = await catalog.loadTable(name, branch === "main" ? "refs" : "all");
     if (table === null) return;
     const { properties } = table;
     const flag = (key: string, otherwise: boolean): boolean =>
@@ -123,7 +125,7 @@ export class Maintenance {
     const isEnabled = maintenance !== "none" && flag(ENABLED_KEY, maintenance === "all") &&
       flag("gc.enabled", true);
     this.checkGrowth(name, table, isEnabled, flag(DELETES_METADATA_KEY, false));
-    if (!isEnabled) return;
+    if (!isEnabled) return this.warn("files_not_deleted", name, null);
     const missing = Object.entries(METADATA_PROPERTIES).filter(([key]) => !(key in properties));
     if (missing.length > 0) {
       await this.update(name, table, "set-properties", { updates: Object.fromEntries(missing) });
@@ -136,7 +138,7 @@ export class Maintenance {
   }
 
   private async expire(name: string, table: TableMetadata, state: TableState): Promise<void> {
-    const { catalog, context: { clock } } = this.parts;
+    const { catalog, settings: { branch }, context: { clock } } = this.parts;
     const intervalMs = Math.min(numberProperty(table, AGE_KEY, AGE_MS_DEFAULT) / 10, HOUR_MS);
     if (clock.monotonic() < state.expiredMs + intervalMs) return;
     if (EXPIRED_KEY in table.properties) await this.finishExpiry(name);
@@ -145,7 +147,7 @@ export class Maintenance {
     if (loaded?.["table-uuid"] !== table["table-uuid"]) return;
     const expired = expiredSnapshots(loaded, clock.now());
     if (expired.length > 0) {
-      if (!await this.commit(name, expiryCommit(loaded, expired))) return;
+      if (!await this.commit(name, expiryCommit(loaded, branch, expired))) return;
       await this.finishExpiry(name);
     }
     if (expired.length < EXPIRED_SNAPSHOTS_MAX) state.expiredMs = clock.monotonic();
@@ -154,9 +156,12 @@ export class Maintenance {
   private async finishExpiry(name: string): Promise<void> {
     const table = await this.parts.catalog.loadTable(name, "all");
     if (table?.properties[EXPIRED_KEY] === undefined) return;
-    const isDeleted = await deleteExpired(this.parts.files, table);
-    const cause = "The sink may not delete the files of expired snapshots.";
-    this.warn("files_not_deleted", name, isDeleted ? null : cause);
+    // Orphan files only cost storage, but an unbounded history would block the table.
+    const cause = await deleteExpired(this.parts.files, table).then(
+      () => null,
+      (error) => error instanceof FatalError ? error.message : Promise.reject(error),
+    );
+    this.warn("files_not_deleted", name, cause);
     await this.update(name, table, "remove-properties", { removals: [EXPIRED_KEY] });
   }
 

@@ -3,6 +3,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { seeds } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { MemoryLake } from "../../../tests/support/connect/iceberg/memory_lake.ts";
 import {
   jsonDecoder,
@@ -22,10 +23,10 @@ import {
   MANIFEST_LIST,
   type ManifestFile,
 } from "./manifests.ts";
-import { inputPartition } from "./offsets.ts";
+import { branchOffsets, inputPartition } from "./offsets.ts";
 import { Warnings } from "./problems.ts";
 import { groupsToMerge } from "./small_files.ts";
-import { historyOf } from "./snapshots.ts";
+import { historyOf, prepareSnapshot } from "./snapshots.ts";
 import { TableWriter } from "./table_writer.ts";
 
 const TABLE = "db.a";
@@ -105,7 +106,7 @@ class Site {
     this.lake.change(TABLE, { refs: ref === null ? others : { ...others, [name]: ref } });
   }
 
-  /** The other engine commits a snapshot. With `rewrites`, it lists the same data files in a manifest of its own. */
+  /** The other engine commits a snapshot. With `rewrites`, it lists the same data files in its own manifest. */
   async snapshot(
     operation: string,
     { branch = "main", rewrites = false, added = [] as ManifestFile[] } = {},
@@ -380,6 +381,37 @@ Deno.test("maintenance: snapshots still expire without the permission to delete,
   assertEquals((await site.commit()).warnings, []);
 });
 
+Deno.test("maintenance: snapshots still expire while the files of a retained one are missing", async () => {
+  const site = await new Site().commit();
+  const [tagged] = site.lake.history(TABLE);
+  site.setRef("tag", { type: "tag", "snapshot-id": tagged["snapshot-id"] });
+  await site.commit();
+  site.lake.files.delete(tagged["manifest-list"]);
+  await site.commit(30);
+  assertEquals([site.warnings, site.table.snapshots.length <= 15], [["files_not_deleted"], true]);
+  assertEquals(await site.idsOf("main"), range(32));
+});
+
+Deno.test("maintenance: an expiry neither hides nor invents the rollback of an idle connector's commit", async () => {
+  const key = "takhin.offsets.idle";
+  for (
+    const [commits, isRolledBack, end] of [[2, false, 2], [2, true, 1], [1, true, null]] as const
+  ) {
+    const site = await new Site().commit();
+    for (let i = 1; i <= commits; i++) {
+      const topics = [{ topic: "t", id: "id", ends: { 0: i } }];
+      const properties = { [key]: JSON.stringify({ sequence: 1 + i, topics }) };
+      const change = { table: site.table, branch: "main", dataFiles: [], properties };
+      const commit = await prepareSnapshot(site.lake, { ...change, nowMs: site.clock.now() });
+      await site.lake.commit(TABLE, commit);
+    }
+    if (isRolledBack) site.lake.rollBack(TABLE);
+    await site.commit(15);
+    const offsets = branchOffsets(key, site.table.properties[key], site.lake.history(TABLE));
+    assertEquals(offsets && offsets[0].ends[0], end);
+  }
+});
+
 Deno.test("maintenance: a repeated failure is reported, and a failed merge does not stop the expiry", async () => {
   const site = await new Site().commit(21);
   const paths = site.lake.entries(TABLE).map(({ data_file }) => data_file.file_path);
@@ -436,10 +468,15 @@ Deno.test("expiredSnapshots: follows the retention of each ref, and keeps what w
     "sequence-number": 100 - id,
     "timestamp-ms": id === 20 ? 0 : -1000 * id,
   }));
-  const expired = (refs: Record<string, object>, properties = {}): number[] => {
+  const expired = (
+    refs: Record<string, object>,
+    properties = {},
+    log: number[][] = [],
+  ): number[] => {
     const main = { type: "branch", "snapshot-id": 0n, ...refs.main };
     const table = {
       snapshots,
+      "snapshot-log": log.map(([id, ms]) => ({ "snapshot-id": BigInt(id), "timestamp-ms": ms })),
       refs: { ...refs, main },
       properties: { [AGE_KEY]: "2500", ...properties },
     };
@@ -450,6 +487,9 @@ Deno.test("expiredSnapshots: follows the retention of each ref, and keeps what w
   assertEquals(expired({}, { "history.expire.min-snapshots-to-keep": "9" }), [21, 9]);
   assertEquals(expired({ main: { "min-snapshots-to-keep": 8 } }), [21, 9, 8]);
   assertEquals(expired({ main: { "max-snapshot-age-ms": 6500 } }), [21, 9, 8]);
+  const forever = parseExactJson('{"max-snapshot-age-ms":9223372036854775807}') as object;
+  assertEquals(expired({ main: forever }), [21]);
+  assertEquals(expired({}, {}, [[9, -9000], [8, -8000], [21, -2000], [0, 0]]), [9, 7, 6, 5, 4]);
   const branch = { type: "branch", "snapshot-id": 7n, "min-snapshots-to-keep": 2 };
   assertEquals(expired({ branch, tag: { type: "tag", "snapshot-id": 5n } }), [21, 9, 6, 4]);
 });

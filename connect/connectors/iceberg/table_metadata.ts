@@ -6,7 +6,6 @@ import type { Snapshot, SnapshotRef, TableMetadata } from "./catalog.ts";
 interface MetadataJson extends TableMetadata {
   readonly "format-version": number;
   readonly "current-snapshot-id"?: unknown;
-  readonly "snapshot-log"?: readonly unknown[];
   readonly "partition-specs"?: readonly { "spec-id": number; fields: readonly unknown[] }[];
 }
 
@@ -76,6 +75,11 @@ export function parseTableMetadata(
     "properties": json.properties ?? {},
     "refs": refs,
     "snapshots": retained === "all" ? all : referenced,
+    ...retained === "all" && {
+      "snapshot-log": json["snapshot-log"]?.map((each) => (
+        { ...each, "snapshot-id": idOf(each["snapshot-id"]) }
+      )),
+    },
     "snapshotCount": Math.max(all.length, json["snapshot-log"]?.length ?? 0),
   };
 }
