@@ -117,6 +117,17 @@ function readLeaf({ file, root, metadata }: InputGroup, leaf: Leaf, chunk: Chunk
   if (rowCount !== Number(metadata.num_rows)) throw new Error(`column ${element.name} lacks rows`);
 }
 
+/** Estimates the size without dictionaries, because combined ones may be too large to use. */
+function plainSize(file: DataView, { columns }: RowGroup): number {
+  return columns.reduce((sum, { meta_data }) => {
+    const { dictionary_page_offset: offset, num_values, total_uncompressed_size } = meta_data!;
+    if (offset === undefined) return sum + Number(total_uncompressed_size);
+    const header = parquetHeader({ view: file, offset: Number(offset) });
+    const valueBytes = header.uncompressed_page_size / header.dictionary_page_header!.num_values;
+    return sum + Number(num_values) * (valueBytes || 0);
+  }, 0);
+}
+
 /** Combines consecutive row groups within the limits of one. */
 function combineGroups(files: readonly Uint8Array[]): InputGroup[][] {
   const combined: InputGroup[][] = [];
@@ -127,7 +138,7 @@ function combineGroups(files: readonly Uint8Array[]): InputGroup[][] {
     const root = parquetSchema(footer);
     for (const metadata of footer.row_groups) {
       const longest = Math.max(...metadata.columns.map((c) => Number(c.meta_data!.num_values)));
-      const size = Number(metadata.total_byte_size);
+      const size = plainSize(file, metadata);
       if (entries + longest > CHUNK_ENTRIES || bytes + size > GROUP_BYTES) {
         combined.push([]);
         entries = bytes = 0;

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { parquetMetadata } from "hyparquet";
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
 import type { Cell, Column, ColumnType, PrimitiveColumnType, Row } from "./columns.ts";
 import { type ParquetCodec, type ParquetFile, writeParquet } from "./parquet_file.ts";
@@ -146,6 +146,15 @@ Deno.test("mergeParquet: reads many pages and large dictionaries, and bounds its
     const sizes = parquetMetadata(bytes.slice().buffer).row_groups.map((each) => each.num_rows);
     assertEquals(sizes, [30_000n, 15_000n]);
   }
+});
+
+Deno.test("mergeParquet: does not expand large repeated values by combining their dictionaries", async () => {
+  const columns = flat({ kind: "string" });
+  const files = await Promise.all(
+    [..."abcdefgh"].map((letter) => write(columns, Array(250).fill([letter.repeat(20_000)]))),
+  );
+  const size = files.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  assert((await merge(columns, files)).bytes.length <= size);
 });
 
 Deno.test("mergeParquet: rejects a change of a column that is not an Iceberg promotion", async () => {
