@@ -405,6 +405,14 @@ export class Consumer implements AsyncDisposable {
     this.setPaused(this.paused, [partition], false);
   }
 
+  /** Resumes at an offset that was read, with its leader epoch. Returns false instead while the position is unknown. */
+  resumeAt(partition: TopicPartition, offset: number): boolean {
+    if (this.fetcher.position(partition) === undefined) return false;
+    this.fetcher.move(partition, offset);
+    this.resume(partition);
+    return true;
+  }
+
   private async startPoll(): Promise<void> {
     this.throwFailure();
     if (this.mode.kind === "none") {

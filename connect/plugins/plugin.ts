@@ -114,6 +114,13 @@ export interface SinkTaskContext extends TaskContext {
   topicId(partition: SinkPartition): string;
   /** Commits positions with metadata now, as write-ahead notes. Rejects if the task lost a partition. */
   commit(...positions: readonly SinkPosition[]): Promise<void>;
+  /**
+   * Stops a partition at a delivered record, which no commit then passes. The task ignores the partition's other records
+   * in the current `put`. After the delay, it receives that record alone, and then the later ones unless it pauses again.
+   */
+  pause(origin: RecordOrigin, delayMs: number): void;
+  /** Whether the task has processed all records of the partition, as of its last fetch. */
+  isCaughtUp(partition: SinkPartition): boolean;
   /** Requests the current number of partitions of a topic that the task consumes. */
   partitionCount(topic: string): Promise<number>;
   /** The leader epoch of a delivered record. After a truncation, a later epoch has other records at the same offsets. */

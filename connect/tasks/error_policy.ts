@@ -13,7 +13,7 @@ import {
 } from "../data/errors.ts";
 import { RejectedChangeError, TaskProblemError } from "../data/task_problem.ts";
 import type { Awaitable } from "../plugins/plugin.ts";
-import type { ChangeOrigin } from "./change_events.ts";
+import type { ChangeOrigin } from "../data/change_events.ts";
 import { COMMON_CONFIG } from "./config/connector_config.ts";
 import { messageOf } from "./failure.ts";
 import { type TaskControl, TaskStopped } from "./task_control.ts";

@@ -4,7 +4,7 @@
  */
 import { NEXT_TABLE_START, SNAPSHOT_START } from "../data/snapshot_start.ts";
 import type { ConnectRecord } from "../data/record.ts";
-import { changeOrigin, isSnapshotMarker } from "./change_events.ts";
+import { changeOrigin, isSnapshotMarker } from "../data/change_events.ts";
 
 /** It is the last member of the sink's own JSON metadata, where earlier releases ignore it. */
 const MEMBER = /,"takhinGap":"([\w-]+) (\d+) ([^"]*)"(?=\}?$)/;

@@ -6,7 +6,7 @@ import type { SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts
 import { originTopics } from "../../client/dead_letters.ts";
 import { FatalError } from "../data/errors.ts";
 import type { Value } from "../data/value.ts";
-import { sinkOrigin } from "./change_events.ts";
+import { sinkOrigin } from "../data/change_events.ts";
 import type { DeadLetterWriter } from "./dead_letter_writer.ts";
 import {
   BadRecord,
@@ -64,7 +64,7 @@ export class SinkDelivery {
 
   /** Calls `put` at most once. If this throws, the state of the sink is unknown. */
   async deliver(task: SinkTask, runs: readonly RecordRun[]): Promise<DeliveryResult> {
-    const { counters } = this.options.control;
+    const { offsets, control: { counters } } = this.options;
     const records: SinkRecord[] = [];
     const positions: RecordOrigin[] = [];
     let failure: Error | null = null;
@@ -90,7 +90,9 @@ export class SinkDelivery {
     }
     await this.flushDeadLetters();
     if (this.rejection !== null) return { positions: [], failure: this.rejection.failure };
-    counters.recordsWritten += records.length;
+    const isPaused = runs.some((run) => offsets.pausedAt(run) < Infinity);
+    const isWritten = ({ origin }: SinkRecord) => origin.offset < offsets.pausedAt(origin);
+    counters.recordsWritten += (isPaused ? records.filter(isWritten) : records).length;
     return { positions, failure };
   }
 

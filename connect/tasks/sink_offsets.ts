@@ -23,6 +23,8 @@ interface PartitionState extends SinkPartition {
   committedGap: InputGap | null;
   lag: number | null;
   topicId: string | null;
+  /** The record at which the sink has paused the partition, until that record is fetched again. */
+  pause?: { offset: number; resumeMs: number };
 }
 
 const nameOf = ({ topic, partition }: SinkPartition) => partitionName(topic, partition);
@@ -55,6 +57,30 @@ export class SinkOffsets {
     return this.states.has(nameOf(partition));
   }
 
+  isCaughtUp(partition: SinkPartition): boolean {
+    const { lag, pause } = this.states.get(nameOf(partition))!;
+    return lag === 0 && pause === undefined;
+  }
+
+  /** Returns `Infinity` unless the partition is paused. */
+  pausedAt(partition: SinkPartition): number {
+    return this.states.get(nameOf(partition))?.pause?.offset ?? Infinity;
+  }
+
+  pause(position: SinkPosition, resumeMs: number): void {
+    const state = this.states.get(nameOf(position))!;
+    state.pause = { offset: Math.min(position.offset, this.pausedAt(position)), resumeMs };
+    state.processed = state.fetched = state.pause.offset;
+  }
+
+  /** Calls `resume` for each pause whose delay has ended, until it returns true. */
+  resumeDue(nowMs: number, resume: (position: SinkPosition) => boolean): void {
+    for (const { topic, partition, pause } of this.states.values()) {
+      if (pause === undefined || pause.resumeMs > nowMs) continue;
+      if (resume({ topic, partition, offset: pause.offset })) pause.resumeMs = Infinity;
+    }
+  }
+
   /** Returns the committed position. */
   add(added: SinkPartition, offsets: ReadonlyMap<string, CommittedOffset>): SinkPosition {
     const { topic, partition } = added;
@@ -85,13 +111,17 @@ export class SinkOffsets {
       this.addGap(response, response.offset, "deleted", nowMs);
     }
     state.fetched = next;
+    state.pause = undefined;
     state.topicId = response.topicId;
   }
 
   /** Continues at `offset`. The gap is committed even if no record follows it. */
   addGap(at: SinkPartition, offset: number, reason: LostPosition["reason"], nowMs: number): void {
     const state = this.states.get(nameOf(at))!;
+    // A truncation may follow the paused record, which must still be read again.
+    if (reason === "truncated" && state.pause) offset = Math.min(offset, state.pause.offset);
     state.processed = state.fetched = offset;
+    if (state.pause) state.pause.offset = offset;
     const id = `${reason}-${crypto.randomUUID()}`;
     state.gap = { id, detectedMs: Math.floor(nowMs), table: null };
     this.replaceGaps(state.topic, state.gap);
@@ -116,7 +146,7 @@ export class SinkOffsets {
   }
 
   setProcessed(partition: SinkPartition, offset: number): void {
-    this.states.get(nameOf(partition))!.processed = offset;
+    this.states.get(nameOf(partition))!.processed = Math.min(offset, this.pausedAt(partition));
   }
 
   setLag(partition: SinkPartition, lag: number): void {

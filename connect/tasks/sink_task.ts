@@ -129,6 +129,12 @@ class SinkRunner {
       topicId: (partition) => this.offsets.topicId(partition),
       leaderEpoch: (origin) => consumer.lineageAt(origin, origin.offset + 1).leaderEpoch,
       commit: (...positions) => this.commitNow(positions),
+      pause: (origin, delayMs) => {
+        consumer.pause(origin);
+        this.pending.drop(origin);
+        this.offsets.pause(origin, control.clock.monotonic() + delayMs);
+      },
+      isCaughtUp: (partition) => this.offsets.isCaughtUp(partition),
       partitionCount: (topic) => this.partitionCount(topic),
     });
     await this.consume().catch(fail);
@@ -178,6 +184,7 @@ class SinkRunner {
         // Each `put` is a separate call, so that a slow sink delays no pause or rebalance for long.
         await this.call((task) => this.deliverNext(task));
       } else {
+        this.offsets.resumeDue(clock.monotonic(), (at) => consumer.resumeAt(at, at.offset));
         const fetched = await control.unlessStopped(
           consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
         );
@@ -203,6 +210,7 @@ class SinkRunner {
     if (reason === "recreated") {
       await task.revoked?.([{ topic, partition }]);
       const position = offsets.add(lost, new Map());
+      this.consumer.resume(lost);
       await task.assigned?.([position]);
     }
     offsets.addGap(lost, resumeOffset, reason, control.clock.now());
@@ -216,12 +224,16 @@ class SinkRunner {
       // The remaining partitions are fetched again, ahead of those that advanced.
       if (budget.bytes <= 0) break;
       const { topic, partition, batches, offset } = response;
-      const { records, nextOffset } = await decodeRecords(batches, offset, budget).catch(
+      let { records, nextOffset } = await decodeRecords(batches, offset, budget).catch(
         (error) => {
           const name = partitionName(topic, partition);
           throw new Error(`failed to read ${name}: ${messageOf(error)}`, { cause: error });
         },
       );
+      // Otherwise each retry would write the dead letters of the following records again.
+      if (offsets.pausedAt(response) < Infinity && records.length > 1) {
+        [records, nextOffset] = [[records[0]], records[1].offset];
+      }
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       offsets.setFetched(response, nextOffset, this.startsAtEnd, control.clock.now());
       this.pending.add(response, records, nextOffset);
@@ -250,7 +262,7 @@ class SinkRunner {
       if (nextOffset > response.offset || this.startsAtEnd) {
         offsets.setProcessed(response, nextOffset);
       }
-      this.updateLag(response, nextOffset);
+      this.updateLag(response, Math.min(nextOffset, offsets.pausedAt(response)));
     }
     control.counters.lagRecords = offsets.lag;
   }

@@ -20,7 +20,7 @@ import type {
   SourceTaskContext,
   TaskProgress,
 } from "../plugins/plugin.ts";
-import { type ChangeOrigin, sourceOrigin } from "./change_events.ts";
+import { type ChangeOrigin, sourceOrigin } from "../data/change_events.ts";
 import { compressionOf, PRODUCER_OVERRIDES } from "./config/client_overrides.ts";
 import { SOURCE_CONFIG } from "./config/connector_config.ts";
 import { BadRecord, ErrorPolicy, type Slot } from "./error_policy.ts";

@@ -12,7 +12,7 @@ import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import { FixableDataError } from "../data/errors.ts";
 import type { SourceBatch } from "../plugins/plugin.ts";
-import type { ChangeOrigin } from "./change_events.ts";
+import type { ChangeOrigin } from "../data/change_events.ts";
 import { BadRecord, type ErrorPolicy, type Stage } from "./error_policy.ts";
 import { RecordArena } from "./record_arena.ts";
 import type { SourceLedger } from "./source_ledger.ts";

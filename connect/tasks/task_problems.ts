@@ -7,7 +7,7 @@ import {
   type TaskProblem,
 } from "../data/task_problem.ts";
 import type { Value } from "../data/value.ts";
-import { type ChangeOrigin, changeOrigin, replacesTable } from "./change_events.ts";
+import { type ChangeOrigin, changeOrigin, replacesTable } from "../data/change_events.ts";
 
 const SKIPPED = "records_skipped";
 const OMITTED = "problems_omitted";

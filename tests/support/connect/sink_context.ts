@@ -6,6 +6,7 @@ import type { Restore } from "../../../connect/data/restore.ts";
 import type { TaskProblem } from "../../../connect/data/task_problem.ts";
 import type {
   SchemaRegistry,
+  SinkPartition,
   SinkPosition,
   SinkTaskContext,
 } from "../../../connect/plugins/plugin.ts";
@@ -46,6 +47,14 @@ export class TestSinkContext implements SinkTaskContext {
 
   leaderEpoch({ offset }: SinkPosition): number | undefined {
     return this.leaderEpochs[offset];
+  }
+
+  pause(_origin: SinkPosition, _delayMs: number): void {
+    throw new Error("the test does not expect a pause");
+  }
+
+  isCaughtUp(_partition: SinkPartition): boolean {
+    return false;
   }
 
   partitionCount(): Promise<number> {

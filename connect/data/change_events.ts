@@ -1,8 +1,8 @@
 /** Recognizes Debezium's change events, because skipping one makes a copy differ from its table. */
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
-import type { ConnectRecord } from "../data/record.ts";
-import { fieldIndex, type Schema } from "../data/schema.ts";
-import { Struct, type Value } from "../data/value.ts";
+import type { ConnectRecord } from "./record.ts";
+import { fieldIndex, type Schema } from "./schema.ts";
+import { Struct, type Value } from "./value.ts";
 
 export interface ChangeOrigin {
   /** Null if the event was unwrapped or cannot be decoded. */
@@ -34,6 +34,12 @@ export function changeOrigin(value: Value): ChangeOrigin | null {
 export function replacesTable(value: Value): boolean {
   const operation = fieldOf(value, "op");
   return operation === "r" || operation === "t";
+}
+
+/** Like `replacesTable`, if every row that remains in the table follows. An incremental snapshot may be partial. */
+export function resendsTable(value: Value): boolean {
+  return changeOrigin(value) !== null && replacesTable(value) &&
+    fieldOf(fieldOf(value, "source"), "snapshot") !== "incremental";
 }
 
 /** Whether the value is the truncate event that precedes a replacing snapshot in each partition. */
