@@ -61,10 +61,16 @@ function widened(type: ColumnType, schema: Schema): ColumnType | null {
   return precision > type.precision ? { ...type, precision } : null;
 }
 
+class ColumnTypeError extends SchemaRejectedError {}
+
 class Evolution {
   hasChanges = false;
 
-  constructor(public lastColumnId: number, private readonly mayEvolve: boolean) {}
+  constructor(
+    public lastColumnId: number,
+    private readonly mayEvolve: boolean,
+    private readonly mayReplace = false,
+  ) {}
 
   fields(columns: readonly Column[], schema: StructSchema, path: string): readonly Column[] {
     const find = columnFinder(columns);
@@ -73,8 +79,16 @@ class Evolution {
     for (const { name, schema: field } of schema.fields) {
       const index = find(name);
       if (index !== undefined && unmatched.delete(columns[index])) {
-        evolved[index] = this.column(columns[index], field, path);
-      } else if (this.mayEvolve) {
+        try {
+          evolved[index] = this.column(columns[index], field, path);
+          continue;
+        } catch (error) {
+          const isReplaced = error instanceof ColumnTypeError && this.mayReplace;
+          if (!isReplaced || columns[index].required) throw error;
+          evolved[index] = retired(columns[index], [...evolved, ...schema.fields]);
+        }
+      }
+      if (this.mayEvolve) {
         evolved.push(newColumn(name, field, () => ++this.lastColumnId));
         this.hasChanges = true;
       } else {
@@ -119,8 +133,15 @@ class Evolution {
   }
 }
 
+/** The name does not depend on the ID, so that `before` and `after` keep the same fields. */
+function retired(column: Column, siblings: readonly { readonly name: string }[]): Column {
+  let name = `${column.name}_old`;
+  while (siblings.some((each) => each.name.toLowerCase() === name.toLowerCase())) name += "_old";
+  return { ...column, name };
+}
+
 function incompatible(path: string, type: ColumnType, wanted: string): SchemaRejectedError {
-  return new SchemaRejectedError(
+  return new ColumnTypeError(
     `Column "${path}" has type ${typeName(type)}, but the records need ${wanted}`,
     "Rename the column in the table and add one of the new type, or convert or exclude the field " +
       "with a transform, such as Cast, TimestampConverter or ReplaceField.",
@@ -129,18 +150,30 @@ function incompatible(path: string, type: ColumnType, wanted: string): SchemaRej
 
 /**
  * Returns null if the table needs no change. Throws `SchemaRejectedError` if it cannot hold the
- * schema, and another `DataError` if the new columns would be invalid.
+ * schema, and another `DataError` if the new columns would be invalid. With `mayReplace`, an optional
+ * column of an incompatible type is renamed, and a new one is added.
  */
 export function evolve(
   table: TableColumns,
   schema: Schema,
   mayEvolve: boolean,
+  mayReplace = false,
 ): TableColumns | null {
   // Other schemas define no columns, so the conversion accepts or rejects each record.
   if (schema.type !== "struct") return null;
-  const evolution = new Evolution(table.lastColumnId, mayEvolve);
+  const evolution = new Evolution(table.lastColumnId, mayEvolve, mayEvolve && mayReplace);
   const columns = evolution.fields(table.columns, schema, "");
   if (!evolution.hasChanges) return null;
   checkColumns(columns);
   return { columns, lastColumnId: evolution.lastColumnId };
+}
+
+/** Whether the table holds the schema without a change. Throws `DataError` like `evolve`. */
+export function fits(table: TableColumns, schema: Schema, mayEvolve: boolean): boolean {
+  try {
+    return evolve(table, schema, mayEvolve) === null;
+  } catch (error) {
+    if (error instanceof SchemaRejectedError) return false;
+    throw error;
+  }
 }

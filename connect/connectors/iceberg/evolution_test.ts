@@ -43,6 +43,27 @@ Deno.test("evolve: widens a column and keeps its other attributes", () => {
   }
 });
 
+Deno.test("evolve: replaces only the innermost optional column of an incompatible type", () => {
+  const fields = ["y", "Y_old"].map((name, i) => ({
+    id: 2 + i,
+    name,
+    required: false,
+    type: "int",
+  }));
+  const table = tableOf({ type: "struct", fields });
+  const schema = struct({ x: struct({ y: STRING }) });
+  const added = { id: 10, name: "y", required: false, type: "string" };
+  const replaced = [{ ...fields[0], name: "y_old_old" }, fields[1], added];
+  assertEquals(
+    evolve(table, schema, true, true),
+    { ...tableOf({ type: "struct", fields: replaced }), lastColumnId: 10 },
+  );
+  assertThrows(() => evolve(table, schema, false, true), SchemaRejectedError);
+  const required = tableOf({ type: "struct", fields: [{ ...fields[1], required: true }] });
+  assertThrows(() => evolve(required, schema, true, true), SchemaRejectedError, "required");
+  assertThrows(() => evolve(tableOf("int", true), schema, true, true), SchemaRejectedError);
+});
+
 Deno.test("evolve: the field of a renamed or dropped column gets an unused ID", () => {
   const { columns, lastColumnId } = evolve(tableOf("int"), struct({ y: STRING }), true)!;
   assertEquals([columns.map(({ id }) => id), lastColumnId], [[1, 10], 10]);

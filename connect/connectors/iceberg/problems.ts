@@ -1,6 +1,6 @@
 /** The problems that the sink reports about a table. */
 import { confirmCommands, resetCommands, restartCommand } from "../../data/restore.ts";
-import { dismissCommand, type TaskProblem } from "../../data/task_problem.ts";
+import { dismissCommand, snapshotCommand, type TaskProblem } from "../../data/task_problem.ts";
 import type { SinkTaskContext } from "../../plugins/plugin.ts";
 import { offsetsKey } from "./offsets.ts";
 
@@ -16,6 +16,11 @@ const replay = (connector: string): string =>
 
 const REMEDIES = {
   table_unavailable: () => "Check the catalog and the bucket. The task retries, and loses nothing.",
+  table_unwritable: () => "Fix the table or its permissions. No record is lost.",
+  record_rejected: () =>
+    "To skip such records instead, set errors.tolerance=all until the task has passed them. For " +
+    "change events, correct the row first, and skip that update too, because its before field has " +
+    `the value. Then run ${snapshotCommand("SOURCE", ["TABLE"])} with the source's names.`,
   table_missing: (connector) =>
     "Create it, or set iceberg.tables.auto-create-enabled=true and use records with a schema. " +
     `Then run ${restartCommand(connector)}.`,
@@ -66,9 +71,19 @@ export function tableProblem(
 /** The problems that do not stop the task. They outlast a restart. */
 export class Warnings {
   private current: readonly TaskProblem[];
+  /** They have no ID, and each run finds them again. */
+  private pauses: readonly TaskProblem[];
 
   constructor(private readonly context: SinkTaskContext) {
-    this.current = context.earlierProblems ?? [];
+    const { earlierProblems = [] } = context;
+    this.current = earlierProblems.filter(({ id }) => id !== undefined);
+    this.pauses = earlierProblems.filter(({ id }) => id === undefined);
+  }
+
+  setPauses(problems: readonly TaskProblem[]): void {
+    if (problems.length + this.pauses.length === 0) return;
+    this.pauses = problems;
+    this.set(this.current);
   }
 
   add(code: ProblemCode, table: string, cause: string): void {
@@ -85,6 +100,6 @@ export class Warnings {
 
   set(problems: readonly TaskProblem[]): void {
     this.current = problems;
-    this.context.reportProblems(problems);
+    this.context.reportProblems([...this.pauses, ...problems]);
   }
 }

@@ -1,5 +1,5 @@
 /** The rows of one table's next commit. A writer is used for one commit, and retains no table history. */
-import { DataError, FatalError, RetriableError, SchemaRejectedError } from "../../data/errors.ts";
+import { DataError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
 import { restoredEnd, survivingEnd } from "../../data/restore.ts";
 import type { Schema } from "../../data/schema.ts";
@@ -13,7 +13,7 @@ import { columnsOf } from "../../tables/schema_columns.ts";
 import { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { Catalog, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
-import { evolve } from "./evolution.ts";
+import { evolve, fits } from "./evolution.ts";
 import { createProperties } from "./maintenance.ts";
 import { type DataFile, dataFile } from "./manifests.ts";
 import {
@@ -67,6 +67,8 @@ interface Range {
   readonly start: number;
   /** The offset after the last record that was added or skipped. */
   end: number;
+  /** The first record that was added. */
+  first?: number;
 }
 
 /** The asynchronous methods can be called again after a `RetriableError`, except for a `StaleWriterError`. */
@@ -101,9 +103,10 @@ export class TableWriter {
 
   /** Creates the missing table for the schema. Throws `DataError` if the record is at fault. */
   async create(schema: Schema | null): Promise<void> {
-    const { catalog, settings } = this.parts;
+    const { catalog, settings, context } = this.parts;
     if (!settings.autoCreates || schema === null) {
-      if (!settings.isDynamic) throw this.problem("table_missing", "The table does not exist.");
+      const isSkipped = settings.isDynamic && context.toleratesErrors;
+      if (!isSkipped) throw this.problem("table_missing", "The table does not exist.");
       throw new DataError("the route field names a table that does not exist; create the table");
     }
     const json = tableSchemaJson(columnsOf(schema));
@@ -112,10 +115,15 @@ export class TableWriter {
   }
 
   /** Changes the table's schema if the record schema needs that. Throws `SchemaRejectedError`. */
-  async adapt(schema: Schema): Promise<void> {
+  async adapt(schema: Schema, mayReplace = false): Promise<void> {
     const table = (await this.refresh())!;
     const current = { columns: this.layout!.columns, lastColumnId: table["last-column-id"] };
-    const evolved = evolve(current, schema, this.parts.settings.evolvesSchema);
+    // Old records must not undo an earlier replacement, and a snapshot resends the rows of only one topic.
+    const isOld = (json: unknown) =>
+      fits({ ...current, columns: parseTableSchema(json) }, schema, false);
+    mayReplace &&= !table.schemas.some(isOld) &&
+      new Set(this.offsets.map(({ topic }) => topic)).size <= 1;
+    const evolved = evolve(current, schema, this.parts.settings.evolvesSchema, mayReplace);
     if (evolved === null) return;
     const id = Math.max(...table.schemas.map((each) => each["schema-id"] ?? 0)) + 1;
     const json = { ...currentSchema(table), ...tableSchemaJson(evolved.columns), "schema-id": id };
@@ -142,12 +150,7 @@ export class TableWriter {
   /** Whether records with the schema can be encoded without `adapt`. Throws `DataError`. */
   accepts(schema: Schema | null): boolean {
     if (schema === null || this.layout!.converters.has(schema)) return true;
-    try {
-      return evolve(this.layout!, schema, this.parts.settings.evolvesSchema) === null;
-    } catch (error) {
-      if (error instanceof SchemaRejectedError) return false;
-      throw error;
-    }
+    return fits(this.layout!, schema, this.parts.settings.evolvesSchema);
   }
 
   /** Requires `accepts`. Throws `DataError`. */
@@ -158,17 +161,28 @@ export class TableWriter {
     return encoder.encode(converters.get(key)!(value));
   }
 
-  /** Returns true if the table has committed the record. */
+  /** Returns true if the table has committed the record, or the writer had it before a pause. */
   skip(input: InputPartition, offset: number): boolean {
     const range = this.ranges.get(input) ?? this.startRange(input, offset);
-    if (offset < range.start) range.end = offset + 1;
-    return offset < range.start;
+    if (offset < range.start) range.end = Math.max(range.end, offset + 1);
+    return offset < range.end;
   }
 
   /** Requires that `skip` returned false. */
   add(input: InputPartition, offset: number, row: Uint8Array): void {
     (this.buffer ??= new ObjectBuffer("", null, offset)).append(row, NO_SEPARATOR);
-    this.ranges.get(input)!.end = offset + 1;
+    const range = this.ranges.get(input)!;
+    range.first ??= offset;
+    range.end = offset + 1;
+  }
+
+  /** Drops the uncommitted rows, and returns the first offset that must be read again in each partition. */
+  abandon(): [InputPartition, number][] {
+    this.buffer?.release();
+    return [...this.ranges].flatMap(([input, { start, end, first }]) => {
+      if (Math.min(start, end) > 0) noteEnd(input, tableKey(this.name), Math.min(start, end));
+      return first === undefined ? [] : [[input, first]];
+    });
   }
 
   async upload(): Promise<void> {
@@ -260,7 +274,6 @@ export class TableWriter {
     if (table?.properties[key] && !historyOf(table, branch).at(0)?.summary?.[key]) {
       table = await catalog.loadTable(name, "all");
     }
-    if (this.exists && table?.["table-uuid"] !== this.uuid) throw this.stale();
     const offsets = table
       ? branchOffsets(key, table.properties[key], historyOf(table, branch))
       : [];
@@ -277,6 +290,7 @@ export class TableWriter {
         `It was dropped, replaced or rolled back, or its property ${key} was removed.`;
       throw this.problem("table_lost_rows", cause);
     }
+    if (this.exists && table?.["table-uuid"] !== this.uuid) throw this.stale();
     return { table, offsets };
   }
 

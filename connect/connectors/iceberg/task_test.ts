@@ -17,6 +17,7 @@ import { TaskProblemError } from "../../data/task_problem.ts";
 import type { SinkPosition, TaskProgress } from "../../plugins/plugin.ts";
 import type { SinkSettings } from "./config.ts";
 import { MANIFEST_LIST } from "./manifests.ts";
+import { StaleWriterError } from "./table_writer.ts";
 import { IcebergSinkTask } from "./task.ts";
 
 const [A, B] = ["db.a", "db.b"];
@@ -44,7 +45,8 @@ function row(payload: Record<string, number | string>): SchemaAndValue {
   return decode(JSON.stringify({ schema: { type: "struct", fields }, payload }));
 }
 
-class Crash extends Error {}
+/** The task passes this class on, where another error might only stop a table. */
+class Crash extends StaleWriterError {}
 
 /** Skips every wait. */
 class EagerClock extends ManualClock {
@@ -156,7 +158,7 @@ async function simulate(seed: number): Promise<void> {
       if (random.below(2) === 0) await run.flush(random.below(2) === 0);
       idle.push(run);
     } catch (error) {
-      if (!(error instanceof Crash || error instanceof RetriableError)) throw error;
+      if (!(error instanceof RetriableError)) throw error;
     }
   };
   lake.serve = async (kind, apply) => {
@@ -315,7 +317,8 @@ Deno.test("the status shows waiting rows, and an outage until it ends", async ()
 });
 
 Deno.test("merged manifests keep their files, sequence numbers and totals", async () => {
-  const cluster = new Cluster({ createProperties: { "write.data.path": "s3://other/" } });
+  const createProperties = { "write.data.path": "s3://other/" };
+  const cluster = new Cluster({ createProperties, maintenance: "none" });
   const { lake } = cluster;
   const ids = Array.from({ length: 102 }, (_, i) => i + 1);
   for (const id of ids) await cluster.sync(id);

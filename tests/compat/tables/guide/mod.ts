@@ -157,7 +157,10 @@ const INCIDENTS: Steps = {
   },
 
   async "a changed column type"({ node, database, lake }) {
-    await database.query("ALTER TABLE customers ALTER paid TYPE text");
+    // The sink would replace the column itself if the snapshot came first in any partition.
+    await database.query(
+      "ALTER TABLE customers ALTER paid TYPE text; UPDATE customers SET paid = paid",
+    );
     const { remedy } = await node.waitForProblem(SINK, "schema_incompatible");
     const spark = await lake.reader("Spark");
     for (const row of ["before", "after"]) {
