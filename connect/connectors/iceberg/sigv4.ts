@@ -28,7 +28,7 @@ export function sigV4Of(config: IcebergConfig): SigV4 | null {
   const hasOwnKeys = KEYS.some((name) => config[`${REST}${name}`] !== null);
   const prefix = hasOwnKeys ? REST : "iceberg.catalog.s3.";
   const [accessKeyId, secretAccessKey, sessionToken] = KEYS.map((name) => {
-    const value = config[`${prefix}${name}`]?.trim() ?? "";
+    const value = config[`${prefix}${name}`] ?? "";
     if (value === "" && name !== "session-token") {
       fail(REST + name, "Must be set for SigV4. The node's AWS role signs no catalog requests");
     }
