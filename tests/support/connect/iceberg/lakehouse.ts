@@ -92,8 +92,11 @@ export class Lakehouse implements AsyncDisposable {
   }
 
   /** Starts a separate reader, which the caller disposes of. */
-  async startReader(name: ReaderName, { attaches = true } = {}): Promise<TableReader> {
-    const catalog = { uri: this.catalogUrl, ...FILE_IO, ...s3Properties(this.s3) };
+  async startReader(
+    name: ReaderName,
+    { attaches = true, catalogUrl = this.catalogUrl } = {},
+  ): Promise<TableReader> {
+    const catalog = { uri: catalogUrl, ...FILE_IO, ...s3Properties(this.s3) };
     const directory = await Deno.makeTempDir({ dir: this.directory.path });
     return await TableReader.start(name, { catalog, attaches, directory, env: this.s3.env });
   }
