@@ -91,14 +91,12 @@ export async function giveToServer(path: string): Promise<void> {
   if (IS_ROOT) await mustRun(["chown", "-R", `${NOBODY}:${NOBODY}`, path]);
 }
 
-export async function installPostgres(version = VERSION): Promise<void> {
-  await packageOf(version).install();
-  const template = templateOf(version);
-  if (existsSync(template)) return;
-  using lock = await Deno.open(`${template}.lock`, { write: true, create: true });
-  await lock.lock(true);
-  if (existsSync(template)) return;
-  await using directory = await TemporaryDirectory.create();
+/** Creates a cluster with a new system identifier in the subdirectory `data`. */
+async function initialize(
+  version: string,
+  directory: TemporaryDirectory,
+  ...flags: string[]
+): Promise<void> {
   await Deno.writeTextFile(directory.join("password"), SUPERUSER.password);
   await giveToServer(directory.path);
   await run(version, "initdb", [
@@ -107,7 +105,19 @@ export async function installPostgres(version = VERSION): Promise<void> {
     `--pwfile=${directory.join("password")}`,
     ...["--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--wal-segsize=1"],
     ...parseInt(version) >= 16 ? ["--set=scram_iterations=1"] : [],
+    ...flags,
   ]);
+}
+
+export async function installPostgres(version = VERSION): Promise<void> {
+  await packageOf(version).install();
+  const template = templateOf(version);
+  if (existsSync(template)) return;
+  using lock = await Deno.open(`${template}.lock`, { write: true, create: true });
+  await lock.lock(true);
+  if (existsSync(template)) return;
+  await using directory = await TemporaryDirectory.create();
+  await initialize(version, directory);
   cpSync(directory.join("data"), `${template}.partial`, { recursive: true });
   // Another user may run the tests with this cache.
   await mustRun(["chmod", "-R", "a+rX", `${template}.partial`]);
@@ -180,16 +190,12 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Runs `pg_upgrade` on a stopped server. Its target is the latest version, even from that version. */
   async upgrade(): Promise<void> {
-    await installPostgres(LATEST_VERSION);
+    await packageOf(LATEST_VERSION).install();
     await using work = await TemporaryDirectory.create();
     const target = work.join("data");
-    cpSync(templateOf(LATEST_VERSION), target, { recursive: true });
-    await giveToServer(work.path);
-    await giveToServer(target);
     // PostgreSQL 18 enables checksums by default, and both clusters must agree.
-    if (parseInt(this.version) < 18) {
-      await run(LATEST_VERSION, "pg_checksums", ["--disable", "--no-sync", target]);
-    }
+    const flags = parseInt(this.version) < 18 ? ["--no-data-checksums"] : [];
+    await initialize(LATEST_VERSION, work, ...flags);
     const settings = "-c wal_level=logical -c fsync=off";
     await run(LATEST_VERSION, "pg_upgrade", [
       `--old-bindir=${dirname(packageOf(this.version).program("postgres"))}`,

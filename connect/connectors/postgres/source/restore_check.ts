@@ -7,6 +7,7 @@ import { findIdleSlot, type Slot } from "./database/slot.ts";
 import { parseOffset, type Position } from "./offset.ts";
 import type { Session } from "./session.ts";
 import { ReplicationLink } from "./stream/replication_link.ts";
+import { findUpgradeGap } from "./upgrade_check.ts";
 import { parseIdentity, storedGap, type WalIdentity } from "./wal_identity.ts";
 
 export interface ServerWal {
@@ -103,7 +104,10 @@ async function repeatsHistory(
   }
 }
 
-/** Returns null if the offset may belong to this WAL. Throws `RetriableError` if a standby has yet to reach it. */
+/**
+ * Returns null if the offset may belong to this WAL, or to its predecessor before `pg_upgrade`.
+ * Throws `RetriableError` if a standby has yet to reach it.
+ */
 export async function findDivergence(
   session: Session,
   wal: ServerWal,
@@ -114,9 +118,10 @@ export async function findDivergence(
   const [identity, stored, gap] = [parseIdentity(offset), parseOffset(offset), storedGap(offset)];
   if (gap !== null) return { cause: gap, mustStore: false };
   if (identity !== null && identity.systemId !== wal.systemId) {
+    const upgradeGap = await findUpgradeGap(session, slot, offset);
     const cause = `the server has the system identifier ${wal.systemId}, but the stored offset ` +
-      `is from ${identity.systemId}`;
-    return { cause, mustStore: false };
+      `is from ${identity.systemId} (if this follows pg_upgrade: ${upgradeGap})`;
+    return upgradeGap === null ? null : { cause, mustStore: false };
   }
   const endLsn = readEnd(stored);
   const branch = identity && compareTimelines(wal, identity, endLsn);

@@ -64,7 +64,11 @@ export class Session implements FormatSettings {
       records: this.writer.take(),
       offsets: [...this.ledger.takeOffsets(), ...this.ledger.takeHorizon(), {
         partition,
-        offset: { ...toOffset(position), ...identityFields(this.walIdentity, position.lsn) },
+        offset: {
+          ...toOffset(position),
+          ...identityFields(this.walIdentity, position.lsn),
+          ...this.ledger.drainedFields(position),
+        },
       }],
       onCommit,
     };

@@ -8,6 +8,8 @@ import { dropSlot, findIdleSlot, type Slot } from "./database/slot.ts";
 import { type Position, sourcePartition } from "./offset.ts";
 import { findDivergence, readServerWal } from "./restore_check.ts";
 import type { Session } from "./session.ts";
+import { CHANGES_LOST } from "./tables/migrations.ts";
+import { readCatalog } from "./tables/table_ledger.ts";
 import { parseIdentity, withGap } from "./wal_identity.ts";
 
 /** Where a run starts. If there is a position, there is a slot that has every later change. */
@@ -60,6 +62,11 @@ export async function* findStart(
   const divergence = offset && await findDivergence(session, wal, slot, offset);
   const gap = findGap(slot, stored);
   session.walIdentity = { systemId: wal.systemId, timeline: wal.timeline, readMicros: 0n };
+  if (divergence === null && identity !== null && identity.systemId !== wal.systemId) {
+    context.logger.info("continuing after pg_upgrade");
+    session.ledger.onUpgrade(await readCatalog(session, catalog));
+    return { slot, position: { ...stored!, lsn: slot!.confirmedLsn } };
+  }
   if (divergence === null && gap === null) {
     session.observeServerTime(identity?.readMicros ?? 0n);
     return { slot, position: stored };
@@ -72,6 +79,7 @@ export async function* findStart(
   );
   if (trustsSlot && divergence === null && stored !== null && slot?.isInvalidated === false) {
     context.logger.warn("skipping changes, as offset.mismatch.strategy allows", { problem });
+    session.ledger.addGapToAll(CHANGES_LOST);
     return { slot, position: { ...stored, lsn: slot.confirmedLsn, partial: null } };
   }
   if (divergence?.mustStore) {

@@ -99,9 +99,7 @@ async function* capture(session: Session, stored: Position | null): AsyncGenerat
   using tables = new TableMonitor(session);
   if (session.config["follow.migrations"]) await tables.publish();
   session.committedLsn = start.position?.lsn ?? 0n;
-  if (stored === null || start.position?.lsn !== stored.lsn) {
-    session.ledger.addGapToAll(CHANGES_LOST);
-  }
+  if (start.position === null) session.ledger.addGapToAll(CHANGES_LOST);
   const isSnapshotDue = (mode === "always" && !session.context.isResumed) ||
     (takesSnapshots(session.config) && (start.position?.isSnapshotPending ?? true));
   const scope = new SnapshotScope(session, isSnapshotDue);

@@ -2,7 +2,7 @@
  * Records each captured table's last known shape, and whether its topic has a gap (ADR 50). Only a
  * snapshot or a dismissal clears a gap. Tables are identified by name, as their topics are.
  */
-import type { SourceOffset } from "../../../../data/record.ts";
+import type { JsonObject, SourceOffset } from "../../../../data/record.ts";
 import {
   dismissCommand,
   snapshotCommand,
@@ -18,9 +18,10 @@ import {
 } from "../config/source_config.ts";
 import { type ListedTable, listTables } from "../database/catalog.ts";
 import type { ServerInfo } from "../database/database.ts";
+import { parseLsn } from "../database/lsn.ts";
 import { findPublicationVersion, type PublicationVersion } from "../database/publication.ts";
 import { TableTree } from "../database/table_tree.ts";
-import { sourcePartition } from "../offset.ts";
+import { type Position, sourcePartition } from "../offset.ts";
 import type { Relation } from "../stream/pgoutput.ts";
 import { compileDestination, retainsRemovedRows } from "./destinations.ts";
 import { LedgerStore } from "./ledger_store.ts";
@@ -71,6 +72,8 @@ interface StoredLedger {
 export interface CatalogReading {
   /** All transactions with a lower ID had ended. */
   readonly horizon: number;
+  /** Their commit records precede this LSN. It is null on a standby. */
+  readonly horizonLsn: bigint | null;
   readonly tables: readonly ListedTable[];
   /** Of the captured tables, except partitions that are published as a captured parent. */
   readonly shapes: readonly TableShape[];
@@ -82,9 +85,9 @@ export async function readCatalog(
   connection: PostgresConnection,
 ): Promise<CatalogReading> {
   const { config } = session;
-  const { rows } = await connection.query(
-    "SELECT txid_snapshot_xmin(txid_current_snapshot()) AS xid",
-  );
+  const { rows: [{ xid, lsn }] } = await connection.query(`
+    SELECT txid_snapshot_xmin(txid_current_snapshot()) AS xid,
+      CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn() END AS lsn`);
   const tables = await listTables(connection);
   const shapes = await readShapes(
     connection,
@@ -103,7 +106,8 @@ export async function readCatalog(
     ).map(({ oid }) => oid),
   );
   return {
-    horizon: Number(rows[0].xid),
+    horizon: Number(xid),
+    horizonLsn: lsn === null ? null : parseLsn(lsn),
     tables,
     shapes: shapes.filter((shape) => isCaptured(config, shape) && !covered.has(shape.oid)),
     publication,
@@ -125,6 +129,7 @@ export class TableLedger {
   /** False for a new connector and one from an earlier version. */
   private hasBaseline: boolean;
   private horizon: number | null;
+  private horizonLsn: bigint | null = null;
   private mayHaveChanged = false;
 
   constructor(private readonly session: LedgerSession) {
@@ -169,6 +174,30 @@ export class TableLedger {
   /** It must be committed with `takeOffsets`, but needs no batch of its own: an older horizon is safe. */
   takeHorizon(): SourceOffset[] {
     return this.store.writeHorizon(this.horizon);
+  }
+
+  /** Returns the 32-bit ID below which all transactions precede the position, and the last check. */
+  drainedFields({ lsn, partial, isSnapshotPending }: Position): JsonObject {
+    const isDrained = this.horizonLsn !== null && lsn >= this.horizonLsn;
+    if (!isDrained || partial !== null || isSnapshotPending) return {};
+    return { drained_xid: this.horizon! % 2 ** 32 };
+  }
+
+  /** `pg_upgrade` preserves tables and columns, but creates the rows that publish and attach them again. */
+  onUpgrade({ shapes, publication }: CatalogReading): void {
+    for (const { memberships, storage, ...table } of shapes) {
+      const entry = this.entries.get(qualifiedName(table));
+      if (entry === undefined) continue;
+      const attachments = new Map(storage.map(({ oid, attachment }) => [oid, attachment]));
+      entry.shape = {
+        ...entry.shape,
+        memberships: entry.shape.memberships.length > 0 ? memberships : [],
+        storage: entry.shape.storage
+          .map((each) => ({ ...each, attachment: attachments.get(each.oid) ?? each.attachment })),
+      };
+    }
+    if (this.publication?.isViaRoot === publication?.isViaRoot) this.publication = publication;
+    this.mayHaveChanged = true;
   }
 
   /** Returns the offsets that store the changes since the last call. */
@@ -219,11 +248,15 @@ export class TableLedger {
     this.mayHaveChanged = true;
   }
 
-  async update({ tables, shapes, publication, horizon }: CatalogReading): Promise<void> {
+  async update(
+    { tables, shapes, publication, horizon, horizonLsn }: CatalogReading,
+  ): Promise<void> {
     this.namesByOid.clear();
     let isComplete = true;
     for (const shape of shapes) if (!await this.updateTable(shape)) isComplete = false;
-    if (isComplete) this.horizon = horizon;
+    if (isComplete && (this.horizon !== horizon || this.horizonLsn === null)) {
+      [this.horizon, this.horizonLsn] = [horizon, horizonLsn];
+    }
     this.removeTablesExcept(shapes);
     if (publication !== null) this.checkPublication(publication, tables);
     this.publication = publication;
