@@ -38,6 +38,8 @@ export interface TableMetadata {
   readonly snapshots: readonly Snapshot[];
   /** When each snapshot became current on `main`, oldest first. Only if all snapshots were requested. */
   readonly "snapshot-log"?: readonly Pick<Snapshot, "snapshot-id" | "timestamp-ms">[];
+  /** The file that has this metadata. It is a field of the API's result. */
+  readonly metadataLocation?: string;
   /** A lower bound for the number of unexpired snapshots. It is not a field of the API. */
   readonly snapshotCount?: number;
 }

@@ -13,11 +13,8 @@ import type {
 } from "./catalog.ts";
 import { type FileReader, LIVE_ENTRIES, MANIFEST_LIST, type ManifestFile } from "./manifests.ts";
 import { branchOffsets, isOwnSnapshot, offsetsKey, parseProperty } from "./offsets.ts";
-import { directoryOf, historyOf, isOwnManifest, readFile } from "./snapshots.ts";
-
-export const AGE_KEY = "history.expire.max-snapshot-age-ms";
-/** Iceberg's default. */
-export const AGE_MS_DEFAULT = 5 * 24 * 3_600_000;
+import { directoryOf, historyOf, isOwnManifest, isRejection, readFile } from "./snapshots.ts";
+import { snapshotAgeMs, snapshotsMin } from "./table_properties.ts";
 
 /** The commit that removes snapshots sets this property, so that their files are deleted even after a crash. */
 export const EXPIRED_KEY = "takhin.expired";
@@ -33,20 +30,12 @@ export const EXPIRED_SNAPSHOTS_MAX = 200;
 
 const NOT_PERMITTED = "The S3 credentials lack s3:DeleteObject, which the node's role never has.";
 
-/** Throws rather than expire more than the table's owner intended. */
-export function numberProperty(table: TableMetadata, key: string, otherwise: number): number {
-  const text = table.properties[key] ?? String(otherwise);
-  if (/^\d+$/.test(text)) return Number(text);
-  throw new FatalError(`the table property ${key} must be a whole number`);
-}
-
 /**
  * Applies the specification's retention policy to a table with all its snapshots, and returns the oldest first. It also
  * retains each snapshot that was still current after the cutoff, however old it is, because a query may be reading it.
  */
 export function expiredSnapshots(table: TableMetadata, nowMs: number): Snapshot[] {
-  const ageMs = numberProperty(table, AGE_KEY, AGE_MS_DEFAULT);
-  const countMin = numberProperty(table, "history.expire.min-snapshots-to-keep", 1);
+  const [ageMs, countMin] = [snapshotAgeMs(table), snapshotsMin(table)];
   const cutoffOf = (ref?: SnapshotRef): number =>
     nowMs - (numberOf(ref?.["max-snapshot-age-ms"]) ?? ageMs);
   const [referenced, retained] = [new Set<bigint>(), new Set<bigint>()];
@@ -86,7 +75,7 @@ function rolledBackOffsets(table: TableMetadata, branch: string): Properties {
       return own ? own.summary![key] === value : branchOffsets(key, value, history)?.length;
     });
   const copyOf = (key: string): string =>
-    histories[0].find(({ summary }) => summary?.[key] !== undefined)?.summary![key] ?? "unknown";
+    histories[0].find(({ summary }) => summary?.[key] !== undefined)?.summary?.[key] ?? "unknown";
   return Object.fromEntries(
     Object.entries(table.properties)
       .filter(([key, value]) => key.startsWith(offsetsKey("")) && !isOnBranch(key, value))
@@ -139,7 +128,7 @@ function listsToCheck({ snapshots }: TableMetadata, expiredSequence: number): st
 /** An interrupted run may have deleted the file, which S3 reports as denied to a key that cannot list. */
 const readExpired = <T>(files: TableFiles, format: FileReader<T>, location: string): Promise<T[]> =>
   readFile(files, format, location).catch((error) =>
-    error instanceof FatalError ? [] : Promise.reject(error)
+    isRejection(error) ? [] : Promise.reject(error)
   );
 
 /** Returns the sink's unreachable data files, manifests and manifest lists, so each precedes the files that name it. */
@@ -185,7 +174,7 @@ async function findUnreachable(
   return [[...data], manifests, own.filter((each) => !lists.has(each))];
 }
 
-/** `table` has all snapshots, and the property of an expiry. Throws `FatalError` if repeating it would not help. */
+/** `table` has all snapshots, and the property of an expiry. */
 export async function deleteExpired(files: TableFiles, table: TableMetadata): Promise<void> {
   const expired = parseProperty(EXPIRED, table.properties[EXPIRED_KEY]);
   if (expired === null) throw new FatalError(`The table property ${EXPIRED_KEY} is invalid.`);

@@ -1,6 +1,5 @@
 /** Keeps the metadata and the small files of the sink's tables bounded, or warns that they grow (ADR 80). */
 import { LRUCache } from "lru-cache";
-import { FatalError } from "../../data/errors.ts";
 import type { SinkTaskContext } from "../../plugins/plugin.ts";
 import type {
   Catalog,
@@ -12,50 +11,33 @@ import type {
 } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
 import {
-  AGE_KEY,
-  AGE_MS_DEFAULT,
   deleteExpired,
   EXPIRED_KEY,
   EXPIRED_SNAPSHOTS_MAX,
   expiredSnapshots,
   expiryCommit,
-  numberProperty,
 } from "./expiry.ts";
+import { historyWarning, MetadataProbe, smallFilesWarning } from "./growth.ts";
 import { type DataFile, MANIFEST_LIST } from "./manifests.ts";
 import { isOwnSnapshot, offsetsKey } from "./offsets.ts";
 import type { ProblemCode, Warnings } from "./problems.ts";
-import { isMergeDue, mergeGroup, planMerge, smallFileBytes } from "./small_files.ts";
+import { isMergeDue, mergeGroup, planMerge } from "./small_files.ts";
 import {
   historyOf,
+  isRejection,
   nextSequence,
   prepareSnapshot,
   readFile,
   type Replaced,
   type Storage,
 } from "./snapshots.ts";
+import { HOUR_MS, isMaintained, METADATA_PROPERTIES, snapshotAgeMs } from "./table_properties.ts";
 
-const ENABLED_KEY = "takhin.maintenance.enabled";
-const DELETES_METADATA_KEY = "write.metadata.delete-after-commit.enabled";
-/** With these, the catalog deletes its old metadata files. */
-const METADATA_PROPERTIES: Properties = {
-  [DELETES_METADATA_KEY]: "true",
-  "write.metadata.previous-versions-max": "10",
-};
-
-const HOUR_MS = 3_600_000;
-/** A new table retains about this many commits, but at least an hour and at most Iceberg's default. */
-const RETAINED_COMMITS = 2_000;
 /** Records wait meanwhile, so a call starts no table after this time. */
 const SLICE_MS = 2_000;
 const TABLES_MAX = 10_000;
-
-/** What a snapshot adds to a table's metadata, without the offsets in its summary. */
-const SNAPSHOT_BYTES = 600;
-/** A quarter of the largest response that the catalog client accepts. */
-const HISTORY_BYTES_WARNING = 8 * 1024 * 1024;
-/** Each commit rewrites the history, so all versions of the metadata then have about 400 MB. */
-const UNDELETED_SNAPSHOTS_WARNING = 1_000;
-const SMALL_FILES_WARNING = 2_000;
+/** Tables mostly share the cause of a warning, and a status must have room for more serious ones. */
+const WARNED_TABLES_MAX = 10;
 const FAILURES_WARNING = 3;
 
 interface MaintenanceParts {
@@ -72,14 +54,7 @@ interface TableState {
   failures: number;
   /** For `planMerge`. */
   readonly settled: Set<string>;
-}
-
-/** Returns the properties of a table that the sink creates. */
-export function createProperties(settings: SinkSettings): Properties {
-  if (settings.maintenance === "none") return settings.createProperties;
-  const ageMs = Math.max(HOUR_MS, RETAINED_COMMITS * settings.commitIntervalMs);
-  const age = { [AGE_KEY]: String(Math.min(ageMs, AGE_MS_DEFAULT)) };
-  return { [ENABLED_KEY]: "true", ...METADATA_PROPERTIES, ...age, ...settings.createProperties };
+  readonly probe: MetadataProbe;
 }
 
 /** Every step can be interrupted, and none is retried before the table's next commit. */
@@ -98,7 +73,7 @@ export class Maintenance {
       if (clock.monotonic() > endMs) return;
       this.due.delete(name);
       const state = this.states.get(name) ??
-        { expiredMs: -Infinity, failures: 0, settled: new Set() };
+        { expiredMs: -Infinity, failures: 0, settled: new Set(), probe: new MetadataProbe() };
       this.states.set(name, state);
       try {
         await this.maintain(name, state);
@@ -114,19 +89,18 @@ export class Maintenance {
   }
 
   private async maintain(name: string, state: TableState): Promise<void> {
-    const { catalog, settings: { maintenance, branch } } = this.parts;
+    const { catalog, files, settings, context: { connectorName } } = this.parts;
     // Only the snapshots of `main` can be counted without loading them.
-    const table = await catalog.loadTable(name, branch === "main" ? "refs" : "all");
+    const table = await catalog.loadTable(name, settings.branch === "main" ? "refs" : "all");
     if (table === null) return;
-    const { properties } = table;
-    const flag = (key: string, otherwise: boolean): boolean =>
-      (properties[key] ?? String(otherwise)).toLowerCase() === "true";
-    // Iceberg disables garbage collection for a table that shares its files.
-    const isEnabled = maintenance !== "none" && flag(ENABLED_KEY, maintenance === "all") &&
-      flag("gc.enabled", true);
-    this.checkGrowth(name, table, isEnabled, flag(DELETES_METADATA_KEY, false));
-    if (!isEnabled) return this.warn("files_not_deleted", name, null);
-    const missing = Object.entries(METADATA_PROPERTIES).filter(([key]) => !(key in properties));
+    this.warn("too_many_snapshots", name, historyWarning(table, settings, connectorName));
+    this.warn("too_many_small_files", name, smallFilesWarning(table, settings));
+    if (!isMaintained(table, settings)) {
+      this.warn("metadata_not_deleted", name, null);
+      return this.warn("files_not_deleted", name, null);
+    }
+    const missing = Object.entries(METADATA_PROPERTIES)
+      .filter(([key]) => !(key in table.properties));
     if (missing.length > 0) {
       await this.update(name, table, "set-properties", { updates: Object.fromEntries(missing) });
     }
@@ -135,11 +109,13 @@ export class Maintenance {
     } finally {
       await this.expire(name, table, state);
     }
+    const cause = await state.probe.warning(table, files);
+    if (cause !== undefined) this.warn("metadata_not_deleted", name, cause);
   }
 
   private async expire(name: string, table: TableMetadata, state: TableState): Promise<void> {
     const { catalog, settings: { branch }, context: { clock } } = this.parts;
-    const intervalMs = Math.min(numberProperty(table, AGE_KEY, AGE_MS_DEFAULT) / 10, HOUR_MS);
+    const intervalMs = Math.min(snapshotAgeMs(table) / 10, HOUR_MS);
     if (clock.monotonic() < state.expiredMs + intervalMs) return;
     if (EXPIRED_KEY in table.properties) await this.finishExpiry(name);
     // No requirement can exclude a new tag, so nothing slow happens between this load and the commit.
@@ -159,7 +135,7 @@ export class Maintenance {
     // Orphan files only cost storage, but an unbounded history would block the table.
     const cause = await deleteExpired(this.parts.files, table).then(
       () => null,
-      (error) => error instanceof FatalError ? error.message : Promise.reject(error),
+      (error) => isRejection(error) ? error.message : Promise.reject(error),
     );
     this.warn("files_not_deleted", name, cause);
     await this.update(name, table, "remove-properties", { removals: [EXPIRED_KEY] });
@@ -226,31 +202,9 @@ export class Maintenance {
     return result.outcome === "committed";
   }
 
-  private checkGrowth(
-    name: string,
-    table: TableMetadata,
-    isEnabled: boolean,
-    deletesMetadata: boolean,
-  ): void {
-    const { settings: { branch, bufferBytesMax, maintenance }, context } = this.parts;
-    const { snapshotCount: count = 0, properties } = table;
-    const offsets = properties[offsetsKey(context.connectorName)] ?? "";
-    const isLarge = count * (SNAPSHOT_BYTES + offsets.length) >= HISTORY_BYTES_WARNING;
-    const isUndeleted = !isEnabled && !deletesMetadata && maintenance !== "none" &&
-      count >= UNDELETED_SNAPSHOTS_WARNING;
-    const history = `The table has ${count} snapshots, and each commit rewrites their metadata.`;
-    this.warn("too_many_snapshots", name, isLarge || isUndeleted ? history : null);
-
-    const { summary = {} } = historyOf(table, branch).at(0) ?? {};
-    const [files, bytes] = [summary["total-data-files"], summary["total-files-size"]].map(Number);
-    const isSmall = bytes / files < smallFileBytes(bufferBytesMax) / 4;
-    const cause = `The table has ${files} data files, most of them small, which slows queries.`;
-    this.warn("too_many_small_files", name, files >= SMALL_FILES_WARNING && isSmall ? cause : null);
-  }
-
   private warn(code: ProblemCode, name: string, cause: string | null): void {
     const { warnings } = this.parts;
     if (cause === null) warnings.remove(code, name);
-    else warnings.add(code, name, cause);
+    else warnings.add(code, name, cause, WARNED_TABLES_MAX);
   }
 }

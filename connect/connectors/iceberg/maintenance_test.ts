@@ -13,8 +13,8 @@ import {
 import { RetriableError } from "../../data/errors.ts";
 import type { Properties, Snapshot, SnapshotRef, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
-import { AGE_KEY, EXPIRED_KEY, expiredSnapshots } from "./expiry.ts";
-import { createProperties, Maintenance } from "./maintenance.ts";
+import { EXPIRED_KEY, expiredSnapshots } from "./expiry.ts";
+import { Maintenance } from "./maintenance.ts";
 import {
   type DataFile,
   DELETED,
@@ -27,6 +27,7 @@ import { branchOffsets, inputPartition } from "./offsets.ts";
 import { Warnings } from "./problems.ts";
 import { groupsToMerge } from "./small_files.ts";
 import { historyOf, prepareSnapshot } from "./snapshots.ts";
+import { AGE_KEY, createProperties } from "./table_properties.ts";
 import { TableWriter } from "./table_writer.ts";
 
 const TABLE = "db.a";
@@ -451,6 +452,29 @@ Deno.test("maintenance: warns of a history that nothing bounds, and of many smal
     await site.maintenance.run([TABLE]);
     assertEquals(site.warnings, isWarned ? ["too_many_small_files"] : []);
   }
+});
+
+Deno.test("maintenance: warns while the catalog leaves its old metadata files", async () => {
+  const site = await new Site().commit();
+  const metadataLocation = "s3://lake/v1.metadata.json";
+  site.lake.change(TABLE, { metadataLocation });
+  site.lake.files.set(metadataLocation, new Uint8Array(1));
+  assertEquals((await site.commit(30)).warnings, []);
+  assertEquals((await site.commit()).warnings, ["metadata_not_deleted"]);
+  site.lake.files.delete(metadataLocation);
+  assertEquals((await site.commit(31)).warnings, []);
+});
+
+Deno.test("maintenance: tables that do not fit in one call follow in later ones, with a bounded number of warnings", async () => {
+  const site = await new Site({ maintenance: "none" }).commit();
+  const names = range(30).map((i) => `db.t${i}`);
+  for (const name of names) site.lake.tables.set(name, { ...site.table, snapshotCount: 1e6 });
+  let loads = 0;
+  site.lake.serve = (_, apply) => (loads++, site.clock.advance(500), Promise.resolve(apply()));
+  await site.maintenance.run(names);
+  assertEquals(loads, 5);
+  for (let i = 0; i < 10; i++) await site.maintenance.run([]);
+  assertEquals([loads, site.warnings.length], [30, 10]);
 });
 
 Deno.test("a new table retains 2,000 commits, within an hour and five days", () => {

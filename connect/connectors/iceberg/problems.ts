@@ -4,7 +4,8 @@ import { dismissCommand, snapshotCommand, type TaskProblem } from "../../data/ta
 import type { SinkTaskContext } from "../../plugins/plugin.ts";
 import { offsetsKey } from "./offsets.ts";
 
-const WARNINGS_MAX = 1_000;
+/** Per code. */
+const TABLES_MAX = 1_000;
 
 type Remedy = (connector: string, table: string) => string;
 
@@ -13,6 +14,12 @@ const unset: Remedy = (connector, table) =>
 
 const replay = (connector: string): string =>
   `${resetCommands(connector)}, and dismiss replay_skipped for the tables that have kept rows`;
+
+const removeOrphans = (table: string): string =>
+  `\`CALL system.remove_orphan_files(table => '${table}', prefix_listing => true)\` in Spark`;
+
+const MAINTAIN = "Set iceberg.tables.maintenance=all, and check that the table's properties " +
+  "takhin.maintenance.enabled and gc.enabled are not false.";
 
 const REMEDIES = {
   table_unavailable: () => "Check the catalog and the bucket. The task retries, and loses nothing.",
@@ -26,15 +33,15 @@ const REMEDIES = {
     `Then run ${restartCommand(connector)}.`,
   too_many_tables: () => "Check iceberg.tables.route-field, or split the topics among connectors.",
   too_many_snapshots: () =>
-    "Set iceberg.tables.maintenance=all, or none if something else maintains the table. If " +
-    "snapshots already expire, reduce the table's history.expire.max-snapshot-age-ms, or " +
-    "increase iceberg.control.commit.interval-ms.",
+    `${MAINTAIN} If something else maintains it, set none instead. If snapshots already expire, ` +
+    "reduce the table's history.expire.max-snapshot-age-ms, or commit less often.",
   too_many_small_files: (_, table) =>
-    "Set iceberg.tables.maintenance=all. If the table has delete files or other writers, run " +
+    `${MAINTAIN} If it has delete files or other writers, run ` +
     `\`CALL system.rewrite_data_files('${table}')\` in Spark daily.`,
-  files_not_deleted: (_, table) =>
-    "Use S3 credentials that allow s3:DeleteObject; the node's role never deletes. To delete the " +
-    `files so far, run \`CALL system.remove_orphan_files('${table}')\` in Spark.`,
+  files_not_deleted: (_, table) => `Fix the cause, and run ${removeOrphans(table)} once.`,
+  metadata_not_deleted: (connector, table) =>
+    `Upgrade the catalog, or allow it to delete files. Otherwise, run ${removeOrphans(table)} ` +
+    `regularly, and ${dismissCommand(connector, table)}.`,
   maintenance_failed: () =>
     "Fix the cause, and the sink tries again after the next commit. If something else maintains " +
     "the table, set iceberg.tables.maintenance=none.",
@@ -86,9 +93,9 @@ export class Warnings {
     this.set(this.current);
   }
 
-  add(code: ProblemCode, table: string, cause: string): void {
-    const isKnown = this.current.some((each) => each.code === code && each.table === table);
-    if (isKnown || this.current.length >= WARNINGS_MAX) return;
+  add(code: ProblemCode, table: string, cause: string, tablesMax = TABLES_MAX): void {
+    const known = this.current.filter((each) => each.code === code);
+    if (known.length >= tablesMax || known.some((each) => each.table === table)) return;
     const problem = tableProblem(code, this.context.connectorName, table, cause);
     this.set([...this.current, { ...problem, id: crypto.randomUUID() }]);
   }

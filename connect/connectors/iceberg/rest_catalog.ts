@@ -149,8 +149,9 @@ export class RestCatalog implements Catalog {
     snapshots?: "refs" | "all",
   ): TableMetadata | null {
     const table = parseTableMetadata(name, json?.metadata, snapshots);
-    if (table !== null) this.vended?.update(name, table, json!, this.routes!.properties);
-    return table;
+    if (table === null) return null;
+    this.vended?.update(name, table, json!, this.routes!.properties);
+    return { ...table, metadataLocation: json!["metadata-location"] as string ?? undefined };
   }
 
   private async namespaceLocation(name: string, { reason }: CatalogResponse): Promise<string> {

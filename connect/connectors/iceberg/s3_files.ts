@@ -112,7 +112,8 @@ export class S3Files implements TableFiles {
       } catch (error) {
         if (!(error instanceof FatalError)) throw error;
         const subject = `The credentials that the catalog vended for table ${grant.table}`;
-        if (isRetry) throw new RetriableError(`${subject} do not work: ${error.message}`);
+        const message = `${subject} do not work: ${error.message}`;
+        if (isRetry) throw new RetriableError(message, { cause: error });
       } finally {
         this.inFlight.delete(bucket);
         bucket.close();

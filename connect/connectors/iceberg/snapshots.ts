@@ -85,6 +85,10 @@ export async function readFile<T>(
   }
 }
 
+/** Whether S3 rejected a request, or the file is unusable. Vended credentials make a rejection retriable. */
+export const isRejection = (error: Error): boolean =>
+  error instanceof FatalError || error.cause instanceof FatalError;
+
 export const isOwnManifest = ({ manifest_path: path }: ManifestFile): boolean =>
   path.endsWith(MANIFEST_SUFFIX) || path.endsWith(EARLIER_SUFFIX);
 

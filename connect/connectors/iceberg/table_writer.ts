@@ -14,7 +14,6 @@ import { ObjectBuffer } from "../../bucket/object_buffer.ts";
 import type { Catalog, TableCommit, TableFiles, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
 import { evolve, fits } from "./evolution.ts";
-import { createProperties } from "./maintenance.ts";
 import { type DataFile, dataFile } from "./manifests.ts";
 import {
   branchOffsets,
@@ -35,6 +34,7 @@ import {
   nextSequence,
   prepareSnapshot,
 } from "./snapshots.ts";
+import { createProperties } from "./table_properties.ts";
 import { parseTableSchema, tableSchemaJson } from "./table_schema.ts";
 
 const NO_SEPARATOR = new Uint8Array(0);

@@ -149,16 +149,16 @@ export class IcebergSinkTask implements SinkTask {
     const { hasRows, context: { clock } } = this;
     const writers = [...this.writers.values()];
     const isFull = writers.reduce((sum, { fileCount }) => sum + fileCount, 0) >= FILES_MAX;
+    const written: string[] = [];
     if (!hasRows || isForced || isRevoking || isFull || clock.monotonic() >= this.commitDueMs) {
-      const written: string[] = [];
       for (const writer of writers) {
         if (await this.commit(writer) && writer.hasRows) written.push(writer.name);
       }
       this.byteCount = 0;
       for (const input of this.partitions.values()) input.pendingOffset = Infinity;
       if (hasRows) this.commitDueMs = clock.monotonic() + this.settings.commitIntervalMs;
-      if (!isForced && !isRevoking) await this.maintenance.run(written);
     }
+    if (!isForced && !isRevoking) await this.maintenance.run(written);
     this.report();
     this.parts.warnings.setPauses(this.pauses.problems());
     return [...this.partitions.values()].filter(({ topicId }) => topicId).map(notedPosition);
