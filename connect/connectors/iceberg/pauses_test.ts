@@ -293,6 +293,43 @@ Deno.test("each fault of a table has its problem, which lasts through retries an
   assertEquals(codes, expected.map((code) => code && `${code} db.a`));
 });
 
+Deno.test("tables that share a partition get each record once, without a false warning", async () => {
+  // With the small buffer, one table fails while the other still has uncommitted rows.
+  for (const bufferBytesMax of [1, Infinity]) {
+    for (const denied of [["db.a"], ["db.a", "db.b"]]) {
+      const world = new World({ bufferBytesMax });
+      const request = bufferBytesMax === 1 ? "write" : "commit";
+      world.produce(3, "c");
+      await world.settle();
+      world.intercept = (each, table) => {
+        if (each === request && denied.includes(table)) throw new FatalError("denied");
+      };
+      for (const to of bufferBytesMax === 1 ? ["ab", "b"] : ["ac", "b", "ab"]) world.produce(1, to);
+      await world.put();
+      if (request === "commit") await world.settle();
+      world.intercept = () => {};
+      world.clock.advance(INTERVAL_MS);
+      await world.settle();
+      for (const x of LETTERS) assertEquals(await world.lake.ids(`db.${x}`), world.expected(x));
+      assertEquals(world.problems, []);
+    }
+  }
+});
+
+Deno.test("a retry that can read the table but not commit leaves the problem", async () => {
+  const world = new World();
+  world.intercept = (request, table) => {
+    if (request === "commit" && table === "db.a") throw new FatalError("denied");
+  };
+  world.produce(0, "a");
+  await world.put();
+  await world.flush();
+  world.clock.advance(INTERVAL_MS / 2);
+  await world.put();
+  await world.flush();
+  assertEquals(world.problems, ["table_unwritable db.a"]);
+});
+
 Deno.test("a missing table pauses its partitions, and the next run clears a problem that has ended", async () => {
   const world = new World({ tables: [], isDynamic: true, autoCreates: false });
   for (const partition of [0, 1]) world.produce(partition, "db.a");
@@ -340,6 +377,18 @@ Deno.test("a column is replaced only if all rows follow, and after the old recor
         : [["x int"], ["schema_incompatible db.a"], [0, 2]],
     );
   }
+});
+
+Deno.test("a kill after a column's replacement leaves no uncommitted record of the old type", async () => {
+  const world = new World();
+  for (const fields of [event("c", 1), event("r", "new")]) world.produce(0, "a", fields);
+  await world.put();
+  world.clock.advance(INTERVAL_MS);
+  await world.put();
+  assertEquals(world.columns("db.a"), ["x_old int", "x string"]);
+  world.restart();
+  await world.settle();
+  assertEquals([await world.lake.ids("db.a"), world.problems], [[0, 1], []]);
 });
 
 Deno.test("a snapshot neither undoes the replacement of a column, nor replaces one that other topics fill", async () => {

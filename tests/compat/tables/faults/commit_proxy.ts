@@ -19,6 +19,7 @@ export const STEPS = Object.keys(STEP_PATTERNS) as readonly Step[];
 
 export interface Exchange {
   readonly step: Step | undefined;
+  readonly path: string;
   /** Sends the request to the server, and returns the status without responding. */
   apply(): Promise<number>;
   /** Sends the request to the server, and its response to the client. */
@@ -70,6 +71,7 @@ export class CommitProxy implements AsyncDisposable {
     };
     const exchange: Exchange = {
       step: STEPS.find((step) => STEP_PATTERNS[step].test(`${method} ${path} ${body}`)),
+      path: path!,
       apply: async () => (await send()).head.statusCode!,
       async forward() {
         const { head, content } = await send();

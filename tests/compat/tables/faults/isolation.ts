@@ -7,6 +7,7 @@ import { POSTGRES_SKIP_REASON } from "../../../support/connect/postgres.ts";
 import { type Report, requireTrue } from "../../report.ts";
 import { Shop, SINK, SOURCE } from "../guide/shop.ts";
 import { OperatedNode } from "../operated_node.ts";
+import { CommitProxy } from "./commit_proxy.ts";
 
 /** Waits for the problem, and for a later change of the other table. */
 async function requirePause({ node, database, duckDb }: Shop, code: string): Promise<TaskProblem> {
@@ -56,6 +57,35 @@ const STEPS: Readonly<Record<string, (shop: Shop) => Promise<unknown>>> = {
   "a larger scale of a busy table": (shop) => changeBusyColumn(shop, "tax", "numeric(12, 4)"),
 
   "integer to text in a busy table": (shop) => changeBusyColumn(shop, "weight", "text"),
+
+  async "denied commits"(shop) {
+    const { node, lake } = shop;
+    let isDenied = true;
+    await using catalog = await CommitProxy.start(lake.catalogUrl, ({ step, path, fail }) => {
+      const denies = isDenied && step === "catalog commit" && path.endsWith("/orders");
+      if (denies) fail(403);
+      return denies;
+    });
+    const config = await node.api.call<ConnectorConfig>("GET", `/connectors/${SINK}/config`);
+    await node.api.put(SINK, { ...config, "iceberg.catalog.uri": catalog.url });
+    await node.waitFor(SINK, "a denied commit", async () => {
+      await shop.write();
+      const { tasks: [task] } = await node.api.status(SINK);
+      return task?.problems?.some(({ cause }) => cause.includes("Paused"));
+    });
+    await requirePause(shop, "table_unavailable");
+    isDenied = false;
+    await shop.verify();
+    await node.api.put(SINK, config);
+  },
+
+  async "a partitioned table"(shop) {
+    const spark = await shop.lake.reader("Spark");
+    await spark.sql("ALTER TABLE lake.shop.orders ADD PARTITION FIELD op");
+    await shop.write();
+    await requirePause(shop, "table_unwritable");
+    await spark.sql("ALTER TABLE lake.shop.orders DROP PARTITION FIELD op");
+  },
 
   async "an infinite timestamp"(shop) {
     const { node, database } = shop;
