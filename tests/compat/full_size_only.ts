@@ -25,6 +25,7 @@ export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
   "streams_groups": ["directory", "failover"],
   "tables": [
     "Spark and PyIceberg",
+    "maintenance with SIGKILL, other engines and all types",
     "vended credentials, SeaweedFS",
     "a frozen writer, a restore, Spark's maintenance",
     "the guide's view after incidents",

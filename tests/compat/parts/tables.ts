@@ -8,6 +8,7 @@ import { checkIsolation } from "../tables/faults/isolation.ts";
 import { checkCatalogs } from "../tables/catalogs/mod.ts";
 import { checkFaults } from "../tables/faults/mod.ts";
 import { checkGuide } from "../tables/guide/mod.ts";
+import { checkMaintenance } from "../tables/maintenance/mod.ts";
 import { checkTypes } from "../tables/types/mod.ts";
 
 export async function tables(report: Report): Promise<void> {
@@ -22,5 +23,6 @@ export async function tables(report: Report): Promise<void> {
     report.runPart(() => checkFaults(report, lakehouse)),
     report.runPart(() => checkGuide(report, lakehouse)),
     report.runPart(() => checkIsolation(report)),
+    report.runPart(() => checkMaintenance(report, lakehouse)),
   ]);
 }
