@@ -6,7 +6,7 @@ import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import type { ConnectorConfig } from "../../../support/connect/connect_api.ts";
 import type { Lakehouse } from "../../../support/connect/iceberg/lakehouse.ts";
 import { POSTGRES_SKIP_REASON } from "../../../support/connect/postgres.ts";
-import type { Report } from "../../report.ts";
+import { type Report, requireSame } from "../../report.ts";
 import { OperatedNode } from "../operated_node.ts";
 import { Shop, SINK, SOURCE } from "./shop.ts";
 
@@ -67,7 +67,53 @@ const ROUTINE: Steps = {
   },
 };
 
+/** The incidents start on this version, whose changes omit generated columns, and then upgrade it. */
+const OLD_VERSION = "17.10";
+
+const SPARK_MAINTENANCE = [
+  "rewrite_data_files('shop.orders')",
+  "rewrite_manifests('shop.orders')",
+  "expire_snapshots('shop.orders')",
+  "remove_orphan_files(table => 'shop.orders', prefix_listing => true)",
+];
+
+const addGeneratedColumn = ({ database }: Shop, name: string): Promise<unknown> =>
+  database.query(`ALTER TABLE orders ADD ${name} int GENERATED ALWAYS AS (id * 2) STORED`);
+
 const INCIDENTS: Steps = {
+  async "a generated column that the task reports, until it is dropped"(shop) {
+    await addGeneratedColumn(shop, "omitted");
+    await shop.node.waitForProblem(SOURCE, "column_omitted", "public.orders");
+    await shop.database.query("ALTER TABLE orders DROP omitted");
+  },
+
+  async "pg_upgrade, without a snapshot"(shop) {
+    const snapshotRows = async () =>
+      JSON.stringify(
+        await shop.duckDb.sql(`SELECT count(*)::VARCHAR FROM (SELECT op FROM lake.shop.orders
+          UNION ALL SELECT op FROM lake.shop.customers) WHERE op = 'r'`),
+      );
+    await takeSnapshot(shop);
+    await shop.verify();
+    const before = await snapshotRows();
+    await shop.upgrade();
+    await shop.write();
+    await shop.verify();
+    requireSame(await snapshotRows(), before, "the number of snapshot rows");
+  },
+
+  async "a generated column that the remedy publishes"(shop) {
+    await addGeneratedColumn(shop, "doubled");
+    await shop.runRemedy("column_omitted", "orders");
+  },
+
+  async "a new partition with a large value"(shop) {
+    await shop.database.query(`CREATE TABLE customers_3 PARTITION OF customers DEFAULT;
+      INSERT INTO customers VALUES (200, 1, repeat('toast', 1200))`);
+    await shop.runRemedy("partition_identity", "customers_3");
+    await shop.database.query("UPDATE customers SET amount = 2 WHERE id = 200");
+  },
+
   "a column with a default": ({ database }) =>
     database.query("ALTER TABLE customers ADD tier int NOT NULL DEFAULT 3"),
 
@@ -150,9 +196,9 @@ const INCIDENTS: Steps = {
 
   async "Spark's maintenance"(shop) {
     const spark = await shop.lake.reader("Spark");
-    for (const call of shop.block("Maintenance").trim().split("\n")) {
+    for (const call of SPARK_MAINTENANCE) {
       await shop.write();
-      await spark.sql(call);
+      await spark.sql(`CALL lake.system.${call}`);
     }
   },
 
@@ -176,7 +222,8 @@ export async function checkGuide(report: Report, lake: Lakehouse): Promise<void>
   report.note(`the guide's writes have the seed ${seed}`);
   if (isSmall) report.notRun("the guide's view after incidents");
   await using node = await OperatedNode.start();
-  await using shop = await Shop.start(node, lake, new SeededRandom(seed));
+  const version = isSmall ? undefined : OLD_VERSION;
+  await using shop = await Shop.start(node, lake, new SeededRandom(seed), version);
   for (const [name, step] of Object.entries(isSmall ? ROUTINE : { ...ROUTINE, ...INCIDENTS })) {
     const hasPassed = await report.check(`the guide's view after ${name}`, async () => {
       await step(shop);

@@ -1,5 +1,6 @@
-/** The pipeline of docs/connect/iceberg-sink.md. Only addresses, keys and the commit interval are replaced. */
+/** The pipeline of docs/connect/iceberg-sink.md. Only addresses, keys and the commit interval differ. */
 import type { PostgresConnection } from "../../../../connect/connectors/postgres/connection.ts";
+import type { SourceOffset } from "../../../../connect/data/record.ts";
 import type { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { WaitTimeoutError } from "../../../../lib/testing/wait.ts";
 import type { Lakehouse } from "../../../support/connect/iceberg/lakehouse.ts";
@@ -17,9 +18,17 @@ const TABLES = ["orders", "customers"];
 const KEYS = 24;
 const WRITES_PER_ROUND = 60;
 
+/** The format of `interval.handling.mode=string`. */
+const ISO_INTERVAL = `'"P"FMYYYY"Y"FMMM"M"FMDD"DT"FMHH24"H"FMMI"M"FMSS"S"'`;
+const PARTITIONS = `PARTITION BY RANGE (id);
+  CREATE TABLE customers_1 PARTITION OF customers FOR VALUES FROM (0) TO (10);
+  CREATE TABLE customers_2 PARTITION OF customers FOR VALUES FROM (10) TO (200) PARTITION BY RANGE (id);
+  CREATE TABLE customers_2_1 PARTITION OF customers_2 DEFAULT`;
+
 const createTable = (table: string): string => `
   CREATE TABLE ${table} (id int PRIMARY KEY, amount numeric(12, 2) DEFAULT 1, body text,
-    paid boolean DEFAULT false, created timestamp DEFAULT clock_timestamp());
+    paid boolean DEFAULT false, created timestamp DEFAULT clock_timestamp(),
+    term interval DEFAULT '1 month 2 days 3 hours') ${table === "customers" ? PARTITIONS : ""};
   ALTER TABLE ${table} ALTER body SET STORAGE EXTERNAL;
   INSERT INTO ${table} SELECT id, id, repeat('toast', 500) FROM generate_series(0, ${KEYS}) id`;
 
@@ -47,15 +56,20 @@ export class Shop implements AsyncDisposable {
     readonly node: OperatedNode,
     readonly lake: Lakehouse,
     readonly postgres: PostgresServer,
-    readonly database: PostgresConnection,
+    public database: PostgresConnection,
     readonly duckDb: TableReader,
     private readonly random: SeededRandom,
     private readonly resources: AsyncDisposableStack,
   ) {}
 
-  static async start(node: OperatedNode, lake: Lakehouse, random: SeededRandom): Promise<Shop> {
+  static async start(
+    node: OperatedNode,
+    lake: Lakehouse,
+    random: SeededRandom,
+    version?: string,
+  ): Promise<Shop> {
     await using resources = new AsyncDisposableStack();
-    const postgres = resources.use(await PostgresServer.start());
+    const postgres = resources.use(await PostgresServer.start({ version }));
     await using administrator = await postgres.connect();
     await administrator.query("CREATE DATABASE shop");
     const database = resources.use(await postgres.connect("shop"));
@@ -69,7 +83,7 @@ export class Shop implements AsyncDisposable {
     const { catalogUrl, s3 } = this.lake;
     const section = Deno.readTextFileSync(GUIDE).split(`\n## ${heading}`)[1];
     return [...section.matchAll(/```\w+\n([^`]*)/g)][index][1]
-      .replace('"60000"', '"1000"')
+      .replace('"topics.regex"', '"iceberg.control.commit.interval-ms": "1000", $&')
       .replace('"5432"', `"${this.postgres.port}"`)
       .replace("http://localhost:8181", catalogUrl)
       .replace("localhost:9000", new URL(s3.endpoint).host)
@@ -79,11 +93,57 @@ export class Shop implements AsyncDisposable {
 
   async followGuide(): Promise<void> {
     await this.database.query(this.block("1."));
+    for (const partition of ["customers_1", "customers_2_1"]) {
+      await this.database.query(`ALTER TABLE ${partition} REPLICA IDENTITY FULL`);
+    }
     await this.node.shell(this.block("2."));
     await this.waitForTables();
     const sql = this.block("3.");
     await this.duckDb.sql(sql);
     await this.duckDb.sql(sql.slice(sql.indexOf("CREATE VIEW")).replaceAll("orders", "customers"));
+  }
+
+  /** Runs the first SQL statement in the remedy of the source's problem. */
+  async runRemedy(code: string, table: string): Promise<void> {
+    const { remedy } = await this.node.waitForProblem(SOURCE, code, `public.${table}`);
+    await this.database.query(remedy.split("`")[1]);
+  }
+
+  /** Follows the steps in docs/reference/postgres-connectors.md. */
+  async upgrade(): Promise<void> {
+    const { node, postgres } = this;
+    const offset = async () =>
+      (await node.api.call<{ offsets: SourceOffset[] }>("GET", `/connectors/${SOURCE}/offsets`))
+        .offsets[0].offset!;
+    const next = "CHECKPOINT; SELECT txid_snapshot_xmax(txid_current_snapshot()) AS xid";
+    await node.waitFor(
+      SOURCE,
+      "drained_xid",
+      async () =>
+        (await this.database.query(next)).rows[0].xid === String((await offset()).drained_xid),
+    );
+    const isConfirmed = `SELECT FROM pg_replication_slots WHERE confirmed_flush_lsn - '0/0' >= ${
+      (await offset()).lsn
+    }`;
+    await node.waitFor(
+      SOURCE,
+      "the slot",
+      async () => (await this.database.query(isConfirmed)).rowCount > 0,
+    );
+    await node.shell(`takhin connector stop ${SOURCE} --wait`);
+    await this.database.close();
+    await postgres.stop();
+    const old = await offset();
+    requireSame(String(old.drained_xid), String(await postgres.nextXid()), "drained_xid");
+    await postgres.upgrade();
+    await postgres.restart();
+    this.database = this.resources.use(await postgres.connect("shop"));
+    await node.shell(`takhin connector resume ${SOURCE}`);
+    await node.waitFor(
+      SOURCE,
+      "system_id",
+      async () => (await offset()).system_id !== old.system_id,
+    );
   }
 
   async waitForTables(): Promise<void> {
@@ -120,9 +180,10 @@ export class Shop implements AsyncDisposable {
       `SELECT column_name AS name FROM information_schema.columns WHERE table_name = '${table}'`,
     );
     const names = columns.map(({ name }) => name!);
-    const { rows } = await this.database.query(
-      `SELECT ${names.map((name) => `${name}::text`)} FROM ${table}`,
+    const texts = names.map((name) =>
+      name === "term" ? `to_char(term, ${ISO_INTERVAL}) AS term` : `${name}::text`
     );
+    const { rows } = await this.database.query(`SELECT ${texts} FROM ${table}`);
     const expected = linesOf(rows);
     let actual = "";
     try {
