@@ -83,8 +83,9 @@ class Evolution {
           evolved[index] = this.column(columns[index], field, path);
           continue;
         } catch (error) {
-          const isReplaced = error instanceof ColumnTypeError && this.mayReplace;
-          if (!isReplaced || columns[index].required) throw error;
+          if (!(error instanceof ColumnTypeError && this.mayReplace)) throw error;
+          // The enclosing column, such as `after`, must not be replaced instead.
+          if (columns[index].required) throw new SchemaRejectedError(error.message, error.fix);
           evolved[index] = retired(columns[index], [...evolved, ...schema.fields]);
         }
       }

@@ -62,6 +62,8 @@ Deno.test("evolve: replaces only the innermost optional column of an incompatibl
   const required = tableOf({ type: "struct", fields: [{ ...fields[1], required: true }] });
   assertThrows(() => evolve(required, schema, true, true), SchemaRejectedError, "required");
   assertThrows(() => evolve(tableOf("int", true), schema, true, true), SchemaRejectedError);
+  const nested = tableOf({ type: "struct", fields: [{ ...fields[0], required: true }] });
+  assertThrows(() => evolve(nested, schema, true, true), SchemaRejectedError, '"x.y" has type');
 });
 
 Deno.test("evolve: the field of a renamed or dropped column gets an unused ID", () => {
