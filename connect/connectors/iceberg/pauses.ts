@@ -6,6 +6,8 @@ import { type InputPartition, nameOf } from "./offsets.ts";
 const RETRY_MS = 10_000;
 /** A retry blocks the other tables, so its delay grows by this multiple of the last attempt's duration. */
 const SLOW_RETRY_FACTOR = 4;
+/** A backoff is this share of the pause's duration. */
+const BACKOFF_SHARE = 0.1;
 const LISTED_PARTITIONS_MAX = 20;
 
 /** After these, the table still accepts the records of other partitions. */
@@ -14,6 +16,7 @@ export const isAboutRecord = ({ code }: TaskProblem): boolean =>
 
 interface Pause {
   readonly problem: TaskProblem;
+  readonly sinceMs: number;
   readonly retryMs: number;
 }
 
@@ -25,12 +28,20 @@ export class Pauses {
 
   constructor(private readonly context: SinkTaskContext) {}
 
-  add(input: InputPartition, offset: number, problem: TaskProblem, attemptMs: number): void {
+  add(
+    input: InputPartition,
+    offset: number,
+    problem: TaskProblem,
+    attemptMs: number,
+    backoffMsMax = 0,
+  ): void {
     if (offset >= input.nextOffset) return;
     const nowMs = this.context.clock.monotonic();
+    const sinceMs = this.byInput.get(input)?.sinceMs ?? nowMs;
+    const backoffMs = Math.min(BACKOFF_SHARE * (nowMs - sinceMs), backoffMsMax);
     // The partitions of one failure share their retry.
     const pause = this.byInput.values().find((each) => each.problem === problem) ??
-      { problem, retryMs: nowMs + RETRY_MS + SLOW_RETRY_FACTOR * attemptMs };
+      { problem, sinceMs, retryMs: nowMs + RETRY_MS + backoffMs + SLOW_RETRY_FACTOR * attemptMs };
     this.byInput.set(input, pause);
     this.recent.add(input);
     input.nextOffset = offset;

@@ -406,6 +406,52 @@ Deno.test("a snapshot neither undoes the replacement of a column, nor replaces o
   }
 });
 
+Deno.test("a snapshot replaces no column of rows from another topic, connector or engine", async () => {
+  const key = "takhin.offsets.test";
+  const changes: Record<string, (offsets: string) => Record<string, string>> = {
+    topic: (offsets) => ({ [key]: offsets.replace('"topic":"t"', '"topic":"u"') }),
+    connector: (offsets) => ({ [key]: offsets, "takhin.offsets.other": offsets }),
+    engine: () => ({}),
+  };
+  const replaced = [];
+  for (const [writer, change] of Object.entries(changes)) {
+    const world = new World();
+    world.produce(0, "a", event("c", 1));
+    await world.settle();
+    const [{ summary }] = world.lake.history("db.a");
+    const properties = change(summary![key]);
+    world.lake.change("db.a", { properties });
+    Object.assign(summary!, properties);
+    world.committed[0] = { topic: "t", partition: 0, offset: 1 };
+    world.restart();
+    world.produce(0, "a", event("r", "new"));
+    await world.settle();
+    if (world.problems.join() !== "schema_incompatible db.a") replaced.push(writer);
+  }
+  assertEquals(replaced, []);
+});
+
+Deno.test("retries that orphan files slow down to the commit interval", async () => {
+  const world = new World();
+  world.intercept = (request) => {
+    if (request === "commit") throw new FatalError("denied");
+  };
+  world.produce(0, "a");
+  const orphansDuring = async (intervals: number): Promise<number> => {
+    const before = world.lake.files.size;
+    for (let step = 0; step < 6 * intervals; step++) {
+      await world.put();
+      await world.flush();
+      world.clock.advance(INTERVAL_MS / 6);
+    }
+    return world.lake.files.size - before;
+  };
+  await orphansDuring(10);
+  // A commit has a data file, a manifest and a list.
+  const orphans = await orphansDuring(5);
+  assert(orphans > 0 && orphans <= 3 * 5, `${orphans} files`);
+});
+
 Deno.test("a task whose records go to every table fails instead of pausing", async () => {
   for (const settings of [SINGLE, { routeField: null }, { tables: SINGLE.tables }]) {
     const world = new World(settings);

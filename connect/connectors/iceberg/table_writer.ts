@@ -114,15 +114,16 @@ export class TableWriter {
     if (await this.refresh() === null) throw new RetriableError("the new table is not visible yet");
   }
 
-  /** Changes the table's schema if the record schema needs that. Throws `SchemaRejectedError`. */
-  async adapt(schema: Schema, mayReplace = false): Promise<void> {
+  /** Changes the table's schema if necessary. All rows of `resentTopic` follow. Throws `SchemaRejectedError`. */
+  async adapt(schema: Schema, resentTopic?: string): Promise<void> {
     const table = (await this.refresh())!;
     const current = { columns: this.layout!.columns, lastColumnId: table["last-column-id"] };
     // Old records must not undo an earlier replacement, and a snapshot resends the rows of only one topic.
     const isOld = (json: unknown) =>
       fits({ ...current, columns: parseTableSchema(json) }, schema, false);
-    mayReplace &&= !table.schemas.some(isOld) &&
-      new Set(this.offsets.map(({ topic }) => topic)).size <= 1;
+    const keys = Object.keys(table.properties).filter((key) => key.startsWith(offsetsKey("")));
+    const mayReplace = keys.length === 1 && this.offsets.length > 0 &&
+      this.offsets.every(({ topic }) => topic === resentTopic) && !table.schemas.some(isOld);
     const evolved = evolve(current, schema, this.parts.settings.evolvesSchema, mayReplace);
     if (evolved === null) return;
     const id = Math.max(...table.schemas.map((each) => each["schema-id"] ?? 0)) + 1;

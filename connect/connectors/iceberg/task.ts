@@ -227,7 +227,8 @@ export class IcebergSinkTask implements SinkTask {
     const schema = record.valueSchema;
     if (!writer.accepts(schema)) {
       const mayReplace = !writer.hasRows && this.isResent(record) && this.isLastToChange(record);
-      await this.retry(writer, () => writer.adapt(schema!, mayReplace));
+      const resentTopic = mayReplace ? record.origin.topic : undefined;
+      await this.retry(writer, () => writer.adapt(schema!, resentTopic));
     }
     try {
       return writer.encode(record);
@@ -269,12 +270,17 @@ export class IcebergSinkTask implements SinkTask {
     if (!this.isolates || !(error instanceof TaskProblemError) || !error.problem.table) throw error;
     const { problem } = error;
     const writer = this.writers.get(problem.table!);
+    let backoffMsMax = 0;
     if (writer && !(current.length > 0 && isAboutRecord(problem) && writer.hasRows)) {
+      // Each such retry orphans files, so it ends up as rare as a commit.
+      if (writer.fileCount > 0) backoffMsMax = this.settings.commitIntervalMs;
       current.push(...writer.abandon());
       this.writers.delete(writer.name);
       this.fresh.delete(writer);
     }
-    for (const [input, offset] of current) this.pauses.add(input, offset, problem, this.attemptMs);
+    for (const [input, offset] of current) {
+      this.pauses.add(input, offset, problem, this.attemptMs, backoffMsMax);
+    }
   }
 
   private createWriter(name: string): TableWriter {
