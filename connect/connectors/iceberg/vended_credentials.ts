@@ -37,6 +37,8 @@ function longestMatch(grants: readonly Grant[], location: string): Grant | undef
 export class VendedCredentials {
   /** By table, in the order of their last loads. */
   private readonly grants = new Map<string, readonly Grant[]>();
+  /** Concurrent requests share a load, because a table's metadata can be large. */
+  private readonly loads = new Map<string, Promise<TableMetadata | null>>();
 
   constructor(private readonly catalog: Catalog, private readonly clock: Clock) {}
 
@@ -77,8 +79,15 @@ export class VendedCredentials {
     const current = () => longestMatch([...this.grants.values()].flat(), location);
     let grant = current();
     if (grant !== undefined && (wereRejected || this.clock.now() >= grant.renewAtMs)) {
-      if ((await this.catalog.loadTable(grant.table))?.["table-uuid"] !== grant.uuid) {
-        throw new FatalError(`Table ${grant.table} was dropped or replaced. Restart the task.`);
+      const { table, uuid } = grant;
+      if (!this.loads.has(table)) {
+        this.loads.set(
+          table,
+          this.catalog.loadTable(table).finally(() => this.loads.delete(table)),
+        );
+      }
+      if ((await this.loads.get(table))?.["table-uuid"] !== uuid) {
+        throw new FatalError(`Table ${table} was dropped or replaced. Restart the task.`);
       }
       grant = current();
     }

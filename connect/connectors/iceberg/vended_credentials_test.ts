@@ -161,6 +161,22 @@ Deno.test("vended credentials: a token that expires without notice is renewed", 
   await assertRejects(() => files.write("s3://lake/t/a", BYTES), FatalError, "dropped or replaced");
 });
 
+Deno.test("vended credentials: concurrent requests share a renewal, but not its failure with later ones", async () => {
+  await using lake = new Lake();
+  const { catalog, files } = lake.open();
+  await catalog.loadTable("db.t");
+  const write = () => files.write("s3://lake/t/a", BYTES);
+  await lake.clock.advance(LIFETIME_MS);
+  await Promise.all(Array.from({ length: 32 }, write));
+  assertEquals([lake.tokens.size, lake.rejections], [2, 0]);
+  await lake.clock.advance(LIFETIME_MS);
+  const { loadTable } = catalog;
+  catalog.loadTable = () => Promise.reject(new RetriableError("unavailable"));
+  await assertRejects(write, RetriableError, "unavailable");
+  catalog.loadTable = loadTable;
+  await write();
+});
+
 Deno.test("vended credentials: a denial is retriable, and its error has no secret", async () => {
   await using lake = new Lake();
   lake.vend = () => ({ config: lake.issue("s3://other") });
