@@ -54,6 +54,9 @@ const TABLE_KEY =
 const IMPLIED_KEY =
   /\.(?:path-style-access|schema-force-optional|schema-case-insensitive|token-refresh-enabled)$/;
 
+const SIGV4_KEY =
+  /^iceberg\.catalog\.rest\.(?:signing-|access-key-id|secret-access-key|session-token)/;
+
 const PER_TABLE_KEYS: ConfigDef = {
   "id-columns": NO_UPSERTS,
   "partition-by": NO_PARTITIONS,
@@ -63,6 +66,10 @@ const PER_TABLE_KEYS: ConfigDef = {
 export function fail(name: string, problem: string): never {
   throw new ConfigError(name, `${name}: ${problem}`);
 }
+
+export const usesSigV4 = (config: IcebergConfig): boolean =>
+  config["iceberg.catalog.rest.auth.type"] === "sigv4" ||
+  config["iceberg.catalog.rest.sigv4-enabled"] === "true";
 
 function routeRegexOf(table: string, raw: RawConfig, isRouted: boolean): JavaPattern | null {
   const name = `iceberg.table.${table}.route-regex`;
@@ -150,6 +157,11 @@ export function checkUndeclaredKeys(raw: RawConfig, { tables }: SinkSettings): C
   const routes = tables.map(({ name }) => `iceberg.table.${name}.route-regex`);
   const known = [...Object.keys(ICEBERG_KEYS), ...routes];
   return Object.entries(raw).flatMap(([name, value]): ConfigProblem[] => {
+    if (SIGV4_KEY.test(name) && value !== "" && !usesSigV4(parseConfig(ICEBERG_KEYS, raw))) {
+      const message =
+        `${name} has no effect. Set iceberg.catalog.rest.auth.type=sigv4, or remove it.`;
+      return [{ key: name, severity: "warning", message }];
+    }
     if (!name.startsWith("iceberg.") || value === "" || known.includes(name)) return [];
     if (name.startsWith(HEADER_PREFIX) || name.startsWith(CREATE_PREFIX)) return [];
     if (IMPLIED_KEY.test(name) && value === "true") return [];

@@ -150,8 +150,6 @@ Deno.test("Iceberg sink: validation rejects unsupported settings and tables by n
     "table.db.t.route-regex": "a",
     "catalog.type": "hive",
     "catalog.catalog-impl": "org.apache.iceberg.aws.glue.GlueCatalog",
-    "catalog.rest.signing-name": "glue",
-    "catalog.rest.secret-access-key": "unused",
     "catalog.rest.auth.type": "google",
     "catalog.header.X-Iceberg-Access-Delegation": "remote-signing",
     "catalog.header.Host": "a",
@@ -367,6 +365,14 @@ Deno.test("RestCatalog: signs with the catalog's keys or else those for S3, and 
   }
   const withoutKeys = { ...legacy, "iceberg.tables": "db.t", "iceberg.catalog.uri": server.url };
   assertEquals(await problemsOf(withoutKeys), ["error iceberg.catalog.rest.access-key-id"]);
+});
+
+Deno.test("Iceberg sink: SigV4's keys without SigV4 are only a warning", async () => {
+  await using server = new Server();
+  for (const name of ["signing-name", "signing-region", "secret-access-key"]) {
+    const key = `iceberg.catalog.rest.${name}`;
+    assertEquals(await problemsOf({ ...server.config, [key]: "unused" }), [`warning ${key}`]);
+  }
 });
 
 Deno.test("Iceberg sink: leaves the maintenance to S3 Tables by default", () => {

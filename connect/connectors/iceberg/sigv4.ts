@@ -2,7 +2,7 @@
 import { regionProblem } from "../../../lib/object_store/store_url.ts";
 import type { Credentials } from "../../../lib/object_store/s3/credentials.ts";
 import { Signer } from "../../../lib/object_store/s3/signer.ts";
-import { fail } from "./config.ts";
+import { fail, usesSigV4 } from "./config.ts";
 import type { IcebergConfig } from "./config_keys.ts";
 
 const REST = "iceberg.catalog.rest.";
@@ -16,10 +16,7 @@ export interface SigV4 {
 
 /** Returns null if requests are not signed. Throws `ConfigError`. */
 export function sigV4Of(config: IcebergConfig): SigV4 | null {
-  if (config[`${REST}auth.type`] !== "sigv4" && config[`${REST}sigv4-enabled`] !== "true") {
-    const unused = [...KEYS, ...SCOPE].find((name) => config[`${REST}${name}`]);
-    return unused ? fail(REST + unused, `Set ${REST}auth.type=sigv4, or remove this key`) : null;
-  }
+  if (!usesSigV4(config)) return null;
   for (const name of SCOPE) {
     const isValid = regionProblem(config[`${REST}${name}`] || "default") === null;
     if (!isValid) fail(REST + name, "Must have only letters, digits and hyphens");
