@@ -158,9 +158,7 @@ async function checkRace(
   await requireReadableHistory(table, engines.DuckDB);
   requireSame(`${foreign}`, "", "the engine's files that the sink deleted");
   sink.requireNoWarnings();
-  return error === null
-    ? "it committed"
-    : `it failed: ${error.message.replace(/\s+/g, " ").slice(0, 260)}`;
+  return error === null ? "it committed" : "it failed";
 }
 
 export async function checkEngines(report: Report, lake: Lakehouse): Promise<void> {

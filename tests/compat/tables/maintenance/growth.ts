@@ -8,7 +8,7 @@ import { range } from "./table.ts";
 import type { Held } from "./tap.ts";
 
 /** Costs are averaged over a window of commits, which has several merges and expiries. */
-const FULL = { retainedCount: 50, window: 200, early: 500, late: 5_000 };
+const FULL = { retainedCount: 30, window: 200, early: 500, late: 5_000 };
 const SMALL = { retainedCount: 5, window: 10, early: 30, late: 50 };
 
 type Costs = Readonly<Record<string, number>>;
@@ -31,7 +31,12 @@ async function countOpenedFiles({ table: { lake, name } }: Sink): Promise<number
 
 async function measureAt(report: Report, sink: Sink, end: number, window: number): Promise<Costs> {
   const { tap, table } = sink;
+  const { config } = sink;
+  // The tap would add a third to the time.
+  sink.restart(table.lake.sinkConfig);
   await sink.repeat(end - window - sink.commitCount);
+  sink.requireNoWarnings();
+  sink.restart(config);
   tap.requestCount = tap.byteCount = 0;
   const start = process.cpuUsage();
   await sink.repeat(window);
@@ -50,11 +55,10 @@ async function measureAt(report: Report, sink: Sink, end: number, window: number
 }
 
 /** Also runs the next task's first commit, which finishes an interrupted expiry. */
-async function kill(sink: Sink, held: Held & { commit: Promise<void> }): Promise<void> {
+async function kill(sink: Sink, held: Held): Promise<void> {
   sink.requireNoWarnings();
   sink.restart();
   held.release("drop");
-  await Promise.allSettled([held.commit]);
   await sink.commit();
 }
 
@@ -79,20 +83,23 @@ async function killAtSteps(report: Report, sink: Sink): Promise<string> {
 /** An expiry follows each merge here, and the kills advance through both until a commit completes. */
 async function killAtEachRequest(sink: Sink): Promise<string> {
   sink.msPerCommit = 0;
-  for (let count = 0;; count++) {
+  for (let [count, position, isApplied] = [0, 0, false];; count++) {
     let hasMerged = false;
     const startsMerge = (request: string): boolean => {
       hasMerged = MERGE_READ.test(request);
       if (hasMerged) sink.elapsedMs += EXPIRY_INTERVAL_MS;
       return hasMerged;
     };
-    const patterns = [{ test: startsMerge }, ...range(count >> 1).map(() => ANY)];
-    const held = await sink.reach(patterns, { isApplied: count % 2 > 0, isOver: () => hasMerged });
+    const patterns = [{ test: startsMerge }, ...range(position).map(() => ANY)];
+    const held = await sink.reach(patterns, { isApplied, isOver: () => hasMerged });
     if (held === null) {
       sink.msPerCommit = 1;
       return `${count} kills, ${(await sink.table.orphans()).length} orphan files`;
     }
     await kill(sink, held);
+    // A read changes nothing, so one kill covers both cases.
+    isApplied = !isApplied && !held.request.startsWith("GET ");
+    if (!isApplied) position++;
   }
 }
 

@@ -61,7 +61,7 @@ export class Sink implements Disposable {
   private pending: string[] = [];
   private position: SinkPosition = { topic: "t", partition: 0, offset: 0 };
 
-  private constructor(readonly table: Table, readonly tap: Tap, private config: ConnectorConfig) {}
+  private constructor(readonly table: Table, readonly tap: Tap, public config: ConnectorConfig) {}
 
   static async start(lake: Lakehouse, retainedCount: number, overrides = {}): Promise<Sink> {
     const [table, tap] = [new Table(lake), new Tap()];

@@ -8,6 +8,9 @@ import type { Lakehouse } from "../../../support/connect/iceberg/lakehouse.ts";
 import type { TableReader } from "../../../support/connect/iceberg/readers.ts";
 import { requireSame, requireTrue } from "../../report.ts";
 
+/** Each expiry reads all snapshots of an old branch. */
+const BRANCH_SNAPSHOTS = 2;
+
 export const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
 export class Table implements Disposable {
@@ -30,7 +33,8 @@ export class Table implements Disposable {
   /** Creates a tag or a branch at the current snapshot, and names it after its type. */
   async createRef(type: "tag" | "branch"): Promise<void> {
     const { main } = (await this.load()).refs;
-    const updates = [{ action: "set-snapshot-ref", "ref-name": type, ...main, type }];
+    const retention = type === "branch" && { "min-snapshots-to-keep": BRANCH_SNAPSHOTS };
+    const updates = [{ action: "set-snapshot-ref", "ref-name": type, ...main, ...retention, type }];
     await this.catalog.commit(this.name, { requirements: [], updates });
   }
 
