@@ -7,10 +7,12 @@ import { readCatalog } from "./tables/table_ledger.ts";
 
 /**
  * `pg_upgrade` sets the `datfrozenxid` of `template0` to the old server's next transaction ID, and
- * starts the tables' statistics at zero. It continues the LSNs, so events stay in order.
+ * starts the tables' statistics at zero. It also inserts the publication, so a count of zero there
+ * shows that the statistics were lost since. It continues the LSNs, so events stay in order.
  */
 const EVIDENCE = `
   SELECT datfrozenxid AS next_xid, current_setting('track_counts')::bool AND NOT pg_is_in_recovery() AND
+    pg_stat_get_tuples_inserted('pg_publication'::regclass) > 0 AND
     NOT EXISTS (SELECT FROM pg_stat_all_tables
       WHERE relid = ANY ($1::oid[]) AND n_tup_ins + n_tup_upd + n_tup_del > 0) AS is_unwritten
   FROM pg_database WHERE datname = 'template0'`;

@@ -109,8 +109,12 @@ postgresTest("PostgreSQL source: pg_upgrade", async (t) => {
       (await db.sql("SELECT pg_stat_get_tuples_inserted('p_1'::regclass)"))[0] !== "0"
     );
     await expectRefusal(db, "late", late, "written");
-    await db.sql("TRUNCATE p; SELECT pg_stat_force_next_flush()");
-    await db.sql("SELECT pg_stat_reset()");
+    // Recovery discards the statistics, as after a restore or a failover.
+    await db.server.crash();
+    await db.restart();
+    await expectRefusal(db, "late", late, "written");
+    // A new publication makes the statistics look complete, so only the table's file differs.
+    await db.sql("CREATE PUBLICATION other; TRUNCATE p; SELECT pg_stat_force_next_flush()");
     await expectRefusal(db, "late", late, "written");
   });
 });
