@@ -98,6 +98,26 @@ async function healthyStream(db: CdcDatabase): Promise<void> {
   await untilNoLag(run);
 }
 
+async function blockedHeartbeat(db: CdcDatabase): Promise<void> {
+  await using run = db.run({
+    ...CONFIG,
+    "heartbeat.action.query": "SELECT pg_advisory_xact_lock(1)",
+  });
+  await run.untilStreaming();
+  await untilNoLag(run);
+  await db.sql("SELECT pg_advisory_lock(1)");
+  const delivered = untilRow(run, -4);
+  try {
+    await db.until("SELECT count(*) > 0 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted");
+    await db.sql("INSERT INTO t VALUES (-4)");
+    await until(() => (run.skippedMs += 1_000, run.progress.lagMs! >= MINUTE_MS));
+  } finally {
+    await db.sql("SELECT pg_advisory_unlock(1)");
+    await delivered;
+  }
+  await untilNoLag(run);
+}
+
 async function stoppedStandby(db: CdcDatabase, standby: PostgresServer): Promise<void> {
   await using run = db.run(CONFIG);
   await run.untilStreaming();
@@ -151,7 +171,13 @@ async function standbySource(db: CdcDatabase, standby: PostgresServer): Promise<
     run.untilStreaming().finally(() => isStreaming = true),
     until(async () => (await db.sql("SELECT pg_log_standby_snapshot()"), isStreaming)),
   ]);
+  await using connection = await standby.connect();
+  await connection.query("SELECT pg_wal_replay_pause()");
+  const isPaused = "SELECT WHERE pg_get_wal_replay_pause_state() = 'paused'";
+  await until(async () => (await connection.query(isPaused)).rowCount > 0);
   await db.sql("INSERT INTO t VALUES (-3)");
+  await run.until(() => (run.skippedMs += 1_000, run.progress.lagMs! >= MINUTE_MS));
+  await connection.query("SELECT pg_wal_replay_resume()");
   await untilRow(run, -3);
   await expectNoBlocker(run);
   await untilNoLag(run);
@@ -166,8 +192,9 @@ postgresTest("PostgreSQL source: failover slots", async (t) => {
   const steps = {
     "validation warns if synchronized_standby_slots is empty": missingSetting,
     "other writes cause no lag, and backpressure causes lag but no blocker": healthyStream,
+    "a heartbeat query that waits for a lock causes lag": blockedHeartbeat,
     "a stopped standby causes lag and a blocker, until it is back": stoppedStandby,
-    "a stream from a standby has no blocker": standbySource,
+    "a stream from a standby has lag while its replay is paused, and no blocker": standbySource,
     "a task retries until the promotion, and then reports a stale setting": promotion,
   };
   for (const [name, step] of Object.entries(steps)) {

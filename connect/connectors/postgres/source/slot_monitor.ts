@@ -118,7 +118,7 @@ export class SlotMonitor implements Disposable {
   private blocker: TaskProblem | null = null;
   private blockedSinceMs = 0;
   private phaseStartMs = 0;
-  private isQuerying = false;
+  private queryStartMs: number | null = null;
   private isStopped = false;
 
   constructor(private readonly session: Session) {}
@@ -143,9 +143,10 @@ export class SlotMonitor implements Disposable {
   }
 
   private async refresh(): Promise<void> {
-    if (this.isQuerying) return;
-    this.isQuerying = true;
+    // The stream shares the connection, so it waits too, as for a heartbeat query that needs a lock.
+    if (this.queryStartMs !== null) return this.report(this.queryStartMs);
     const { catalog, config, context } = this.session;
+    this.queryStartMs = context.clock.monotonic();
     try {
       if (config["snapshot.mode"] !== "initial_only") this.slot = await findSlot(catalog, config);
       if (this.slot !== null) await this.sample(this.slot);
@@ -156,7 +157,7 @@ export class SlotMonitor implements Disposable {
       context.logger.debug("failed to inspect the replication slot", { error: String(error) });
       this.slot = this.blocker = null;
     }
-    this.isQuerying = false;
+    this.queryStartMs = null;
     if (!this.isStopped) this.report();
   }
 
@@ -193,12 +194,14 @@ export class SlotMonitor implements Disposable {
     return blocker === undefined ? null : blockedProblem(blocker);
   }
 
-  private report(): void {
+  private report(stalledSinceMs?: number): void {
     const { slot, blocker, session: { phase, lagMs, snapshotStep, context } } = this;
     const nowMs = context.clock.monotonic();
     const isBlocked = blocker !== null && nowMs - this.blockedSinceMs > BLOCKED_MS_MAX;
     // New changes wait until the snapshot is complete.
-    const sinceMs = phase === "snapshot" ? this.phaseStartMs : this.samples.at(0)?.timeMs;
+    const sinceMs = phase === "snapshot"
+      ? this.phaseStartMs
+      : this.samples.at(0)?.timeMs ?? stalledSinceMs;
     const waitMs = sinceMs === undefined ? null : Math.round(nowMs - sinceMs);
     context.report({
       ...progressOf(phase, slot, waitMs === null ? lagMs : Math.max(lagMs ?? 0, waitMs)),

@@ -21,7 +21,7 @@ export interface Slot {
   readonly awaitsPromotion: boolean;
   readonly confirmedLsn: bigint;
   readonly restartLsn: bigint | null;
-  /** The end of the server's WAL. */
+  /** The end of the server's WAL, which a standby may have yet to replay. */
   readonly serverLsn: bigint;
 }
 
@@ -48,7 +48,8 @@ export async function findSlot(
 ): Promise<Slot | null> {
   const name = config["slot.name"];
   const sql = `
-    SELECT *, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+    SELECT *, CASE WHEN pg_is_in_recovery()
+      THEN greatest(pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn())
       ELSE pg_current_wal_flush_lsn() END AS server_lsn, pg_is_in_recovery() AS is_standby
     FROM pg_replication_slots WHERE slot_name = $1`;
   const [row] = await queryJson<SlotRow>(connection, sql, name);
