@@ -94,14 +94,17 @@ export function generatedColumnProblems(
   if (config["generated.column.headers"]) return [];
   const canPublish = server.version >= GENERATED_COLUMNS_SINCE_VERSION;
   const publish = `Run \`ALTER PUBLICATION ${quoteIdentifier(config["publication.name"])} ` +
-    "SET (publish_generated_columns = stored)`. Otherwise, add";
+    "SET (publish_generated_columns = stored)`. Otherwise, omit";
+  const list = config["column.include.list"].length > 0
+    ? "from column.include.list"
+    : "with column.exclude.list";
   return includedColumns(config, withPublishedColumns(table, part))
     .filter(({ name, isGenerated }) => isGenerated && !(canPublish && part?.columns.includes(name)))
     .map(({ name, isVirtual }) => ({
       code: COLUMN_OMITTED,
       table: qualifiedName(table),
       cause: `Only snapshots have the generated column ${name}, so each change loses its value.`,
-      remedy: `${canPublish && !isVirtual ? publish : "Add"} it to column.exclude.list. ` +
+      remedy: `${canPublish && !isVirtual ? publish : "Omit"} it ${list}. ` +
         "If the sink computes it, as the PostgreSQL sink can, set generated.column.headers=true.",
     }));
 }

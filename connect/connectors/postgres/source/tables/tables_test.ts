@@ -289,6 +289,10 @@ async function generatedColumns(db: CdcDatabase): Promise<void> {
   assertEquals(await check(), ["public.p column_omitted", "public.t column_omitted"]);
   assertEquals(await check({ "generated.column.headers": "true" }), []);
   assertEquals(await check({ "column.exclude.list": "public.p.g" }), ["public.t column_omitted"]);
+  // The two lists exclude each other.
+  const { problems } = await catchUp(db, { ...config, "column.include.list": ".*" }, committed);
+  const omitted = problems!.find(({ code }) => code === "column_omitted")!;
+  assert(omitted.remedy.includes("from column.include.list"), omitted.remedy);
   if (POSTGRES_MAJOR_VERSION < 18) return;
   await db.sql("UPDATE t SET id = id + 2");
   const [, publish] = (await catchUp(db, config, committed)).problems!
