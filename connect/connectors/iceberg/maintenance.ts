@@ -55,6 +55,8 @@ interface TableState {
   /** For `planMerge`. */
   readonly settled: Set<string>;
   readonly probe: MetadataProbe;
+  /** The files of a merge that is not known to be committed. */
+  unconfirmed?: { readonly uuid: string; readonly sequence: number; readonly files: string[] };
 }
 
 /** Every step can be interrupted, and none is retried before the table's next commit. */
@@ -143,6 +145,7 @@ export class Maintenance {
 
   private async merge(name: string, table: TableMetadata, state: TableState): Promise<void> {
     const { catalog, files, settings: { branch, bufferBytesMax }, context } = this.parts;
+    await this.deleteUncommitted(name, state);
     const [head] = historyOf(table, branch);
     const key = offsetsKey(context.connectorName);
     const offsets = head?.summary?.[key];
@@ -154,19 +157,19 @@ export class Maintenance {
     const history = historyOf(await catalog.loadTable(name, "all") ?? table, branch);
     if (history.some(isCompacting)) return;
     const plan = await planMerge(files, table, current, bufferBytesMax, state.settled);
-    await this.replace(name, table, plan, { [key]: offsets });
+    await this.replace(name, table, plan, { [key]: offsets }, state);
+    await this.deleteUncommitted(name, state);
   }
 
-  /** Deletes the files that it wrote if the commit has certainly failed. */
   private async replace(
     name: string,
     table: TableMetadata,
     plan: Replaced,
     properties: Properties,
+    state: TableState,
   ): Promise<void> {
-    const { catalog, settings: { branch, codec }, context: { clock, signal } } = this.parts;
-    const { files: storage } = this.parts;
-    let unused: string[] = [];
+    const { files: storage, settings: { branch, codec }, context: { clock, signal } } = this.parts;
+    const unused: string[] = [];
     const files: Storage = {
       read: (location) => storage.read(location),
       write: (location, bytes) => (unused.push(location), storage.write(location, bytes)),
@@ -178,19 +181,33 @@ export class Maintenance {
       }
       const change = { table, branch, dataFiles, properties, nowMs: clock.now(), replaced: plan };
       const commit = await prepareSnapshot(files, change);
-      const written = unused;
-      unused = [];
-      if (await this.commit(name, commit)) return;
-      // A proxy's repetition of a successful commit also conflicts. No later one can have this sequence number.
-      const { snapshots = [] } = await catalog.loadTable(name, "all") ?? {};
-      const rival = snapshots.find((each) => each["sequence-number"] === nextSequence(table));
-      if (rival !== undefined && !written.includes(rival["manifest-list"])) unused = written;
+      const [uuid, sequence] = [table["table-uuid"], nextSequence(table)];
+      state.unconfirmed = { uuid, sequence, files: unused.splice(0) };
+      if (await this.commit(name, commit)) state.unconfirmed = undefined;
     } finally {
       for (const location of unused) await storage.delete(location);
     }
   }
 
-  private update(name: string, table: TableMetadata, action: string, fields: object) {
+  /** A response proves nothing, because a proxy may repeat a commit. Only one snapshot can have a sequence number. */
+  private async deleteUncommitted(name: string, state: TableState): Promise<void> {
+    if (state.unconfirmed === undefined) return;
+    const { uuid, sequence, files } = state.unconfirmed;
+    const table = await this.parts.catalog.loadTable(name, "all");
+    const winner = table?.snapshots.find((each) => each["sequence-number"] === sequence);
+    if (table?.["table-uuid"] === uuid && winner && !files.includes(winner["manifest-list"])) {
+      for (const location of files) await this.parts.files.delete(location);
+    }
+    // After a conflict, the sequence number may be free until the sink's next commit.
+    if (table === null || nextSequence(table) !== sequence) state.unconfirmed = undefined;
+  }
+
+  private update(
+    name: string,
+    table: TableMetadata,
+    action: string,
+    fields: object,
+  ): Promise<boolean> {
     const requirements = [{ type: "assert-table-uuid", uuid: table["table-uuid"] }];
     return this.commit(name, { requirements, updates: [{ action, ...fields }] });
   }
