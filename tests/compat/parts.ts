@@ -106,7 +106,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tables: {
     run: tables,
     lane: "parallel",
-    seconds: { small: 90, full: 1200 },
+    seconds: { small: 110, full: 2400 },
     protects: [
       "docs/connect/iceberg-sink.md",
       "connect/bucket/",

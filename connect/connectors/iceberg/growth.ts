@@ -2,7 +2,7 @@
 import type { TableFiles, TableMetadata } from "./catalog.ts";
 import type { SinkSettings } from "./config.ts";
 import { offsetsKey } from "./offsets.ts";
-import { smallFileBytes } from "./small_files.ts";
+import { effectiveSize, smallFileBytes } from "./small_files.ts";
 import { historyOf, isRejection } from "./snapshots.ts";
 import { DELETES_METADATA_KEY, isMaintained, isSet, metadataVersions } from "./table_properties.ts";
 
@@ -32,8 +32,10 @@ export function historyWarning(
 
 export function smallFilesWarning(table: TableMetadata, settings: SinkSettings): string | null {
   const { summary = {} } = historyOf(table, settings.branch).at(0) ?? {};
-  const [files, bytes] = [summary["total-data-files"], summary["total-files-size"]].map(Number);
-  return files >= SMALL_FILES_WARNING && bytes / files < smallFileBytes(settings.bufferBytesMax) / 4
+  const total = (name: string): number => Number(summary[`total-${name}`]);
+  const files = total("data-files");
+  const average = effectiveSize(table, total("files-size"), total("records")) / files;
+  return files >= SMALL_FILES_WARNING && average < smallFileBytes(settings.bufferBytesMax) / 4
     ? `The table has ${files} data files, most of them small, which slows queries.`
     : null;
 }

@@ -370,6 +370,12 @@ Deno.test("maintenance: an existing table is opt-in, and its backlog is then rem
   assertEquals([await site.idsOf("main"), site.orphans], [range(344), []]);
 });
 
+Deno.test("maintenance: files with many values are not small, however well they compress", async () => {
+  const site = await new Site().commit();
+  site.lake.change(TABLE, { "last-column-id": SETTINGS.bufferBytesMax });
+  assertEquals((await site.commit(30)).lake.entries(TABLE).length, 31);
+});
+
 Deno.test("maintenance: large manifests of small files are merged too", async () => {
   const site = await new Site({ maintenance: "none" }).commit(101);
   const [manifest] = site.lake.manifests(TABLE);
@@ -456,9 +462,14 @@ Deno.test("maintenance: warns of a history that nothing bounds, and of many smal
     await site.maintenance.run([TABLE]);
     assertEquals(site.warnings, warnings, `${maintenance} ${snapshotCount}`);
   }
-  for (const [files, bytes, isWarned] of [[1_999, 1, 0], [2_000, 1, 1], [2_000, 1e9, 0]]) {
+  const totals = [[1_999, 1, 1, 0], [2_000, 1, 1, 1], [2_000, 1e9, 1, 0], [2_000, 1, 1e9, 0]];
+  for (const [files, bytes, rows, isWarned] of totals) {
     const site = await new Site().commit();
-    const summary = { "total-data-files": String(files), "total-files-size": String(bytes) };
+    const summary = {
+      "total-data-files": `${files}`,
+      "total-files-size": `${bytes}`,
+      "total-records": `${rows}`,
+    };
     site.lake.change(TABLE, { snapshots: [{ ...site.table.snapshots[0], summary }] });
     await site.maintenance.run([TABLE]);
     assertEquals(site.warnings, isWarned ? ["too_many_small_files"] : []);
@@ -534,13 +545,14 @@ Deno.test("groupsToMerge: over a year of commits, a row is rewritten a few times
   const fileOf = (rows: number): DataFile => (
     { file_path: "", record_count: BigInt(rows), file_size_in_bytes: BigInt(3000 + 20 * rows) }
   );
+  const sizeOf = (file: DataFile): number => Number(file.file_size_in_bytes);
   for (const rowsMax of [1, 100, 10_000]) {
     const random = new SeededRandom(rowsMax);
     let [small, written, rewritten]: [DataFile[], number, number] = [[], 0, 0];
     for (let commit = 1; commit <= 105_000; commit++) {
       small.push(fileOf(1 + random.below(rowsMax)));
       written += Number(small.at(-1)!.record_count);
-      for (const group of commit % 7 === 0 ? groupsToMerge(small, bufferBytes) : []) {
+      for (const group of commit % 7 === 0 ? groupsToMerge(small, bufferBytes, sizeOf) : []) {
         const sum = (key: string) => group.reduce((sum, each) => sum + Number(each[key]), 0);
         assert(sum("file_size_in_bytes") <= bufferBytes / 2);
         rewritten += sum("record_count");

@@ -36,13 +36,24 @@ const GROUPS_MAX = 5;
 const groupBytesMax = (bufferBytes: number): number => bufferBytes / 2;
 export const smallFileBytes = (bufferBytes: number): number => groupBytesMax(bufferBytes) / 4;
 
+/** Each value counts as at least a byte, because the time of a merge does not depend on the compression. */
+export const effectiveSize = (table: TableMetadata, bytes: number, rows: number): number =>
+  Math.max(bytes, rows * table["last-column-id"]);
+
+type SizeOf = (file: DataFile) => number;
+
 /** Returns the run of `files`, which are sorted by rows, that grows its largest file the most. */
-function bestGroup(files: readonly DataFile[], countMax: number, bytesMax: number): DataFile[] {
+function bestGroup(
+  files: readonly DataFile[],
+  countMax: number,
+  bytesMax: number,
+  sizeOf: SizeOf,
+): DataFile[] {
   let best = { start: 0, end: 0, growth: 1 };
   for (let last = 1; last < files.length; last++) {
     let [start, bytes, rows] = [last + 1, 0, 0];
     while (start > 0 && last + 1 - start < countMax) {
-      bytes += Number(files[start - 1].file_size_in_bytes);
+      bytes += sizeOf(files[start - 1]);
       if (bytes > bytesMax) break;
       rows += Number(files[--start].record_count);
     }
@@ -52,12 +63,16 @@ function bestGroup(files: readonly DataFile[], countMax: number, bytesMax: numbe
   return files.slice(best.start, best.end);
 }
 
-export function groupsToMerge(small: readonly DataFile[], bufferBytes: number): DataFile[][] {
+export function groupsToMerge(
+  small: readonly DataFile[],
+  bufferBytes: number,
+  sizeOf: SizeOf,
+): DataFile[][] {
   let left = small.toSorted((a, b) => Number(a.record_count - b.record_count));
   const groups: DataFile[][] = [];
   for (let excess = small.length - SMALL_FILES; excess > 0 && groups.length < GROUPS_MAX;) {
     const countMax = Math.min(excess + 1 + SLACK_FILES, GROUP_FILES_MAX);
-    const group = bestGroup(left, countMax, groupBytesMax(bufferBytes));
+    const group = bestGroup(left, countMax, groupBytesMax(bufferBytes), sizeOf);
     if (group.length === 0) break;
     groups.push(group);
     left = left.filter((each) => !group.includes(each));
@@ -88,9 +103,11 @@ export async function planMerge(
 ): Promise<Replaced> {
   const own = current.filter((each) => isMergeable(table, each));
   const manifests = own.filter(isSmallManifest).slice(0, MANIFESTS_MAX);
+  const sizeOf: SizeOf = (file) =>
+    effectiveSize(table, Number(file.file_size_in_bytes), Number(file.record_count));
   const smallOf = (entries: readonly ManifestEntry[]): DataFile[] =>
     entries.map(({ data_file }) => data_file)
-      .filter((each) => each.file_size_in_bytes < smallFileBytes(bufferBytes));
+      .filter((each) => sizeOf(each) < smallFileBytes(bufferBytes));
   const entries: ManifestEntry[] = [];
   await forEachConcurrently(manifests, async ({ manifest_path }) => {
     for (const entry of await readFile(files, LIVE_ENTRIES, manifest_path)) entries.push(entry);
@@ -104,7 +121,7 @@ export async function planMerge(
       for (const entry of more) entries.push(entry);
     }
   }
-  return { manifests, entries, groups: groupsToMerge(smallOf(entries), bufferBytes) };
+  return { manifests, entries, groups: groupsToMerge(smallOf(entries), bufferBytes, sizeOf) };
 }
 
 /** Writes the rows of a group to one file, with the table's current schema. */
