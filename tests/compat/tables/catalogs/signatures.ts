@@ -9,7 +9,9 @@ import { cached } from "../../paths.ts";
 import { requireSame } from "../../report.ts";
 
 const CATALOGS = 100;
-const PROGRAM = fileURLToPath(new URL("SdkSigner.java", import.meta.url));
+const PROGRAM = fileURLToPath(
+  new URL("../../../support/connect/iceberg/SdkSigner.java", import.meta.url),
+);
 const ARN = "arn:aws:s3tables:eu-west-1:111122223333:bucket/lake";
 const PREFIXES = [
   "",
