@@ -40,8 +40,8 @@ const REMEDIES = {
     `\`CALL system.rewrite_data_files('${table}')\` in Spark daily.`,
   files_not_deleted: (_, table) => `Fix the cause, and run ${removeOrphans(table)} once.`,
   metadata_not_deleted: (connector, table) =>
-    `Upgrade the catalog, or allow it to delete files. Otherwise, run ${removeOrphans(table)} ` +
-    `regularly, and ${dismissCommand(connector, table)}.`,
+    `Upgrade the catalog, allow it to delete files, or run ${removeOrphans(table)} ` +
+    `regularly. Then run ${dismissCommand(connector, table)}.`,
   maintenance_failed: () =>
     "Fix the cause, and the sink tries again after the next commit. If something else maintains " +
     "the table, set iceberg.tables.maintenance=none.",

@@ -25,6 +25,7 @@ async function write(
   node: OperatedNode,
   name: string,
   catalog: ConnectorConfig,
+  warning?: string,
 ): Promise<string[]> {
   const tables = [`${name}.t`, `${name}.t2`];
   using client = node.process.client();
@@ -51,6 +52,7 @@ async function write(
     ]);
     await node.waitUntilDrained(name, name);
   }
+  if (warning !== undefined) await node.resolve(name, warning, tables);
   await node.waitUntilHealthy(name);
   const failure = node.process.log.find((line) =>
     line.message === "failed to maintain table" && line.connector === name
@@ -96,7 +98,7 @@ async function checkSeaweedFs(node: OperatedNode): Promise<string> {
   await using directory = await TemporaryDirectory.create();
   await using server = await startSeaweedFs(directory);
   const { catalog } = server;
-  const tables = await write(node, "seaweed", prefixed(catalog));
+  const tables = await write(node, "seaweed", prefixed(catalog), "metadata_not_deleted");
   const keys = {
     "rest.access-key-id": catalog["s3.access-key-id"],
     "rest.secret-access-key": catalog["s3.secret-access-key"],

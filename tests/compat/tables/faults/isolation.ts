@@ -4,15 +4,18 @@ import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import type { ConnectorConfig } from "../../../support/connect/connect_api.ts";
 import { Lakehouse } from "../../../support/connect/iceberg/lakehouse.ts";
 import { POSTGRES_SKIP_REASON } from "../../../support/connect/postgres.ts";
-import { type Report, requireTrue } from "../../report.ts";
+import type { Report } from "../../report.ts";
 import { Shop, SINK, SOURCE } from "../guide/shop.ts";
 import { OperatedNode } from "../operated_node.ts";
 import { CommitProxy } from "./commit_proxy.ts";
 
 /** Waits for the problem, and for a later change of the other table. */
 async function requirePause({ node, database, duckDb }: Shop, code: string): Promise<TaskProblem> {
-  const problem = await node.waitForProblem(SINK, code, "shop.orders");
-  requireTrue(problem.cause.includes("lake.public.orders-"), `no partition in: ${problem.cause}`);
+  // The status first lists the retries that precede the pause, with the same code.
+  const problem = await node.waitFor(SINK, "a paused partition", async () => {
+    const first = await node.waitForProblem(SINK, code, "shop.orders");
+    return first.cause.includes("lake.public.orders-") && first;
+  });
   const body = crypto.randomUUID();
   await database.query(`UPDATE customers SET body = '${body}'`);
   const query = `FROM customers WHERE body = '${body}'`;
