@@ -327,7 +327,7 @@ Deno.test("maintenance: a merge is abandoned after a conflict, and its files are
 Deno.test("maintenance: a catalog that rejects every merge accumulates no files", async () => {
   const site = await new Site().commit(21);
   site.lake.commit = (name, commit) =>
-    (commit.updates[0].snapshot as Snapshot)?.summary!.operation === "replace"
+    (commit.updates[0].snapshot as Snapshot)?.summary?.operation === "replace"
       ? Promise.reject(new RetriableError("forbidden"))
       : MemoryLake.prototype.commit.call(site.lake, name, commit);
   assertEquals((await site.commit(5)).warnings, ["maintenance_failed"]);
