@@ -35,6 +35,14 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
     return "topic-id";
   }
 
+  pause(): void {
+    throw new Error("the sink paused a partition");
+  }
+
+  isCaughtUp(): boolean {
+    return true;
+  }
+
   partitionCount(): Promise<number> {
     return Promise.resolve(1);
   }
