@@ -155,7 +155,6 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   "ajv-formats": "services/registry/schemas/json/validation.ts",
   "fast-check": "lib/testing/fast_check.ts",
   "hdr-histogram-js": "bench/histogram.ts",
-  hyparquet: "connect/tables/parquet_merge.ts",
   "hyparquet/src/column.js": "connect/tables/parquet_merge.ts",
   "hyparquet/src/datapage.js": "connect/tables/parquet_merge.ts",
   "hyparquet-writer": "connect/tables",
