@@ -16,8 +16,10 @@ export async function buildIfChanged(
   const found = await Deno.readTextFile(stamp).catch(() => "");
   if (found === digest) return;
   log(`installing ${name}`);
-  await build(await emptyDirectory(cached(name)));
   await Deno.mkdir(cached("stamps"), { recursive: true });
+  // Otherwise a failed build would pass as complete once its sources are reverted.
+  await Deno.writeTextFile(stamp, "");
+  await build(await emptyDirectory(cached(name)));
   await Deno.writeTextFile(stamp, digest);
 }
 
