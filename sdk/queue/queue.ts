@@ -158,7 +158,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     timeoutMs = this.#timeoutMs ?? ADMIN_TIMEOUT_MS,
   ): Promise<R> {
     this.#requireOpen();
-    const cluster = this.#openCluster();
+    const cluster = this.#openCluster({ retryTimeoutMs: timeoutMs });
     try {
       return await this.#calls.run(name, timeoutMs, cluster, run(cluster));
     } finally {
