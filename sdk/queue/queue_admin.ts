@@ -1,21 +1,17 @@
 /** Implements `counts`, `deadLetters` and `replay` of `Queue`, with their deadlines. */
+import { countDelayedJobs } from "../../client/admin/delayed_jobs.ts";
 import { nullOn } from "../../client/admin/requests.ts";
 import { ifAvailable } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
+import { DeadLetterCounter, readPage, unreplayedRanges } from "../../client/replay/unreplayed.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { requireTimeout } from "../runtime/calls.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import { CallDeadline } from "../streams/cluster/call_deadline.ts";
 import type * as api from "./api.d.ts";
 import { countUnfinished, readInFlight, toJobCounts } from "./counts.ts";
-import {
-  DeadLetterCounter,
-  readPage,
-  toDeadLetter,
-  unreplayedRanges,
-} from "./dead_letter_reader.ts";
-import { countDelayed } from "./delayed/topic.ts";
+import { toDeadLetter } from "./dead_letter_reader.ts";
 import type { QueueName } from "./policy.ts";
 import { replayDeadLetters } from "./replay.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
@@ -66,7 +62,7 @@ export class QueueAdmin {
         ifKnown(countUnfinished(cluster, queue)),
         ifKnown(readInFlight({ cluster, monitor }, queue)),
         ifKnown(this.#counter.count(cluster)),
-        ifKnown(countDelayed(cluster, queue.topic)),
+        ifKnown(countDelayedJobs(cluster, queue.topic).then((jobs) => jobs?.delayed ?? 0)),
         // This error is retriable, so it would otherwise look like an outage.
         ifKnown(
           cluster.topic(queue.topic).catch((error) =>

@@ -1,9 +1,9 @@
 /** Runs the replay of `takhin group replay`, which stores the position for both. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { replaySteps } from "../../client/replay/group_replay.ts";
+import { unreplayedRanges } from "../../client/replay/unreplayed.ts";
 import { schedulerOf } from "../../lib/async/scheduler.ts";
 import type { ReplayProblem, ReplayResult } from "./api.d.ts";
-import { unreplayedRanges } from "./dead_letter_reader.ts";
 
 const PROBLEMS_MAX = 100;
 

@@ -9,7 +9,7 @@ import { DeliveryState } from "../../../coordinator/share/persister.ts";
 import { until } from "../../../lib/testing/wait.ts";
 import { DeadLetterHeader } from "../../../protocol/dead_letter_headers.ts";
 import { WriteShareGroupState } from "../../../protocol/messages/85_write_share_group_state.ts";
-import { readPage, unreplayedRanges } from "../../../sdk/queue/dead_letter_reader.ts";
+import { readPage, unreplayedRanges } from "../../../client/replay/unreplayed.ts";
 import { textOf } from "../../../sdk/queue/jobs.ts";
 import { Queue, RejectError } from "../../../sdk/queue/mod.ts";
 import { DELIVERY_LIMIT } from "../../../sdk/queue/policy.ts";
