@@ -1,5 +1,5 @@
 /** The tools that health checks call to find out whether a broker is ready. */
-import { supportedApis } from "../../../client/admin/api_versions.ts";
+import { supportedApis } from "../../../client/versions/supported_apis.ts";
 import { type ClusterClient, isRetriableError, type Node } from "../../../client/cluster.ts";
 import { ArgumentError, type Arguments, readArguments } from "../../../lib/text/args.ts";
 import { type Command, ExitCode, noArguments } from "../../command.ts";

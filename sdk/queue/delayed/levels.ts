@@ -1,23 +1,13 @@
-/**
- * Decides where and how long a delayed job waits (ADR 64). Each level is a partition that holds all its jobs for the
- * same time, so only its first jobs need to be in memory. All times are the broker's.
- */
+/** Decides where and how long a delayed job waits (ADR 64). Only the first jobs of a level need to be in memory. */
 import { isDate } from "node:util/types";
+import { DUE_HEADER, dueTimeOf, holdMs, remainingMsMin } from "../../../protocol/delayed_jobs.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import type { AddOptions } from "../api.d.ts";
 import { textOf } from "../jobs.ts";
 
-export const LEVELS = 24;
-
-/** Unix time in milliseconds, or "+" and the delay after the record's timestamp. */
-const DUE_HEADER = "__takhin.job.due";
-
 /** The header has a fixed length, so that a job that fits the size limit once fits it at every level. */
 const DUE_LENGTH = 16;
-
-/** A job leaves a level with a quarter of the holding time to spare, in which a burst ahead of it can move on. */
-const SLACK = 1.25;
 
 /** A longer delay is usually a Unix time, or has the wrong unit. */
 const DELAY_MS_MAX = 10 * 366 * 86_400_000;
@@ -27,12 +17,9 @@ const DUE_MS_MIN = 1e11;
 
 const encoder = new TextEncoder();
 
-/** Level 0 instead holds each job until it is due. */
-export const holdMs = (level: number): number => 250 * 2 ** level;
-
 export function levelFor(remainingMs: number): number {
   let level = 0;
-  while (level + 1 < LEVELS && holdMs(level + 1) * SLACK <= remainingMs) level++;
+  while (remainingMsMin(level + 1) <= remainingMs) level++;
   return level;
 }
 
@@ -72,13 +59,6 @@ export function delayed(record: RecordInput, due: Due): Hop {
   const header = [encoder.encode(DUE_HEADER), encoder.encode(text.padEnd(DUE_LENGTH))] as const;
   const headers = [...record.headers ?? [], header];
   return { record: { ...record, headers }, level: levelFor(remainingMs) };
-}
-
-/** Like any record in the queue's topic, one without a due time is a job that can run now. */
-function dueTimeOf({ headers, timestamp }: Record): number {
-  const text = textOf(headers.findLast(([name]) => textOf(name) === DUE_HEADER)?.[1] ?? null);
-  if (text === null || !/^\+?\d{1,15} *$/.test(text)) return timestamp;
-  return Number(text) + (text.startsWith("+") ? timestamp : 0);
 }
 
 /** The queue's retention counts from the new timestamp. */

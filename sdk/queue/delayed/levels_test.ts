@@ -3,9 +3,10 @@ import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { seedsOf } from "../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { holdMs, LEVELS } from "../../../protocol/delayed_jobs.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import { BrokerTime } from "./broker_time.ts";
-import { delayed, dueOf, holdMs, type Hop, levelFor, LEVELS, Page } from "./levels.ts";
+import { delayed, dueOf, type Hop, levelFor, Page } from "./levels.ts";
 
 const YEAR_MS = 365 * 86_400_000;
 const JOBS = 30;

@@ -7,13 +7,10 @@ import {
   type VisibleTopic,
   withSupportedConfigs,
 } from "../../../client/admin/derived_topics.ts";
-import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
-import { nullOn } from "../../../client/admin/requests.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
 import { currentTopic } from "../../../client/producer/topic_sender.ts";
+import { delayedTopicOf, LEVELS } from "../../../protocol/delayed_jobs.ts";
 import {
-  DELAYED_SUFFIX,
   derivedConfigs,
   ENCRYPTION,
   MASK_SOURCES,
@@ -21,15 +18,12 @@ import {
   TIERING,
   UPLOAD_LAG,
 } from "../../../protocol/derived_topic.ts";
-import { holdMs, LEVELS } from "./levels.ts";
+
+export { ABSENT, hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
+export { delayedTopicOf };
 
 /** Forwarders read the broker's time by appending an empty record to this partition. */
 export const CLOCK_PARTITION = LEVELS;
-
-/** The name is invalid if that of the queue is close to the maximum length. */
-export const ABSENT = ["UNKNOWN_TOPIC_OR_PARTITION", "INVALID_TOPIC_EXCEPTION"] as const;
-
-const ALL_LEVELS = Array.from({ length: LEVELS }, (_, level) => level);
 
 const TIMESTAMPS = { "message.timestamp.type": "LogAppendTime" };
 const RETENTION = { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" };
@@ -40,9 +34,6 @@ const SEGMENTS = { "segment.bytes": String(64 * 1024 * 1024) };
 
 /** A restore must find a job in its new level before it finds the commit in the old one. */
 const UPLOADS = { [UPLOAD_LAG]: "30000" };
-
-/** It also names the forwarders' group, which all share groups of the queue's topic have in common. */
-export const delayedTopicOf = (queue: string): string => queue + DELAYED_SUFFIX;
 
 const configsOf = (cluster: ClusterClient, topic: string, keys: readonly string[]) =>
   cluster.withRetries(() => readConfigs(cluster, topicResource(topic), { keys }));
@@ -104,36 +95,4 @@ export async function setUpDelayedTopic(cluster: ClusterClient, queue: string): 
   );
   await requireUsable(cluster, queue);
   await requireRetention(cluster, queue);
-}
-
-/** Whether a level still has a job that should have left it before `cutoffMs`. It needs no permission on the group. */
-export async function hasOverdueJobs(
-  cluster: ClusterClient,
-  topic: string,
-  cutoffMs: number,
-): Promise<boolean> {
-  const ends = await listOffsets(cluster, topic, ALL_LEVELS, LATEST);
-  for (const [level, start] of await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST)) {
-    if (start >= ends.get(level)!) continue;
-    const recent = await listOffset(cluster, topic, level, cutoffMs - holdMs(level));
-    if (recent !== start && await listOffset(cluster, topic, level, EARLIEST) === start) {
-      return true;
-    }
-  }
-  return false;
-}
-
-/** The end offsets are read last, so a job that changes its level can count twice, but is never missed. */
-export async function countDelayed(cluster: ClusterClient, queue: string): Promise<number> {
-  const topic = delayedTopicOf(queue);
-  const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
-  if (metadata === null || metadata.partitions.length <= CLOCK_PARTITION) return 0;
-  const committed = await committedOffsets(cluster, topic);
-  const starts = await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST);
-  let count = 0;
-  for (const [level, end] of await listOffsets(cluster, topic, ALL_LEVELS, LATEST)) {
-    const forwarded = committed.get(partitionName(topic, level))?.offset ?? 0;
-    count += Math.max(0, end - Math.max(starts.get(level)!, forwarded));
-  }
-  return count;
 }

@@ -4,7 +4,7 @@ import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { replace } from "../../../../lib/testing/patches.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { Forwarder } from "../../../../sdk/queue/delayed/forwarder.ts";
-import { holdMs, LEVELS } from "../../../../sdk/queue/delayed/levels.ts";
+import { holdMs, LEVELS } from "../../../../protocol/delayed_jobs.ts";
 import { type Job, Queue } from "../../../../sdk/queue/mod.ts";
 import { startBroker } from "../../../../server/start_broker.ts";
 import { POLL } from "../../../support/connect/connect_api.ts";

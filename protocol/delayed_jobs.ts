@@ -1,0 +1,34 @@
+/**
+ * The format of a queue's topic of delayed jobs (ADR 64). Each level is a partition that holds all its jobs for the
+ * same time. All times are the broker's.
+ */
+import { DELAYED_SUFFIX } from "./derived_topic.ts";
+import type { Record } from "./records/read.ts";
+
+export const LEVELS = 24;
+
+/** Unix time in milliseconds, or "+" and the delay after the record's timestamp. */
+export const DUE_HEADER = "__takhin.job.due";
+
+/** A job leaves a level with a quarter of the holding time to spare, in which a burst ahead of it can move on. */
+const SLACK = 1.25;
+
+const decoder = new TextDecoder();
+
+/** It also names the forwarders' group, which all share groups of the queue's topic have in common. */
+export const delayedTopicOf = (queue: string): string => queue + DELAYED_SUFFIX;
+
+/** Level 0 instead holds each job until it is due. */
+export const holdMs = (level: number): number => 250 * 2 ** level;
+
+/** A job enters the highest level for which it has at least this much time left. */
+export const remainingMsMin = (level: number): number =>
+  level === 0 ? -Infinity : level < LEVELS ? holdMs(level) * SLACK : Infinity;
+
+/** Like any record in the queue's topic, one without a due time is a job that can run now. */
+export function dueTimeOf({ headers, timestamp }: Pick<Record, "headers" | "timestamp">): number {
+  const value = headers.findLast(([name]) => decoder.decode(name) === DUE_HEADER)?.[1];
+  const text = value ? decoder.decode(value) : "";
+  if (!/^\+?\d{1,15} *$/.test(text)) return timestamp;
+  return Number(text) + (text.startsWith("+") ? timestamp : 0);
+}
