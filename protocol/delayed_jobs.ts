@@ -18,6 +18,10 @@ const decoder = new TextDecoder();
 /** It also names the forwarders' group, which all share groups of the queue's topic have in common. */
 export const delayedTopicOf = (queue: string): string => queue + DELAYED_SUFFIX;
 
+/** The inverse of `delayedTopicOf`. Returns null for any other name. */
+export const queueOfDelayed = (name: string): string | null =>
+  name.endsWith(DELAYED_SUFFIX) ? name.slice(0, -DELAYED_SUFFIX.length) : null;
+
 /** Level 0 instead holds each job until it is due. */
 export const holdMs = (level: number): number => 250 * 2 ** level;
 

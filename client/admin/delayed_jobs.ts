@@ -123,24 +123,33 @@ class OverdueCounter {
  * Resolves with null if the queue has no topic of delayed jobs. The end offsets are read last, so a job that changes
  * its level can count twice, but is never missed.
  */
-export async function countDelayedJobs(
+export async function delayedLevels(
   cluster: ClusterClient,
   queue: string,
-  { nowMs = cluster.clock.now(), run = runToCompletion }: CountOptions = {},
-): Promise<DelayedJobs | null> {
+): Promise<LevelRange[] | null> {
   const topic = delayedTopicOf(queue);
   const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
   if (metadata === null || metadata.partitions.length <= LEVELS) return null;
   const committed = await committedOffsets(cluster, topic);
   const starts = await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST);
   const ends = await listOffsets(cluster, topic, ALL_LEVELS, LATEST);
-  const levels = ALL_LEVELS.map((partition) => {
+  return ALL_LEVELS.map((partition) => {
     const forwarded = committed.get(partitionName(topic, partition))?.offset ?? 0;
     const from = Math.max(starts.get(partition)!, forwarded);
     return { partition, from, until: ends.get(partition)! };
   }).filter(({ from, until }) => from < until);
+}
+
+/** Resolves with null if the queue has no topic of delayed jobs. */
+export async function countDelayedJobs(
+  cluster: ClusterClient,
+  queue: string,
+  { nowMs = cluster.clock.now(), run = runToCompletion }: CountOptions = {},
+): Promise<DelayedJobs | null> {
+  const levels = await delayedLevels(cluster, queue);
+  if (levels === null) return null;
   const delayed = levels.reduce((sum, { from, until }) => sum + until - from, 0);
-  const counter = new OverdueCounter(cluster, topic, { nowMs, run });
+  const counter = new OverdueCounter(cluster, delayedTopicOf(queue), { nowMs, run });
   for (const level of levels) {
     if (await counter.addLevel(level).catch(nullOn("TOPIC_AUTHORIZATION_FAILED")) !== null) {
       continue;
