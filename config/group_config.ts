@@ -2,6 +2,7 @@
  * The configs of a consumer, share or streams group (resource type GROUP). Group overrides take
  * precedence over broker values, and must be within the broker's bounds.
  */
+import { defaultBackoffMsMax } from "../lib/async/backoff.ts";
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "./broker_config.ts";
 import { ConfigSource } from "./broker_config.ts";
 import { BROKER_CONFIGS, type BrokerConfigName, type BrokerNumberName } from "./broker/mod.ts";
@@ -12,6 +13,7 @@ import { canonicalValue, ConfigError, numberOf } from "./parse.ts";
 
 const ASSIGNOR_NAME = "streams.assignor.name";
 const STICKY_ASSIGNOR = "sticky";
+export const BACKOFF_MAX = "takhin.share.retry.backoff.max.ms";
 
 export const GROUP_CONFIG_NAMES = Object.keys(GROUP_CONFIGS) as GroupConfigName[];
 
@@ -72,6 +74,8 @@ export function storedGroupConfigText(
   const override = overrides.get(name);
   if (override !== undefined) return canonicalValue(name, GROUP_CONFIGS[name], override);
   if (name === ASSIGNOR_NAME) return STICKY_ASSIGNOR;
+  const backoff = name === BACKOFF_MAX && overrides.get("takhin.share.retry.backoff.ms");
+  if (backoff) return String(defaultBackoffMsMax(Number(backoff)));
   const synonym = brokerSynonym(name);
   if (synonym !== undefined) return broker.canonicalText(synonym);
   const { default: fallback } = GROUP_CONFIGS[name];

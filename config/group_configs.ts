@@ -104,7 +104,8 @@ export const GROUP_CONFIGS = {
     internal: true,
   }),
   "takhin.share.retry.backoff.max.ms": int(300_000, {
-    doc: "Maximum delay before a record is delivered again, in milliseconds.",
+    doc: "Maximum delay before a record is delivered again, in milliseconds. The default is at " +
+      "least 8 times takhin.share.retry.backoff.ms.",
     min: 0,
     internal: true,
   }),

@@ -13,6 +13,7 @@ import {
 } from "../../config/client_metrics_config.ts";
 import type { ConfigKey, ConfigType } from "../../config/define.ts";
 import {
+  BACKOFF_MAX,
   GROUP_CONFIG_NAMES,
   groupConfigKey,
   groupConfigSynonyms,
@@ -220,8 +221,9 @@ function groupEntries(group: string, services: Services, options: DescribeOption
     defaults.get(name)!.configSource !== ConfigSource.DEFAULT_CONFIG ||
     (name.startsWith("takhin.") && isProbed(services, options));
   return GROUP_CONFIG_NAMES.filter(isListed).map((name) => {
-    if (!overrides.has(name)) return defaults.get(name)!;
+    if (!overrides.has(name) && name !== BACKOFF_MAX) return defaults.get(name)!;
     const value = storedGroupConfigText(name, overrides, config);
+    if (!overrides.has(name)) return { ...defaults.get(name)!, value };
     const source = ConfigSource.GROUP_CONFIG;
     const synonyms = [{ name, value, source }, ...groupConfigSynonyms(name, config)];
     return entry(name, value, groupConfigKey(name), synonyms, options);

@@ -19,3 +19,8 @@ export function backoffMs(
   const delayMs = initialMs === 0 ? 0 : Math.min(initialMs * 2 ** retries, msMax);
   return delayMs * (1 - jitter * (random?.fraction() ?? 0));
 }
+
+/** A share group's default: 5 minutes, or the last delay of its default five attempts, up to the largest int32. */
+export function defaultBackoffMsMax(initialMs: number): number {
+  return Math.max(300_000, backoffMs(3, initialMs, 0x7fffffff));
+}
