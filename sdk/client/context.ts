@@ -83,6 +83,11 @@ export class ClientContext<Options extends ClientOptions = ClientOptions> {
     }
   }
 
+  warnIgnored(name: string, condition: string): void {
+    const message = `${this.kind} option ${name} has no effect ${condition}: remove it`;
+    this.log.warn(message, "TAKHIN_IGNORED_OPTION");
+  }
+
   /** Returns a new cluster client, which `close` closes. By default, it retries until then. */
   connect(retries?: RetryOptions): ClusterClient {
     for (const cluster of this.clusters) if (cluster.isClosed) this.clusters.delete(cluster);

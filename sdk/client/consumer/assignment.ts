@@ -19,8 +19,9 @@ import { Partition } from "./partition.ts";
 import { UNKNOWN } from "./record_buffer.ts";
 import { RecordDecoder } from "./record_decoder.ts";
 
-/** How long a revocation waits for a handler. It is the default of Java's `max.poll.interval.ms`. */
-export const REBALANCE_TIMEOUT_MS = 300_000;
+/** How long a revocation waits for a handler: at least Java's default `max.poll.interval.ms`, and at most an int32. */
+export const rebalanceTimeoutMs = (handlerTimeoutMs = 0): number =>
+  Math.min(Math.max(300_000, handlerTimeoutMs), 0x7fffffff);
 
 type Requested = TopicPartition & { readonly offset?: number };
 
@@ -125,7 +126,7 @@ export class Assignment {
         scheduler.update(partition);
       }
       const isSettled = () => partitions.every(({ isIdle, isLost }) => isIdle || isLost);
-      if (!await scheduler.until(isSettled, REBALANCE_TIMEOUT_MS)) {
+      if (!await scheduler.until(isSettled, rebalanceTimeoutMs(settings.handlerTimeoutMs))) {
         this.lose(partitions.filter(({ isIdle }) => !isIdle).map(({ id }) => id));
       }
       // An aborted handler should end before its partition is assigned again.

@@ -43,6 +43,11 @@ export class Consumer<T extends TopicLike = string> implements api.Consumer<T> {
           "check the variable that it comes from, or omit the option",
         "TAKHIN_UNDEFINED_GROUP",
       );
+    } else if (options.group === undefined || options.partitions !== undefined) {
+      if (options.autoCommit && !options.group) context.warnIgnored("autoCommit", "without group");
+      for (const name of ["protocol", "sessionTimeout"] as const) {
+        if (options[name]) context.warnIgnored(name, "without group, or with partitions");
+      }
     }
   }
 

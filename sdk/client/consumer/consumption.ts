@@ -9,7 +9,7 @@ import { messageOf } from "../../runtime/thrown.ts";
 import type { Status, TopicPartition } from "../api.d.ts";
 import type { ClientContext } from "../context.ts";
 import { toClientError } from "../errors.ts";
-import { Assignment, REBALANCE_TIMEOUT_MS } from "./assignment.ts";
+import { Assignment, rebalanceTimeoutMs } from "./assignment.ts";
 import { Committer } from "./committer.ts";
 import type { Settings } from "./options.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -67,7 +67,7 @@ export class Consumption {
       sessionTimeoutMs: settings.sessionTimeoutMs,
       isolation: settings.isolation,
       requireStable: true,
-      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+      rebalanceTimeoutMs: rebalanceTimeoutMs(settings.handlerTimeoutMs),
       fetchBytesMax: FETCH_BYTES_MAX,
       partitionBytesMax: PARTITION_FETCH_BYTES_MAX,
       // `Assignment` applies "latest".

@@ -2,6 +2,7 @@
 import { types } from "node:util";
 import type { Isolation } from "../../../client/consumer/fetch.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
+import { DELAYED_SUFFIX } from "../../../protocol/derived_topic.ts";
 import { describe } from "../../codecs/describe.ts";
 import { toMilliseconds } from "../../runtime/duration.ts";
 import { requireKnownOptions, requireNotBlank } from "../../runtime/options.ts";
@@ -52,8 +53,11 @@ type Selection = Pick<Settings, "topics" | "patterns">;
 export function findTopic({ topics, patterns }: Selection, name: string): AnyTopic | undefined {
   const listed = topics.find((each) => each.name === name);
   if (listed !== undefined || name.startsWith("__")) return listed;
+  // A delayed job passes through its topic several times, so a pattern must name that suffix.
+  const marker = name.endsWith(DELAYED_SUFFIX) ? DELAYED_SUFFIX.slice(1) : "";
+  const eligible = patterns.filter((each) => each.name.source.includes(marker));
   // Unlike `test`, `search` keeps no state under the flags g and y.
-  const pattern = patterns.find((each) => name.search(each.name) >= 0);
+  const pattern = eligible.find((each) => name.search(each.name) >= 0);
   return pattern && { ...pattern, name };
 }
 

@@ -29,6 +29,7 @@ export class Producer implements api.Producer {
     this.#transactionalId = settings.transactionalId;
     if (settings.transactionalId === undefined) this.#buffer = new SendBuffer(context, settings);
     else {
+      if (settings.lingerMs > 0) context.warnIgnored("linger", "with transactionalId");
       // An abort waits for the writes before it, so their retries must end.
       const session = new TransactionSession(
         context.connect({ retryTimeoutMs: context.timeoutMs }),

@@ -1,3 +1,4 @@
+import { ClusterClient } from "../../../client/cluster.ts";
 import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
 import { sleep, systemClock } from "../../../lib/async/clock.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
@@ -285,6 +286,39 @@ const CASES: Record<string, (f: Fixture) => Promise<void>> = {
     assertEquals(f.warnings, []);
     f.consumer({ group: undefined });
     assert(f.warnings[0].includes("group is undefined"));
+  },
+
+  async "an option without an effect causes a warning"(f) {
+    const { logger } = f.options;
+    f.consumer({ sessionTimeout: "10s", autoCommit: true });
+    f.consumer({ sessionTimeout: "10s", partitions: [{ topic: f.name, partition: 0 }] });
+    await new Consumer({ topics: [f.name], logger, protocol: "classic", autoCommit: true }).close();
+    await new Producer({ logger, linger: 5, transactionalId: f.name }).close();
+    assertEquals(
+      f.warnings.map((line) => /option (\w+) has no effect/.exec(line)?.[1]),
+      ["sessionTimeout", "autoCommit", "protocol", "linger"],
+    );
+  },
+
+  async "handlerTimeout extends the wait before a revocation"(f) {
+    const consumer = f.consumer({ handlerTimeout: "1h" });
+    const timeouts: unknown[] = [];
+    f.defer(
+      patchMethod(
+        ClusterClient,
+        "sendToCoordinator",
+        (original) =>
+          function (...args: Parameters<typeof original>) {
+            const { rebalanceTimeoutMs } = args[2] as { rebalanceTimeoutMs?: number };
+            if (args[0] === f.name && rebalanceTimeoutMs! > 0) {
+              timeouts.push(rebalanceTimeoutMs);
+            }
+            return original.apply(this, args);
+          },
+      )(),
+    );
+    await consumer.run(() => consumer.close());
+    assertEquals(timeouts[0], 3_600_000);
   },
 
   async "members with different patterns read only their own topics, and no internal ones"(f) {
