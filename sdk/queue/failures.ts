@@ -1,7 +1,7 @@
 /** Decides how a failed job is acknowledged, and supplies the backoff and dead letter that the broker does not (ADR 48). */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { AcknowledgeType, AcquiredRecord } from "../../client/share/acquired_record.ts";
-import { backoffMs } from "../../lib/async/backoff.ts";
+import { backoffMs, defaultBackoffMsMax } from "../../lib/async/backoff.ts";
 import { RejectError } from "./attempt.ts";
 import type { ErrorReports } from "./error_reports.ts";
 import { LetterWriter } from "./letter_writer.ts";
@@ -12,10 +12,11 @@ import {
   policyOf,
   type QueueName,
   readGroupConfigs,
+  RECORD_LOCKS,
 } from "./policy.ts";
 import { applyDefaults } from "./setup.ts";
 
-const BACKOFF_MS_MAX = 300_000;
+const BACKOFF_MS_MAX = defaultBackoffMsMax(BACKOFF_MS_DEFAULT);
 const WRITE_BACKOFF_MS_MAX = 10_000;
 
 /** A failure reads the group's configs again if they are older than this. */
@@ -50,19 +51,24 @@ export class Failures {
   }
 
   /** Must succeed before the first fetch. It throws while the topic is missing, because `setup()` creates that last. */
-  async prepare(): Promise<void> {
+  async prepare(concurrency: number): Promise<void> {
     const { cluster, queue } = this;
-    await cluster.topic(queue.topic);
+    const { partitions } = await cluster.topic(queue.topic);
     const configs = await readGroupConfigs(cluster, queue.group);
     const warning = configs !== null
       ? await applyDefaults(cluster, queue, configs)
       : `Queue ${queue.topic} cannot verify that failed jobs are kept, or add errors to dead letters. ` +
         `Grant its workers DescribeConfigs on group ${queue.group}.`;
     if (warning !== null) this.warnOnce("defaults", warning);
+    const jobsMax = partitions.length * Number(configs?.values[RECORD_LOCKS]);
+    if (concurrency > jobsMax) {
+      const limit = `at most ${jobsMax} jobs concurrently instead of ${concurrency}`;
+      this.warnOnce("locks", `Queue ${queue.topic} runs ${limit}. Raise ${RECORD_LOCKS}.`);
+    }
     await this.load();
   }
 
-  private warnOnce(subject: "defaults" | "letters", message: string): void {
+  private warnOnce(subject: "defaults" | "letters" | "locks", message: string): void {
     if (!this.warnings.has(subject)) this.warn(message);
     this.warnings.add(subject);
   }

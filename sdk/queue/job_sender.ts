@@ -3,10 +3,11 @@ import { setImmediate } from "node:timers";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { ProducerOptions, RecordMetadata } from "../../client/producer/producer.ts";
 import { TopicSender, type TrackedRecord } from "../../client/producer/topic_sender.ts";
+import { DELAYED_SUFFIX } from "../../protocol/derived_topic.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { Calls } from "../runtime/calls.ts";
 import { TimeoutError } from "../runtime/timeout_error.ts";
-import { explainMissingTopic } from "./setup.ts";
+import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
 /** Longer than Kafka's `broker.session.timeout.ms`, after which a dead leader is replaced. */
 export const ADD_TIMEOUT_MS = 10_000;
@@ -16,6 +17,7 @@ const BATCH_RECORDS_MAX = 100;
 
 interface Job extends TrackedRecord {
   readonly result: PromiseWithResolvers<RecordMetadata>;
+  readonly hasDeadline: boolean;
 }
 
 export class JobSender {
@@ -58,6 +60,7 @@ export class JobSender {
       partition: null,
       order: 0,
       result: Promise.withResolvers(),
+      hasDeadline: timeoutMs !== Infinity,
     };
     const startMs = this.cluster.clock.monotonic();
     const progressMs = timeoutMs === undefined
@@ -69,7 +72,9 @@ export class JobSender {
       job.isCanceled = true;
       const { lastRetry } = this.cluster;
       const cause = lastRetry !== null && lastRetry.atMs >= startMs ? lastRetry.error : undefined;
-      const explained = explainMissingTopic(cause, this.topic) as Error | undefined;
+      const queue = this.topic.replace(DELAYED_SUFFIX, "");
+      const isOfQueue = cause?.message.includes(`topic ${queue}:`);
+      const explained = isOfQueue ? explainMissingTopic(cause, queue) as Error : cause;
       const [outcome, meaning] = job.isInDoubt
         ? ["unknown", "The outcome is unknown: the job may have been stored"] as const
         : ["failed", "The job was not stored"] as const;
@@ -83,6 +88,9 @@ export class JobSender {
   }
 
   private complete(job: Job, result: RecordMetadata | Error): void {
+    // The topic may still be in creation. The error of a missing partition has another form.
+    const isMissing = isMissingTopic(result) && result.message.includes(`topic ${this.topic}:`);
+    if (isMissing && job.hasDeadline && !job.isCanceled) return this.sender.send(job);
     if (result instanceof Error) return job.result.reject(explainMissingTopic(result, this.topic));
     const nowMs = this.cluster.clock.monotonic();
     this.acknowledgedMs.set(result.partition, nowMs).set(null, nowMs);

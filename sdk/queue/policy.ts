@@ -9,6 +9,7 @@ import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 export const OFFSET_RESET = "share.auto.offset.reset";
 export const DELIVERY_LIMIT = "share.delivery.count.limit";
 export const LOCK_DURATION = "share.record.lock.duration.ms";
+export const RECORD_LOCKS = "share.partition.max.record.locks";
 export const BACKOFF = "takhin.share.retry.backoff.ms";
 export const BACKOFF_MAX = "takhin.share.retry.backoff.max.ms";
 export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
@@ -19,6 +20,7 @@ const KEYS = [
   OFFSET_RESET,
   DELIVERY_LIMIT,
   LOCK_DURATION,
+  RECORD_LOCKS,
   BACKOFF,
   BACKOFF_MAX,
   DEAD_LETTER_TOPIC,

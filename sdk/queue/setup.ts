@@ -19,11 +19,13 @@ import {
   withSupportedConfigs,
 } from "../../client/admin/derived_topics.ts";
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
+import { defaultBackoffMsMax } from "../../lib/async/backoff.ts";
 import { derivedConfigs, SIZE_LIMIT } from "../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Configs, SetupOptions } from "./api.d.ts";
 import { setUpDelayedTopic } from "./delayed/topic.ts";
+import { warnOfOverrides } from "./overridden_options.ts";
 import {
   BACKOFF,
   BACKOFF_MAX,
@@ -83,12 +85,16 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
   return Object.fromEntries(configs.map(([name, value]) => [name, String(value)]));
 }
 
-function withHint(error: KafkaError): KafkaError {
-  const isUnknown = error.errorName === "INVALID_CONFIG" &&
-    /: Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(error.message);
-  const hint =
-    "backoffMs and backoffMaxMs require Takhin; deadLetterTopic requires Takhin or Apache Kafka 4.4";
-  return isUnknown ? new KafkaError(error.errorName, `${error.message} (${hint})`) : error;
+const HINTS: readonly (readonly [RegExp, string])[] = [
+  [/: Unknown .*takhin\.share/, "omit backoffMs and backoffMaxMs, which require Takhin"],
+  [/: Unknown .*errors\.deadletterqueue\./, "deadLetterTopic requires Takhin or Apache Kafka 4.4"],
+  [/value 1 .*delivery\.count/, "for a single attempt, throw RejectError from the handler"],
+  [/create topic \S+takhin-delayed: Auth/, "grant Create, or call setup({ delayedJobs: true })"],
+];
+
+export function withHint(error: KafkaError): KafkaError {
+  const hint = HINTS.find(([pattern]) => pattern.test(error.message))?.[1];
+  return hint ? new KafkaError(error.errorName, `${error.message} (${hint})`) : error;
 }
 
 /** Returns whether the topic was created. */
@@ -186,11 +192,14 @@ async function reserveDelivery(
   cluster: ClusterClient,
   group: string,
   attempts: number,
+  warn?: (message: string) => void,
 ): Promise<void> {
   try {
     await setConfigs(cluster, groupResource(group), { [DELIVERY_LIMIT]: attempts + 1 });
   } catch (error) {
     if (codeOf(error) !== ErrorCode.INVALID_CONFIG) throw error;
+    const fix = "Lower deliveryLimit, or raise the broker's group.share.max.delivery.count.limit";
+    warn?.(`Group ${group} allows ${attempts - 1} attempts, plus one for the dead letter. ${fix}.`);
   }
 }
 
@@ -262,6 +271,13 @@ export async function setUpQueue(
     warn,
     options.groupConfigs,
   );
+  // Older brokers do not derive the default maximum, so it is stored, and follows the backoff.
+  const [oldMax, newMax] = [current.values, { ...current.values, ...configs }]
+    .map((each) => String(defaultBackoffMsMax(Number(each[BACKOFF]) || 0)));
+  const isMaximumChosen = BACKOFF_MAX in configs ||
+    (current.overrides[BACKOFF_MAX] ?? oldMax) !== oldMax;
+  const isStale = (current.values[BACKOFF_MAX] ?? newMax) !== newMax;
+  if (isStale && !isMaximumChosen) configs[BACKOFF_MAX] = newMax;
   const letterTopic = configs[DEAD_LETTER_TOPIC];
   if (letterTopic && letterTopic !== current.overrides[DEAD_LETTER_TOPIC]) {
     await requireDeadLetterPrefix(cluster, letterTopic);
@@ -276,7 +292,7 @@ export async function setUpQueue(
   }
   await setConfigs(cluster, groupResource(group), configs);
   if (reservesDelivery && DELIVERY_LIMIT in configs) {
-    await reserveDelivery(cluster, group, Number(configs[DELIVERY_LIMIT]));
+    await reserveDelivery(cluster, group, Number(configs[DELIVERY_LIMIT]), warn);
   }
   await awaitConfigs(cluster, group, Object.keys(configs), configs[OFFSET_RESET]);
   const overrides = { ...current.overrides, ...configs };
@@ -284,6 +300,8 @@ export async function setUpQueue(
   if (warning !== null) warn(warning);
   await createIfMissing(cluster, topic, options);
   if (options.delayedJobs) await setUpDelayedTopic(cluster, topic);
+  const values = { ...current.values, [BACKOFF]: BACKOFF_MS_DEFAULT, ...overrides };
+  await warnOfOverrides(cluster, topic, options, { group: values, isMaximumChosen }, warn);
 }
 
 export function isMissingTopic(error: unknown): error is KafkaError {
