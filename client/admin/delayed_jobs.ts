@@ -1,23 +1,11 @@
 /** Counts a queue's delayed jobs, and those among them whose due time has passed (ADR 64). */
 import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
-import {
-  delayedTopicOf,
-  dueTimeOf,
-  holdMs,
-  LEVELS,
-  remainingMsMin,
-} from "../../protocol/delayed_jobs.ts";
+import { dueTimeOf, holdMs, LEVELS, remainingMsMin } from "../../protocol/delayed_jobs.ts";
+import { DELAYED_SUFFIX } from "../../protocol/derived_topic.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { fetchBatches } from "../consumer/fetch.ts";
-import {
-  decodeBatches,
-  type DecodedBatch,
-  EARLIEST,
-  LATEST,
-  listOffset,
-  listOffsets,
-} from "../consumer/reader.ts";
+import { decodeBatches, EARLIEST, LATEST, listOffset, listOffsets } from "../consumer/reader.ts";
 import { committedOffsets, partitionName } from "./group_offsets.ts";
 import { nullOn } from "./requests.ts";
 
@@ -31,49 +19,57 @@ const PAGE_BYTES = 32 * 1024;
 const FURTHER_BYTES_MAX = 1024 * 1024;
 
 /** The offsets of a level's jobs. `until` is exclusive. */
-export interface LevelRange {
-  readonly partition: number;
-  readonly from: number;
-  readonly until: number;
-}
+export type LevelRange = Readonly<{ partition: number; from: number; until: number }>;
 
 export interface DelayedJobs {
   /** The jobs that are not yet forwarded, including the overdue ones. */
   readonly delayed: number;
-  /** The jobs whose due time has passed. Null if the principal may not read the topic. */
-  readonly overdue: number | null;
+  /** The jobs whose due time has passed by the client's clock. Null if the principal may not read the topic. */
+  overdue: number | null;
   /** If false, `overdue` includes jobs that were not read and may not be due yet. */
-  readonly isExact: boolean;
+  isExact: boolean;
   /** The earliest due time of the overdue jobs that were read, or null if there were none. */
-  readonly oldestDueMs: number | null;
-  /** The levels that have jobs. */
+  oldestDueMs: number | null;
   readonly levels: readonly LevelRange[];
 }
 
-export interface CountOptions {
-  /** The broker's Unix time (default: the client's). */
-  readonly nowMs?: number;
-  /** Runs the decoding of a page (default: without yielding to the event loop). */
-  readonly run?: (steps: Steps<void>) => void | Promise<void>;
-}
+/** Runs the decoding of a page, which a broker must spread over event loop iterations. */
+type Run = (steps: Steps<void>) => void | Promise<void>;
 
-class OverdueCounter {
-  overdue = 0;
-  isExact = true;
-  oldestDueMs: number | null = null;
-  private bytesLeft = FURTHER_BYTES_MAX;
-
-  constructor(
-    private readonly cluster: ClusterClient,
-    private readonly topic: string,
-    private readonly options: Required<CountOptions>,
-  ) {}
-
-  /** After the first page, a job's timestamp and level settle it, unless its due time can be on either side of now. */
-  async addLevel({ partition, from, until }: LevelRange): Promise<void> {
-    const { cluster, topic, options: { nowMs } } = this;
-    const unread = await this.addPage({ partition, from, until });
-    if (unread >= until) return;
+/** Reads the first page of each level. Timestamps settle the other jobs, except for a band that may or may not be due. */
+async function addOverdue(
+  cluster: ClusterClient,
+  queue: string,
+  jobs: DelayedJobs,
+  run: Run,
+): Promise<void> {
+  const [topic, nowMs] = [queue + DELAYED_SUFFIX, cluster.clock.now()];
+  let [overdue, bytesLeft] = [0, FURTHER_BYTES_MAX];
+  const readPage = async (partition: number, from: number, until: number): Promise<number> => {
+    const limits = { bytesMax: PAGE_BYTES, maxWaitMs: 0 };
+    const fetch = () => fetchBatches(cluster, topic, new Map([[partition, from]]), limits);
+    const page = await cluster.withRetries(fetch).catch(nullOn("OFFSET_OUT_OF_RANGE"));
+    if (page === null) return Math.max(from, await listOffset(cluster, topic, partition, EARLIEST));
+    const budget = { bytes: PAGE_BYTES };
+    const { batches, nextOffset } = await decodeBatches(page.get(partition)!, from, budget);
+    bytesLeft += Math.min(0, budget.bytes);
+    await run(function* () {
+      for (const { batch: { baseOffset, recordCount, maxTimestamp: timestamp }, data } of batches) {
+        for (const at = new RecordCursor().reset(data, 0, data.length, recordCount); at.next();) {
+          yield;
+          const offset = baseOffset + at.offsetDelta;
+          const dueMs = dueTimeOf({ headers: at.headers(), timestamp });
+          if (offset < from || offset >= until || dueMs > nowMs) continue;
+          overdue++;
+          jobs.oldestDueMs = Math.min(jobs.oldestDueMs ?? dueMs, dueMs);
+        }
+      }
+    }());
+    return nextOffset;
+  };
+  for (const { partition, from, until } of jobs.levels) {
+    const unread = await readPage(partition, from, until);
+    if (unread >= until) continue;
     const firstWithin = async (ageMs: number) => {
       const found = await listOffset(cluster, topic, partition, Math.max(0, nowMs - ageMs + 1));
       return found < 0 ? until : Math.min(found, until);
@@ -83,40 +79,14 @@ class OverdueCounter {
     // A lookup skips purged jobs, which have been forwarded and so are not overdue.
     const start = Math.max(unread, await listOffset(cluster, topic, partition, EARLIEST));
     let offset = Math.max(start, dueEnd);
-    this.overdue += offset - start;
-    for (; offset < end && this.bytesLeft > 0; this.bytesLeft -= PAGE_BYTES) {
-      offset = await this.addPage({ partition, from: offset, until: end });
+    overdue += offset - start;
+    for (; offset < end && bytesLeft > 0; bytesLeft -= PAGE_BYTES) {
+      offset = await readPage(partition, offset, end);
     }
-    this.overdue += Math.max(0, end - offset);
-    this.isExact &&= offset >= end;
+    overdue += Math.max(0, end - offset);
+    jobs.isExact &&= offset >= end;
   }
-
-  /** Returns the next offset to read. */
-  private async addPage({ partition, from, until }: LevelRange): Promise<number> {
-    const { cluster, topic } = this;
-    const limits = { bytesMax: PAGE_BYTES, maxWaitMs: 0 };
-    const fetch = () => fetchBatches(cluster, topic, new Map([[partition, from]]), limits);
-    const fetched = await cluster.withRetries(fetch).catch(nullOn("OFFSET_OUT_OF_RANGE"));
-    if (fetched === null) return await listOffset(cluster, topic, partition, EARLIEST);
-    const budget = { bytes: PAGE_BYTES };
-    const { batches, nextOffset } = await decodeBatches(fetched.get(partition)!, from, budget);
-    this.bytesLeft += Math.min(0, budget.bytes);
-    for (const each of batches) await this.options.run(this.addBatch(each, from, until));
-    return nextOffset;
-  }
-
-  private *addBatch({ batch, data }: DecodedBatch, from: number, until: number): Steps<void> {
-    const cursor = new RecordCursor().reset(data, 0, data.length, batch.recordCount);
-    while (cursor.next()) {
-      yield;
-      const offset = batch.baseOffset + cursor.offsetDelta;
-      if (offset < from || offset >= until) continue;
-      const dueMs = dueTimeOf({ headers: cursor.headers(), timestamp: batch.maxTimestamp });
-      if (dueMs > this.options.nowMs) continue;
-      this.overdue++;
-      this.oldestDueMs = Math.min(this.oldestDueMs ?? dueMs, dueMs);
-    }
-  }
+  jobs.overdue = overdue;
 }
 
 /**
@@ -127,7 +97,7 @@ export async function delayedLevels(
   cluster: ClusterClient,
   queue: string,
 ): Promise<LevelRange[] | null> {
-  const topic = delayedTopicOf(queue);
+  const topic = queue + DELAYED_SUFFIX;
   const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
   if (metadata === null || metadata.partitions.length <= LEVELS) return null;
   const committed = await committedOffsets(cluster, topic);
@@ -140,24 +110,17 @@ export async function delayedLevels(
   }).filter(({ from, until }) => from < until);
 }
 
-/** Resolves with null if the queue has no topic of delayed jobs. */
 export async function countDelayedJobs(
   cluster: ClusterClient,
   queue: string,
-  { nowMs = cluster.clock.now(), run = runToCompletion }: CountOptions = {},
+  { run = runToCompletion }: { readonly run?: Run } = {},
 ): Promise<DelayedJobs | null> {
   const levels = await delayedLevels(cluster, queue);
   if (levels === null) return null;
   const delayed = levels.reduce((sum, { from, until }) => sum + until - from, 0);
-  const counter = new OverdueCounter(cluster, delayedTopicOf(queue), { nowMs, run });
-  for (const level of levels) {
-    if (await counter.addLevel(level).catch(nullOn("TOPIC_AUTHORIZATION_FAILED")) !== null) {
-      continue;
-    }
-    return { delayed, overdue: null, isExact: false, oldestDueMs: null, levels };
-  }
-  const { overdue, isExact, oldestDueMs } = counter;
-  return { delayed, overdue, isExact, oldestDueMs, levels };
+  const jobs = { delayed, overdue: null, isExact: true, oldestDueMs: null, levels };
+  await addOverdue(cluster, queue, jobs, run).catch(nullOn("TOPIC_AUTHORIZATION_FAILED"));
+  return jobs;
 }
 
 /** Whether a level still has a job that should have left it before `cutoffMs`. It needs no permission on the group. */

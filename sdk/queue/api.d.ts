@@ -137,8 +137,10 @@ export interface JobCounts {
   readonly active: number | null;
   /** Jobs that wait for another attempt. */
   readonly retrying: number | null;
-  /** Jobs that wait for their due time, or for a worker to move them to the queue. No other count includes them. */
+  /** Jobs that wait for their due time, or for a worker to move them to the queue. They are not `unfinished`. */
   readonly delayed: number | null;
+  /** Delayed jobs that are due by this host's clock. In a large backlog, it can include jobs that are due later. */
+  readonly overdue: number | null;
   /** Dead letters that have not been replayed. */
   readonly deadLetters: number | null;
 }

@@ -34,7 +34,7 @@ export function toJobCounts(
   unfinished: number | null,
   inFlight: readonly InFlightCounts[] | null,
   deadLetters: number | null,
-): Omit<JobCounts, "delayed"> {
+): Omit<JobCounts, "delayed" | "overdue"> {
   if (inFlight === null) {
     return { unfinished, waiting: null, active: null, retrying: null, deadLetters };
   }

@@ -16,6 +16,7 @@ import type { QueueName } from "./policy.ts";
 import { replayDeadLetters } from "./replay.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
+const NO_JOBS = { delayed: 0, overdue: 0 };
 const COUNTS_TIMEOUT_MS = 5_000;
 const REPLAY_TIMEOUT_MS = 600_000;
 /** A replay can be long, but it fails if no broker responds for this long. */
@@ -58,11 +59,11 @@ export class QueueAdmin {
         nullOn("GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "OFFSET_OUT_OF_RANGE"),
       );
     try {
-      const [unfinished, inFlight, deadLetters, delayed, missing] = await Promise.all([
+      const [unfinished, inFlight, deadLetters, jobs, missing] = await Promise.all([
         ifKnown(countUnfinished(cluster, queue)),
         ifKnown(readInFlight({ cluster, monitor }, queue)),
         ifKnown(this.#counter.count(cluster)),
-        ifKnown(countDelayedJobs(cluster, queue.topic).then((jobs) => jobs?.delayed ?? 0)),
+        ifKnown(countDelayedJobs(cluster, queue.topic).then((jobs) => jobs ?? NO_JOBS)),
         // This error is retriable, so it would otherwise look like an outage.
         ifKnown(
           cluster.topic(queue.topic).catch((error) =>
@@ -71,7 +72,8 @@ export class QueueAdmin {
         ),
       ]);
       if (isMissingTopic(missing)) throw explainMissingTopic(missing, queue.topic);
-      return { ...toJobCounts(unfinished, inFlight, deadLetters), delayed };
+      const { delayed = null, overdue = null } = jobs ?? {};
+      return { ...toJobCounts(unfinished, inFlight, deadLetters), delayed, overdue };
     } finally {
       for (const probe of probes) probe.close();
     }

@@ -74,9 +74,12 @@ export class Monitoring {
       const metadata = new MetadataMonitor(services.nodeId, clock);
       services.raft.addListener(metadata);
       loader.onImage((image, changes, before) => metadata.onImage(image, changes, before));
+      const client = serviceHost.internalClient("metrics");
+      serviceHost.share(client);
       return {
         services,
         brokers,
+        client,
         files,
         server,
         security,

@@ -1,4 +1,5 @@
 /** The node components that metrics and health checks read. */
+import type { ClusterClient } from "../../client/cluster.ts";
 import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -35,6 +36,7 @@ export interface NodeView {
   readonly services: Services;
   /** Connections to the other brokers. */
   readonly brokers: Pick<PeerConnections, "request">;
+  readonly client: ClusterClient;
   readonly files: FileSystem;
   readonly server: Server;
   readonly security: NodeSecurity;

@@ -18,6 +18,7 @@ import { groupFamilies } from "./families/groups.ts";
 import { groupTypeFamilies } from "./families/group_types.ts";
 import { diskFamilies } from "./families/disks.ts";
 import { metadataIntegrityFamilies } from "./families/metadata_integrity.ts";
+import { type OverdueCount, overdueFamily } from "./families/queues.ts";
 import { repairFamilies } from "./families/repairs.ts";
 import { nodeFamilies } from "./families/node.ts";
 import { serviceProcessFamilies } from "./families/service_process.ts";
@@ -77,6 +78,7 @@ const isDetail = ({ topic, group, names }: Selection): boolean =>
 export class Scrapes {
   private readonly limiter: SeriesLimiter;
   private readonly timeLags: TimeLags;
+  private readonly overdueCounts = new WeakMap<object, OverdueCount>();
   private readonly queue = new SerialQueue();
   private readonly cache = new Map<string, Promise<Chunks>>();
 
@@ -165,9 +167,12 @@ export class Scrapes {
       if (showsNames) families.push(...await scheduler.runLater(topicFamilies(view, selection)));
     }
     families.push(...shareLeaderFamilies(view, selection));
-    const groups = await groupFamilies(view, selection, this.timeLags);
+    const [groups, overdue] = await Promise.all([
+      groupFamilies(view, selection, this.timeLags),
+      overdueFamily(view, selection, this.overdueCounts),
+    ]);
     const optional = families.filter((family) => !isEssential(family));
-    families = [...families.filter(isEssential), ...groups.sums, ...optional];
+    families = [...families.filter(isEssential), overdue, ...groups.sums, ...optional];
     if (showsNames && isSelected(topic, group)) {
       families.push(...await scheduler.runLater(partitionFamilies(view, selection)));
     }

@@ -17,6 +17,7 @@ import { DISK_METRICS } from "../../server/monitoring/families/disks.ts";
 import { METADATA_INTEGRITY_METRICS } from "../../server/monitoring/families/metadata_integrity.ts";
 import { REPAIR_METRICS } from "../../server/monitoring/families/repairs.ts";
 import { PARTITION_METRICS } from "../../server/monitoring/families/partitions.ts";
+import { OVERDUE_JOBS } from "../../server/monitoring/families/queues.ts";
 import { SHARE_STATE_METRICS } from "../../server/monitoring/families/share_state.ts";
 import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.ts";
 import { BUDGET_METRICS } from "../../server/monitoring/families/budgets.ts";
@@ -127,6 +128,12 @@ const CATEGORIES: readonly MetricCategory[] = [
     note: "A partition leader reports these once a share consumer has fetched from it. A " +
       "share-partition has series only while it is loaded.",
     metrics: SHARE_LEADER_METRICS,
+  },
+  {
+    title: "Job queues",
+    note: "One node reports each queue that has a topic of delayed jobs. See " +
+      "[Scale workers from zero](libraries.md#scale-workers-from-zero).",
+    metrics: [OVERDUE_JOBS],
   },
   { title: "Security", metrics: Object.values(SECURITY_METRICS) },
   { title: "Client telemetry", metrics: Object.values(TELEMETRY_METRICS) },

@@ -110,7 +110,7 @@ export function* trafficFamilies(
  * Exactly one node reports topic-level metrics: the leader of the topic's first partition that has
  * one.
  */
-function isReportedBy(nodeId: number, { partitions }: TopicImage): boolean {
+export function isReportedBy(nodeId: number, { partitions }: TopicImage): boolean {
   return partitions.find(({ leader }) => leader !== NO_LEADER)?.leader === nodeId;
 }
 

@@ -19,7 +19,15 @@ Deno.test("queue: counts() follows each job's state", async () => {
   await assertRejects(() => queue.counts(), Error, "queue.setup()");
   await queue.setup({ backoffMs: 60_000, deadLetterTopic: "dlq.jobs" });
   for (let n = 0; n < 10; n++) await queue.add(n);
-  const idle = { unfinished: 10, waiting: 10, active: 0, retrying: 0, deadLetters: 0, delayed: 0 };
+  const idle = {
+    unfinished: 10,
+    waiting: 10,
+    active: 0,
+    retrying: 0,
+    deadLetters: 0,
+    delayed: 0,
+    overdue: 0,
+  };
   assertEquals(await queue.counts(), idle);
   const open = () =>
     new ClusterClient({ bootstrapServers: `127.0.0.1:${node.port}`, clientId: "w" });
@@ -28,7 +36,15 @@ Deno.test("queue: counts() follows each job's state", async () => {
     await held.consumer.acknowledge(held.records[n], type);
   }
   await waitUntil(async () => (await queue.counts()).unfinished === 8);
-  const busy = { unfinished: 8, waiting: 5, active: 2, retrying: 1, deadLetters: 1, delayed: 0 };
+  const busy = {
+    unfinished: 8,
+    waiting: 5,
+    active: 2,
+    retrying: 1,
+    deadLetters: 1,
+    delayed: 0,
+    overdue: 0,
+  };
   assertEquals(await queue.counts(), busy);
 });
 
