@@ -88,7 +88,7 @@ export class RecordError extends ClientError {
 export interface ProducerOptions extends ClientOptions {
   /** Default: `"none"`. */
   readonly compression?: CompressionType;
-  /** How long a batch waits for more records (default: 0, which still batches concurrent calls). */
+  /** How long a batch waits for more records (default: 0, which still batches concurrent calls). Transactions do not wait. */
   readonly linger?: Duration;
   /** The limit of unacknowledged records, in bytes (default: 32 MiB). Beyond it, calls wait in their order. */
   readonly bufferBytes?: number;
@@ -110,7 +110,7 @@ export interface ProducerRecord<K = string, V = string> {
     | Readonly<Record<string, HeaderValue>>
     | readonly (readonly [name: string, value: HeaderValue])[];
   readonly partition?: number;
-  /** Unix time in milliseconds (default: now). */
+  /** Unix time in milliseconds (default: now). A topic with `LogAppendTime` replaces it. */
   readonly timestamp?: number;
 }
 
@@ -160,7 +160,7 @@ export interface Transaction {
 
 // # Consumer
 
-/** Selects the matching topics, except internal ones. A plain `RegExp` reads strings. New topics are found within 5 seconds. */
+/** Selects the matching topics, except internal ones and those of delayed jobs. A plain `RegExp` reads strings. New topics are found within 5 seconds. */
 type Pattern = RegExp | {
   readonly name: string | RegExp;
   readonly key: object;
@@ -189,7 +189,7 @@ export interface ConsumerOptions<T extends TopicLike | Pattern = string> extends
    * `"consumer"`, set the group config `consumer.session.timeout.ms` instead.
    */
   readonly sessionTimeout?: Duration;
-  /** A slower handler call or loop body ends consumption with `HANDLER_TIMED_OUT`, without `onError` (default: no limit). */
+  /** A slower handler call or loop body ends consumption with `HANDLER_TIMED_OUT`, without `onError` (default: no limit). A rebalance waits this long, and at least 5 minutes. */
   readonly handlerTimeout?: Duration;
   /**
    * Commits the processed records every second, before a partition is revoked, and on `close` (default: true). If transactions

@@ -34,7 +34,7 @@ export interface QueueOptions<T> extends ConnectionOptions {
 /** Config values by name. */
 export type Configs = Readonly<Record<string, string | number | boolean>>;
 
-/** An omitted option leaves its config unchanged, or sets its default if the group has no value. */
+/** An omitted option leaves its config unchanged, or sets its default. One that cannot take effect causes a warning. */
 export interface SetupOptions {
   /** Applies only if the topic is created (default: the broker's `num.partitions`). */
   readonly partitions?: number;
@@ -42,13 +42,13 @@ export interface SetupOptions {
   readonly replicationFactor?: number;
   /** Configs of the topic, such as `retention.ms`. They apply only if it is created. */
   readonly topicConfigs?: Configs;
-  /** How often a job is delivered at most: 2 to 10 unless the broker allows more (default: 5). */
+  /** How often a job is delivered at most: 2 to 10 unless the broker allows more (default: 5). For one attempt, throw `RejectError`. */
   readonly deliveryLimit?: number;
   /** How long the job of an unresponsive worker stays locked: 15 to 60 seconds (default: 30). */
   readonly lockDurationMs?: number;
   /** The delay before the first retry. It doubles with each further one (default: 1,000). Setting it requires Takhin. */
   readonly backoffMs?: number;
-  /** The longest delay before a retry (default: 300,000). Requires Takhin. */
+  /** The longest delay before a retry (default: 300,000, or 8 times `backoffMs` if that is longer). Requires Takhin. */
   readonly backoffMaxMs?: number;
   /**
    * The topic that receives rejected jobs, and jobs that reach the delivery limit. Its name must start with
@@ -66,7 +66,7 @@ export interface AddOptions {
   /** Selects the partition. Jobs with the same key can still run concurrently and out of order. */
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The job starts no sooner than this long after the broker has stored it (default: 0). */
+  /** The job starts no sooner than this long after the broker has stored it (default: 0). A negative delay counts as 0. */
   readonly delayMs?: number;
   /** Instead of `delayMs`: the earliest start by the broker's clock, as a date or Unix time in milliseconds. */
   readonly runAt?: Date | number;
