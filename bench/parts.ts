@@ -43,6 +43,7 @@ import { scrape } from "./scrape/scrape.ts";
 import { securedCosts } from "./secured/costs.ts";
 import { securedOverload } from "./secured/overload.ts";
 import { secured } from "./secured/secured.ts";
+import { bullMqResults } from "./share/bullmq.ts";
 import { delayedJobResults } from "./share/delayed_jobs.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
@@ -178,6 +179,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     clientResults,
     "extra",
   ),
+  bullmq: standalone("takhin/queue next to BullMQ on Redis", bullMqResults, "extra"),
   "delayed-jobs": standalone(
     "takhin/queue with a million delayed jobs",
     delayedJobResults,
