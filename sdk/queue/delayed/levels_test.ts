@@ -118,12 +118,12 @@ Deno.test("delayed jobs: a timestamp in the future does not block its level", as
 
 Deno.test("delayed jobs: a delay or due time with the wrong type or unit is rejected", () => {
   const nowMs = 1_800_000_000_000;
-  for (const delayMs of [-1, NaN, Infinity, "5", null, nowMs]) {
+  for (const delayMs of [-nowMs, NaN, Infinity, "5", null, nowMs]) {
     assertThrows(() => dueOf({ delayMs } as never, nowMs), RangeError, "Invalid delayMs");
   }
   for (const runAt of [new Date(NaN), "2030-01-01", null, nowMs / 1000, nowMs * 1000]) {
     assertThrows(() => dueOf({ runAt } as never, nowMs), RangeError, "Invalid runAt");
   }
   assertThrows(() => dueOf({ delayMs: 1, runAt: nowMs }, nowMs), TypeError, "not both");
-  assertEquals(dueOf({ delayMs: 0 }, nowMs), null);
+  for (const delayMs of [0, -1]) assertEquals(dueOf({ delayMs }, nowMs), null);
 });
