@@ -7,7 +7,7 @@ import type { ClusterClient } from "../cluster.ts";
 import { decodeRecords } from "../consumer/reader.ts";
 import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../consumer/remote_fetch.ts";
 import { shareOrigin } from "../dead_letters.ts";
-import type { QueueName } from "../share/unfinished.ts";
+import type { QueueName } from "../share/job_counts.ts";
 import { remainingRange } from "./group_replay.ts";
 
 /** The size of one page, before and after decompression. Its last batch may exceed it. */

@@ -1,22 +1,20 @@
 /** Implements `counts`, `deadLetters` and `replay` of `Queue`, with their deadlines. */
-import { countDelayedJobs } from "../../client/admin/delayed_jobs.ts";
 import { nullOn } from "../../client/admin/requests.ts";
 import { ifAvailable } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { DeadLetterCounter, readPage, unreplayedRanges } from "../../client/replay/unreplayed.ts";
+import { countJobs } from "../../client/share/job_counts.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { requireTimeout } from "../runtime/calls.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import { CallDeadline } from "../streams/cluster/call_deadline.ts";
 import type * as api from "./api.d.ts";
-import { countUnfinished, readInFlight, toJobCounts } from "./counts.ts";
 import { toDeadLetter } from "./dead_letter_reader.ts";
 import type { QueueName } from "./policy.ts";
 import { replayDeadLetters } from "./replay.ts";
 import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 
-const NO_JOBS = { delayed: 0, overdue: 0 };
 const COUNTS_TIMEOUT_MS = 5_000;
 const REPLAY_TIMEOUT_MS = 600_000;
 /** A replay can be long, but it fails if no broker responds for this long. */
@@ -54,26 +52,19 @@ export class QueueAdmin {
       return probes.at(-1)!;
     };
     const monitor = new BrokerMonitor({ clock, open });
-    const ifKnown = <R>(read: Promise<R>) =>
-      awaitWithTimeout(clock, timeoutMs, ifAvailable(read)).catch(
-        nullOn("GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "OFFSET_OUT_OF_RANGE"),
-      );
     try {
-      const [unfinished, inFlight, deadLetters, jobs, missing] = await Promise.all([
-        ifKnown(countUnfinished(cluster, queue)),
-        ifKnown(readInFlight({ cluster, monitor }, queue)),
-        ifKnown(this.#counter.count(cluster)),
-        ifKnown(countDelayedJobs(cluster, queue.topic).then((jobs) => jobs ?? NO_JOBS)),
-        // This error is retriable, so it would otherwise look like an outage.
-        ifKnown(
-          cluster.topic(queue.topic).catch((error) =>
-            isMissingTopic(error) ? error : Promise.reject(error)
-          ),
+      // This error is retriable, so it would otherwise look like an outage.
+      const lookup = cluster.topic(queue.topic).catch((error) =>
+        isMissingTopic(error) ? error : Promise.reject(error)
+      );
+      const [{ waitingIn: _, delayedJobs: __, ...counts }, missing] = await Promise.all([
+        countJobs({ cluster, monitor }, queue, this.#counter, timeoutMs),
+        awaitWithTimeout(clock, timeoutMs, ifAvailable(lookup)).catch(
+          nullOn("TOPIC_AUTHORIZATION_FAILED"),
         ),
       ]);
       if (isMissingTopic(missing)) throw explainMissingTopic(missing, queue.topic);
-      const { delayed = null, overdue = null } = jobs ?? {};
-      return { ...toJobCounts(unfinished, inFlight, deadLetters), delayed, overdue };
+      return counts;
     } finally {
       for (const probe of probes) probe.close();
     }
