@@ -99,7 +99,11 @@ export async function delayedLevels(
 ): Promise<LevelRange[] | null> {
   const topic = queue + DELAYED_SUFFIX;
   const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
-  if (metadata === null || metadata.partitions.length <= LEVELS) return null;
+  if (metadata === null || metadata.partitions.length <= LEVELS) {
+    // Another application's topic can be replaced, which no later request would reveal.
+    cluster.invalidateTopic(topic);
+    return null;
+  }
   const committed = await committedOffsets(cluster, topic);
   const starts = await listOffsets(cluster, topic, ALL_LEVELS, EARLIEST);
   const ends = await listOffsets(cluster, topic, ALL_LEVELS, LATEST);

@@ -145,13 +145,16 @@ Deno.test("overdue jobs: one node reports a queue, and omits it while a level is
   await jobs.add(Date.now() - HOUR_MS, [1, 1000, 2000, 4000, 9 * HOUR_MS]);
   const { topic } = await Levels.create(cluster, "idle", spreadOver(2));
   await addTopic(cluster, delayedTopicOf("other"), { replicas: [[1]] });
-  const scrape = async (index: number, query = `?name[]=${OVERDUE}`) =>
+  const scrape = async (index: number, query = "") =>
     (await ScrapedMetrics.from(nodes.nodes[index].broker!.httpUrl!, query)).family(OVERDUE);
   const reports = (expected: object) =>
     until(async () => JSON.stringify(await scrape(0)) === JSON.stringify(expected));
   await reports({ '{topic="jobs"}': 4, '{topic="idle"}': 0 });
-  assertEquals([await scrape(1, ""), await scrape(2, "")], [{}, {}]);
+  assertEquals([await scrape(1), await scrape(2)], [{}, {}]);
   assertEquals(await scrape(0, "?topic=jobs"), { '{topic="jobs"}': 4 });
+  await deleteTopics(cluster, [delayedTopicOf("other")]);
+  await Levels.create(cluster, "other", spreadOver(3));
+  await until(async () => (await scrape(0))['{topic="other"}'] === 0);
   await nodes.nodes[2].broker!.close();
   nodes.nodes[2].broker = null;
   await reports({ '{topic="idle"}': 0 });
