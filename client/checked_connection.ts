@@ -1,11 +1,11 @@
 /** Detects connections that a NAT gateway or a load balancer dropped without a reset (ADR 58). */
-import type { Clock } from "../lib/async/clock.ts";
+import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 import { ReadTimeoutError } from "../peers/connection.ts";
 import type { PeerConnection } from "../peers/peer_connections.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 
 /** A connection that was idle for this long is replaced. After a shorter pause, it is probed. */
-const IDLE_MS_MAX = 60_000;
+export const IDLE_MS_MAX = 60_000;
 const PROBE_AFTER_MS = 1_000;
 
 /** A shorter timeout could mistake a distant broker for a dead connection. */
@@ -14,10 +14,11 @@ const READ_TIMEOUT_MS_MIN = 1_000;
 /** A healthy broker may hold these requests, and thus the ones behind them, for longer than a call. */
 const SLOW_APIS = new Set(["Fetch", "ListOffsets", "JoinGroup", "SyncGroup"]);
 
-/** Returns the wrapper for the connections of one client. */
+/** Returns the wrapper for the connections of one client. It closes those that are unused for `idleMs`. */
 export function connectionChecker(
   clock: Clock,
   callTimeoutMs = 30_000,
+  idleMs?: number,
 ): (connection: PeerConnection) => PeerConnection {
   const silenceMsMax = Math.max(READ_TIMEOUT_MS_MIN, callTimeoutMs);
   const probeTimeoutMs = Math.max(READ_TIMEOUT_MS_MIN, callTimeoutMs / 4);
@@ -28,6 +29,10 @@ export function connectionChecker(
     let usedMs = clock.now();
     let hasShareSession = false;
     const pending: string[] = [];
+    const timer: Timer | null = idleMs === undefined ? null : every(clock, idleMs / 2, () => {
+      if (connection.isClosed || hasShareSession) timer!.cancel();
+      else if (pending.length === 0 && clock.now() - usedMs >= idleMs) connection.close();
+    });
     return {
       get isClosed() {
         const isSuspect = pending.length === 0 && usedMs < droppedMs && droppedMs <= clock.now();
@@ -53,6 +58,9 @@ export function connectionChecker(
           throw error;
         } finally {
           pending.shift();
+          // A long poll is no pause.
+          const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
+          usedMs = Math.min(clock.now(), usedMs + maxWaitMs);
         }
       },
     };

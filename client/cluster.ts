@@ -39,6 +39,9 @@ const RETRY_BACKOFF_MS_MIN = 10;
 
 const API_VERSIONS_VERSION = 3;
 
+/** A broker responds in order, so only requests that it does not hold can use a shared connection. */
+const QUICK = /^(Metadata|FindCoordinator|DescribeConfigs|(ShareGroup)?Heartbeat)$/;
+
 /** A long-lived admin client can see any number of groups and transactional IDs. */
 export const CACHED_COORDINATORS_MAX = 10_000;
 
@@ -65,6 +68,8 @@ export interface ClusterOptions {
   readonly open?: (address: Address) => Promise<PeerConnection>;
   /** Wraps each connection that `connect` opens. It is replaced once the wrapper reports it as closed. */
   readonly wrap?: (connection: PeerConnection) => PeerConnection;
+  /** A client with the same connection options, whose connections carry the `QUICK` requests. */
+  readonly shared?: ClusterClient;
   /** Runs on each new connection before any other request uses it. If it rejects, the connection is closed. */
   readonly verify?: (broker: Broker, address: Address) => Promise<void>;
 }
@@ -104,7 +109,7 @@ export class ClusterClient {
   readonly clock: Clock;
   private readonly stalls: StallWatch | null;
 
-  constructor(private readonly options: ClusterOptions) {
+  constructor(readonly options: ClusterOptions) {
     this.clock = options.clock ?? systemClock;
     this.stalls = options.open !== undefined ? null : new StallWatch({
       clock: this.clock,
@@ -114,7 +119,9 @@ export class ClusterClient {
   }
 
   /** Returns the connection to a broker. Concurrent callers share one connection attempt. */
-  private broker(address: Address): Promise<Broker> {
+  private broker(address: Address, apiName = ""): Promise<Broker> {
+    const { shared } = this.options;
+    if (shared && !this.closed && QUICK.test(apiName)) return shared.broker(address);
     const key = addressKey(address);
     const cached = this.brokers.get(key);
     if (cached !== undefined && !cached.connection.isClosed) return Promise.resolve(cached);
@@ -180,7 +187,8 @@ export class ClusterClient {
       ...bootstrap,
     ];
     const unique = [...new Map(all.map((address) => [addressKey(address), address])).values()];
-    return unique.sort((a, b) => Number(this.isOpen(b)) - Number(this.isOpen(a)));
+    const owner = this.options.shared ?? this;
+    return unique.sort((a, b) => Number(owner.isOpen(b)) - Number(owner.isOpen(a)));
   }
 
   private isOpen(address: Address): boolean {
@@ -191,12 +199,14 @@ export class ClusterClient {
   private async onAny<T>(
     candidates: readonly Address[],
     run: (broker: Broker) => T | Promise<T>,
+    apiName?: string,
   ): Promise<{ address: Address; result: T }> {
     const attempt = async (address: Address) => ({
       address,
-      result: await run(await this.broker(address)),
+      result: await run(await this.broker(address, apiName)),
     });
-    const delayMs = candidates.some((each) => this.isOpen(each)) ? STALL_MS : CONNECT_HEDGE_MS;
+    const isOpen = candidates.some((each) => (this.options.shared ?? this).isOpen(each));
+    const delayMs = isOpen ? STALL_MS : CONNECT_HEDGE_MS;
     const first = await hedge(candidates, attempt, this.clock, this.stalls ? delayMs : Infinity);
     this.preferred = first.address;
     return first;
@@ -225,7 +235,7 @@ export class ClusterClient {
     versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
     let isAbandoned = false;
-    const response = this.broker(address).then((broker) => {
+    const response = this.broker(address, api.name).then((broker) => {
       if (isAbandoned) throw new ConnectionError("the request was abandoned while connecting");
       return sendNegotiated(broker, api, body, versionMax);
     });
@@ -277,11 +287,11 @@ export class ClusterClient {
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     if (api.key === Metadata.key || api.key === FindCoordinator.key) {
-      return (await this.onAny(this.candidates(), (broker) => sendNegotiated(broker, api, body)))
-        .result;
+      const send = (broker: Broker) => sendNegotiated(broker, api, body);
+      return (await this.onAny(this.candidates(), send, api.name)).result;
     }
     // Other requests may change something, so only the connection attempts are hedged.
-    const { address, result: broker } = await this.onAny(this.candidates(), (broker) => broker);
+    const { address, result: broker } = await this.onAny(this.candidates(), (it) => it, api.name);
     if (needsController(broker, api.name)) return this.sendTo(await this.controller(), api, body);
     return this.isAdvertised(address)
       ? this.sendTo(address, api, body)
@@ -466,10 +476,15 @@ export class ClusterClient {
     }
   }
 
-  /** Discards all discovered brokers (KIP-1102). If they are merely unreachable, `candidates` suffices. */
-  private rebootstrap(): void {
+  /** Fails the requests in flight. Later ones connect again. */
+  disconnect(): void {
     for (const { connection } of this.brokers.values()) connection.close();
     this.brokers.clear();
+  }
+
+  /** Discards all discovered brokers (KIP-1102). If they are merely unreachable, `candidates` suffices. */
+  private rebootstrap(): void {
+    for (const each of [this, this.options.shared]) each?.disconnect();
     this.addresses.clear();
     this.preferred = null;
     this.invalidateRoutes();
@@ -488,9 +503,8 @@ export class ClusterClient {
   close(): void {
     this.closed = true;
     for (const attempt of this.attempts) attempt.abort(new Error("the client is closed"));
-    for (const { connection } of this.brokers.values()) connection.close();
+    this.disconnect();
     for (const connection of this.handshakes) connection.close();
-    this.brokers.clear();
   }
 
   [Symbol.dispose](): void {

@@ -116,7 +116,8 @@ export class ClassicSession implements Session {
 
   private async checkTopics(): Promise<void> {
     const { cluster, metadataRefreshMs = METADATA_REFRESH_MS } = this.options;
-    if (cluster.clock.monotonic() < this.checkedMs + metadataRefreshMs) return;
+    const limitMs = this.layouts.size === 0 ? METADATA_REFRESH_MS : Infinity;
+    if (cluster.clock.monotonic() < this.checkedMs + Math.min(metadataRefreshMs, limitMs)) return;
     this.checkedMs = cluster.clock.monotonic();
     const found = await cluster.withRetries(() => topicLayouts(cluster, this.watched, "omit"));
     if (![...found].some(([topic, now]) => hasNewPartitions(this.layouts.get(topic), now))) return;

@@ -380,13 +380,13 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  /** Like `poll`, but returns undecoded responses, which may be empty. Call `advance` for each. */
-  async pollBatches(waitMs: number): Promise<readonly FetchedPartition[]> {
+  /** Like `poll`, but returns undecoded responses, which may be empty. Call `advance` for each. See `Fetcher` for `isLong`. */
+  async pollBatches(waitMs: number, isLong = false): Promise<readonly FetchedPartition[]> {
     const deadlineMs = this.clock.monotonic() + waitMs;
     await this.startPoll();
     for (;;) {
-      const { fetched, remainingMs } = await this.fetch(deadlineMs);
-      if (fetched.length > 0 || remainingMs === 0) return fetched;
+      const { fetched, remainingMs } = await this.fetch(deadlineMs, isLong);
+      if (fetched.length > 0 || remainingMs === 0 || isLong) return fetched;
       this.throwFailure();
     }
   }
@@ -438,14 +438,15 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  private async fetch(deadlineMs: number) {
+  private async fetch(deadlineMs: number, isLong = false) {
     const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
     const waitMs = this.options.fetchCluster ? 0 : LOOKUP_WAIT_MS_MAX;
     await this.tracker.update(toTopicPartitions(this.assigned).filter(isMissing), waitMs);
     // A closed fetcher returns immediately, so polling it until the deadline would block the event loop.
     if (this.mode.kind === "none") return { fetched: [], remainingMs: 0 };
     const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
-    const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
+    const pollMs = isLong ? Math.ceil(remainingMs) : Math.min(remainingMs, POLL_CHECK_MS);
+    const { fetched, outOfRange } = await this.fetcher.poll(pollMs, isLong);
     for (const position of outOfRange) {
       // A seek may have replaced the position meanwhile.
       if (this.fetcher.position(position) === position.offset) this.tracker.invalidate(position);

@@ -102,6 +102,7 @@ export class Fetcher implements Disposable {
   /** Resolves when `poll` has something new to check. */
   private changed = Promise.withResolvers<void>();
   private isClosed = false;
+  private maxWaitMs: number | undefined;
   private readonly clock: Clock;
 
   constructor(private readonly options: FetcherOptions) {
@@ -227,8 +228,10 @@ export class Fetcher implements Disposable {
   /**
    * Returns as soon as any leader has responded. The result is empty after `timeoutMs` or `close`; requests that are
    * still in flight then are returned by a later call. Calls must not overlap. Throws errors that are not retried.
+   * In a long poll, the leaders wait for `timeoutMs` too, and any change of a partition ends the call.
    */
-  async poll(timeoutMs = Infinity): Promise<PollResult> {
+  async poll(timeoutMs = Infinity, isLong = false): Promise<PollResult> {
+    this.maxWaitMs = isLong ? timeoutMs : this.options.maxWaitMs;
     const deadlineMs = this.clock.monotonic() + timeoutMs;
     while (!this.isClosed) {
       const changed = this.changed = Promise.withResolvers();
@@ -240,6 +243,7 @@ export class Fetcher implements Disposable {
       const timer = timeoutMs < Infinity ? this.clock.schedule(remainingMs, changed.resolve) : null;
       await changed.promise;
       timer?.cancel();
+      if (isLong) return this.collect();
     }
     return { fetched: [], outOfRange: [] };
   }
@@ -348,7 +352,8 @@ export class Fetcher implements Disposable {
     const positions = states.map(({ topic, partition, offset, lineage }) => (
       { topic, partition, offset, ...fetchEpochs(lineage, topics.get(topic)!, partition) }
     ));
-    const responses = await sendFetch(cluster, positions, topics, this.options);
+    const options = { ...this.options, maxWaitMs: this.maxWaitMs };
+    const responses = await sendFetch(cluster, positions, topics, options);
     for (const { topic, topicId, partitions } of responses) {
       // Version 13 and later identify a topic only by its ID.
       const name = topic || (names.get(topicId) ?? "");

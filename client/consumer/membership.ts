@@ -44,7 +44,7 @@ export interface MembershipOptions extends SessionTimings {
    */
   readonly instanceId?: string;
   /** Caps the coordinator's heartbeat interval, which speeds up rebalances. */
-  readonly heartbeatMsMax?: number;
+  readonly heartbeatMsMax?: number | (() => number);
   readonly clock?: Clock;
 }
 
@@ -190,7 +190,8 @@ export class Membership {
   }
 
   private capped(heartbeatMs: number): number {
-    return Math.min(heartbeatMs, this.options.heartbeatMsMax ?? Infinity);
+    const { heartbeatMsMax: max = Infinity } = this.options;
+    return Math.min(heartbeatMs, typeof max === "number" ? max : max());
   }
 
   private async wait(delayMs: number): Promise<void> {

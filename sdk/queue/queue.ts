@@ -1,4 +1,5 @@
 /** A topic and a share group, used as a job queue. `api.d.ts` documents the members. */
+import { IDLE_MS_MAX } from "../../client/checked_connection.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { CompressionId } from "../../protocol/records/compression/codecs.ts";
 import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
@@ -7,6 +8,7 @@ import { portableClock } from "../runtime/clock.ts";
 import { parseCompression } from "../runtime/compression.ts";
 import { type Log, logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
+import { copyOf, share } from "../runtime/shared_clients.ts";
 import type * as api from "./api.d.ts";
 import { dueOf } from "./delayed/levels.ts";
 import { DelayedSender } from "./delayed/sender.ts";
@@ -20,6 +22,7 @@ import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
 const CLOSE_TIMEOUT_MS = 30_000;
+const WORKER_IDLE_MS = 5_000;
 
 /** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
 const CLOSE_FLUSH_MS_MIN = 500;
@@ -37,6 +40,8 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #log: Log;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
+  readonly #connection: object;
+  #shared: ReturnType<typeof share> | null = null;
   #retention: RetentionWatch | null = null;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
@@ -59,10 +64,13 @@ export class Queue<T = unknown> implements api.Queue<T> {
     }
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
-    this.#openCluster = clientFactory(options, "takhin-queue");
+    const { bootstrapServers, clientId, tls, sasl, logger } = options;
+    const copy = this.#connection = copyOf({ bootstrapServers, clientId, tls, sasl });
+    this.#openCluster = clientFactory({ ...copy, logger }, "takhin-queue", { unref: true });
     this.#log = logOf(options.logger);
     this.#timeoutMs = requireTimeout(options.timeoutMs);
-    this.#cluster = this.#openCluster({ callTimeoutMs: this.#timeoutMs ?? ADD_TIMEOUT_MS });
+    const callTimeoutMs = this.#timeoutMs ?? ADD_TIMEOUT_MS;
+    this.#cluster = this.#openCluster({ callTimeoutMs, idleMs: IDLE_MS_MAX });
     const compression = this.#compression = parseCompression(options.compression);
     this.#sender = new JobSender(this.#cluster, this.#calls, topic, { compression });
     this.#delayedSender = new DelayedSender(
@@ -102,21 +110,19 @@ export class Queue<T = unknown> implements api.Queue<T> {
       "onCompleted",
       "onError",
     ]);
-    const forwarding = {
-      queue: this.topic,
-      compression: this.#compression,
-      openCluster: this.#openCluster,
-    };
+    const [shared] = this.#shared ??= share(this.#connection, this.#openCluster);
+    const openCluster = () => this.#openCluster({ shared, idleMs: WORKER_IDLE_MS });
+    const forwarding = { queue: this.topic, compression: this.#compression, openCluster };
     const worker: api.Worker = new QueueWorker({
       ...options,
-      openCluster: this.#openCluster,
+      openCluster,
       topic: this.topic,
       group: this.group,
       codec: this.#codec,
       handler,
       log: this.#log,
       startForwarder: (monitor, report) =>
-        new ForwarderSupervisor({ ...forwarding, report }, monitor),
+        new ForwarderSupervisor({ ...forwarding, report, warn: this.#log.warn }, monitor),
       onStopped: () => this.#workers.delete(worker),
     });
     this.#workers.add(worker);
@@ -145,6 +151,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     await this.#calls.close(dueMs - portableClock.monotonic());
     this.#retention?.stop();
     this.#cluster.close();
+    this.#shared?.[1]();
   }
 
   #requireOpen(): void {

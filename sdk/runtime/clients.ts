@@ -26,10 +26,11 @@ export const CONNECTION_OPTIONS = [
   "logger",
 ] as const;
 
-export type RetryOptions = Pick<ClusterOptions, "retryTimeoutMs" | "requestTimeoutMs"> & {
-  readonly onRetry?: (error: Error) => void;
+type Passed = "retryTimeoutMs" | "requestTimeoutMs" | "onRetry" | "shared";
+export type RetryOptions = Pick<ClusterOptions, Passed> & {
   /** The deadline of the calls that use the client, within which a dead connection is replaced. */
   readonly callTimeoutMs?: number;
+  readonly idleMs?: number;
 };
 
 const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
@@ -207,8 +208,8 @@ export function clientFactory(
   const open = sasl === undefined ? transport : withSasl(transport, sasl);
   const connect = onConnectError === undefined ? open : observed(open, onConnectError);
   const shared = { bootstrapServers, clientId, clock: portableClock, connect };
-  return ({ callTimeoutMs, ...retries } = {}) => {
-    const wrap = connectionChecker(portableClock, callTimeoutMs);
+  return ({ callTimeoutMs, idleMs, ...retries } = {}) => {
+    const wrap = connectionChecker(portableClock, callTimeoutMs, idleMs);
     return new ClusterClient({ ...shared, wrap, ...retries });
   };
 }

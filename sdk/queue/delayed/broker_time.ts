@@ -8,6 +8,8 @@ const ROUND_TRIP_MS_MAX = 200;
 const SLOW_VALID_MS = 1_000;
 
 export class BrokerTime {
+  /** The broker's time minus the monotonic time, including the round trip of a slow reading. */
+  offsetMsMax = 0;
   private offsetMs = 0;
   private expiryMs = -Infinity;
 
@@ -20,7 +22,9 @@ export class BrokerTime {
       const brokerMs = await this.read();
       const endMs = this.clock.monotonic();
       this.offsetMs = brokerMs - endMs;
-      this.expiryMs = endMs + (endMs - startMs > ROUND_TRIP_MS_MAX ? SLOW_VALID_MS : VALID_MS);
+      const isSlow = endMs - startMs > ROUND_TRIP_MS_MAX;
+      this.offsetMsMax = brokerMs - (isSlow ? startMs : endMs);
+      this.expiryMs = endMs + (isSlow ? SLOW_VALID_MS : VALID_MS);
     }
     return Math.floor(this.clock.monotonic() + this.offsetMs);
   }

@@ -20,10 +20,17 @@ import { CLOCK_PARTITION, delayedTopicOf } from "./topic.ts";
 /** Bounds the memory of each level, and how long a burst in one delays the others. Its last batch may exceed it. */
 const PAGE_BYTES = 128 * 1024;
 const POLL_MS = 100;
+const LONG_POLL_MS = 10_000;
+
+/** A step of the broker's clock is noticed after this long. */
+const SLEEP_MS_MAX = 300_000;
 
 /** The jobs of a crashed worker wait this long. Only the classic protocol lets a client choose it. */
 const SESSION_TIMEOUT_MS = 10_000;
+
+/** A rebalance waits for a heartbeat, so they are this frequent for `ACTIVE_MS` after a job or a rebalance. */
 const HEARTBEAT_MS = 500;
+const ACTIVE_MS = 15_000;
 
 const REJECTIONS: readonly unknown[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_RECORD];
 const REJECTED_DELAY_MS = 60_000;
@@ -33,6 +40,7 @@ export interface ForwarderOptions {
   readonly compression?: CompressionId;
   readonly openCluster: () => ClusterClient;
   readonly report: (error: Error) => void;
+  readonly warn?: (message: string) => void;
 }
 
 interface Level {
@@ -62,6 +70,8 @@ export class Forwarder {
   private readonly purged = new Map<number, number>();
   /** A revocation waits for the current round, so that a rebalance repeats no job. */
   private readonly rounds = new SerialQueue();
+  /** The monotonic times of the next round, and of the end of the long polls and of the frequent heartbeats. */
+  private readonly due = { roundMs: 0, pollMs: 0, idleMs: 0 };
 
   constructor(private readonly options: ForwarderOptions, readonly topicId: string) {
     const { queue, compression, openCluster } = options;
@@ -85,12 +95,14 @@ export class Forwarder {
       groupId: this.topic,
       protocol: "classic",
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
-      heartbeatMsMax: HEARTBEAT_MS,
+      heartbeatMsMax: () => cluster.clock.monotonic() < this.due.idleMs ? HEARTBEAT_MS : Infinity,
+      metadataRefreshMs: SLEEP_MS_MAX,
       partitionBytesMax: PAGE_BYTES,
       initial: () => "beginning",
       onLost: () => this.levels.clear(),
       // The classic protocol always revokes all partitions.
       onRevoked: () => this.rounds.run(() => Promise.resolve(this.levels.clear())),
+      onAssigned: () => this.awaitRound(),
       onPositionLost: (lost) => this.reportLoss(lost),
     });
     this.consumer.subscribe([this.topic]);
@@ -117,30 +129,42 @@ export class Forwarder {
     this.options.report(new Error(message));
   }
 
+  /** A fetch omits the levels that have a page or are not ready, so it must end before they need the next fetch. */
+  private waitMs(): number {
+    const { consumer, topic, levels, due, clusters: [{ clock }, fetchCluster] } = this;
+    const [nowMs, { positions, memberId, assignment }] = [clock.monotonic(), consumer];
+    const isReady = !!memberId && positions.length === (assignment.get(topic)?.length ?? 0) &&
+      positions.every((each) => levels.has(each.partition) || !consumer.fetchWait(each));
+    if (!isReady && nowMs < due.pollMs) fetchCluster.disconnect();
+    if (!isReady) Object.assign(due, { pollMs: 0, idleMs: nowMs + ACTIVE_MS });
+    const waitMs = Math.min(LONG_POLL_MS, levels.size === 0 ? Infinity : due.roundMs - nowMs);
+    if (!isReady || waitMs <= POLL_MS) return POLL_MS;
+    due.pollMs = Math.max(due.pollMs, nowMs + waitMs);
+    return waitMs;
+  }
+
   /** Forwards at most one page of each level. After an error, the next call continues with the remaining jobs. */
   async step(): Promise<void> {
-    const responses = await this.consumer.pollBatches(POLL_MS);
+    const responses = await this.consumer.pollBatches(this.waitMs(), true);
     await this.rounds.run(async () => {
       for (const fetched of responses) await this.accept(fetched);
-      if (this.levels.size === 0) return;
+      if (this.levels.size === 0 || this.cluster.clock.monotonic() < this.due.roundMs) return;
       const nowMs = await this.time.now();
       if (!this.consumer.checkSession()) return;
-      const results = await Promise.allSettled(
-        Array.from(
-          this.levels,
-          ([partition, level]) =>
-            level.page.forward(nowMs, (hop) => this.send(hop)).finally(() =>
-              this.forwarded.set(partition, positionOf(level))
-            ),
-        ),
-      );
+      const forward = ([partition, level]: [number, Level]) =>
+        level.page.forward(nowMs, (hop) => this.send(hop))
+          .finally(() => this.forwarded.set(partition, positionOf(level)));
+      const results = await Promise.allSettled(Array.from(this.levels, forward));
       await this.commit();
       for (const result of results) if (result.status === "rejected") throw result.reason;
+      const releases = Array.from(this.levels.values(), ({ page }) => page.releaseMs);
+      this.due.roundMs = Math.min(nowMs + SLEEP_MS_MAX, ...releases) - this.time.offsetMsMax;
     });
   }
 
-  /** Resolves once the current round has committed or failed. */
+  /** Resolves once the current round has committed or failed. A call counts as activity. */
   async awaitRound(): Promise<void> {
+    this.due.idleMs = this.cluster.clock.monotonic() + ACTIVE_MS;
     await this.rounds.run(() => Promise.resolve());
   }
 
@@ -159,6 +183,7 @@ export class Forwarder {
     const page = new Page(partition, jobs, nextOffset);
     this.levels.set(partition, { page, batches, committed: offset });
     this.consumer.pause(fetched);
+    this.due.roundMs = 0;
   }
 
   /** It has no deadline, because only the producer's own retries are idempotent. */
@@ -168,10 +193,8 @@ export class Forwarder {
     } catch (error) {
       if (level !== undefined || !REJECTIONS.includes(codeOf(error))) throw error;
       // The job must neither be lost nor block its level.
-      const { queue, report } = this.options;
-      report(
-        new Error(`Topic ${queue} rejects a due job, which is retried every minute: ${error}`),
-      );
+      const subject = `Topic ${this.options.queue} rejects a due job`;
+      this.options.report(new Error(`${subject}, which is retried every minute: ${error}`));
       await this.send(delayed(record, { delayMs: REJECTED_DELAY_MS }));
     }
   }
@@ -202,18 +225,17 @@ export class Forwarder {
    */
   async purge(admin: ClusterClient): Promise<void> {
     const { topic, topicId, consumer, purged } = this;
-    const committed = [...(await consumer.committed()).values()];
-    const positions = new Map(consumer.positions.map((each) => [each.partition, each.offset]));
-    const proven = committed.filter(({ partition, offset, metadata }) => {
-      // After a truncation, the committed offset is ahead of the position.
-      const position = this.levels.get(partition)?.committed ?? positions.get(partition) ?? -1;
-      return metadata === topicId && offset <= position && offset !== purged.get(partition);
-    });
-    if (proven.length === 0 || (await currentTopic(admin, topic, false)).topicId !== topicId) {
-      return;
-    }
-    await deleteRecords(admin, topic, proven);
-    for (const { partition, offset } of proven) purged.set(partition, offset);
+    const moved = new Map(consumer.positions.map((each) => [each.partition, each.offset]));
+    for (const [level, { committed }] of this.levels) moved.set(level, committed);
+    for (const [level, offset] of purged) if (moved.get(level) === offset) moved.delete(level);
+    if ([...moved.keys()].every((level) => level === CLOCK_PARTITION)) return;
+    // After a truncation, the committed offset is ahead of the position.
+    const proven = [...(await consumer.committed()).values()].filter((each) =>
+      each.metadata === topicId && each.offset <= (moved.get(each.partition) ?? -1)
+    );
+    if (proven.length > 0 && (await currentTopic(admin, topic, false)).topicId !== topicId) return;
+    if (proven.length > 0) await deleteRecords(admin, topic, proven);
+    for (const [level, offset] of moved) purged.set(level, offset);
   }
 
   /** Ends all pending work. */

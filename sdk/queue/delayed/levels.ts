@@ -41,10 +41,10 @@ export function dueOf({ delayMs, runAt }: AddOptions, nowMs: number): Due | null
       `Invalid runAt ${runAt}: use a Date or Unix time in milliseconds, at most 10 years from now`,
     );
   }
-  if (delayMs === undefined || delayMs === 0) return null;
+  if (delayMs === undefined || isBetween(delayMs, -DELAY_MS_MAX, 0)) return null;
   if (isBetween(delayMs, 0, DELAY_MS_MAX)) return { delayMs: Math.ceil(delayMs) };
   throw new RangeError(
-    `Invalid delayMs ${delayMs}: use a number from 0 to ${DELAY_MS_MAX} (10 years)`,
+    `Invalid delayMs ${delayMs}: use a number within ±${DELAY_MS_MAX} (10 years)`,
   );
 }
 
@@ -78,6 +78,10 @@ export class Page {
   /** All jobs before this offset have been forwarded. */
   get offset(): number {
     return this.jobs[0]?.offset ?? this.endOffset;
+  }
+
+  get releaseMs(): number {
+    return this.jobs.length === 0 ? 0 : this.releaseTimeOf(this.jobs[0]);
   }
 
   private releaseTimeOf(job: Record): number {

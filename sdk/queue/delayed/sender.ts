@@ -1,19 +1,21 @@
 /** Adds delayed jobs, once their topic is known to be safe. */
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
 import type { Calls } from "../../runtime/calls.ts";
 import type { JobPosition } from "../api.d.ts";
 import { JobSender } from "../job_sender.ts";
 import { withNewId } from "../jobs.ts";
-import { explainMissingTopic, isMissingTopic } from "../setup.ts";
+import { withHint } from "../setup.ts";
 import { delayed, type Due } from "./levels.ts";
-import { delayedTopicOf, hasOverdueJobs, setUpDelayedTopic } from "./topic.ts";
+import { checkIfChanged, delayedTopicOf, hasOverdueJobs, setUpDelayedTopic } from "./topic.ts";
 
 /** Configs can change at any time, so the topic is checked again after this long. */
 const CHECK_VALID_MS = 5_000;
 
-const OVERDUE_MS = 300_000;
+const INSPECTION_MS = 300_000;
+const OVERDUE_MS = 60_000;
 
 export class DelayedSender {
   private readonly sender: JobSender;
@@ -21,6 +23,7 @@ export class DelayedSender {
   private expiryMs = -Infinity;
   private inspectedMs = -Infinity;
   private pendingCount = 0;
+  private passed: string | null = null;
 
   constructor(
     private readonly cluster: ClusterClient,
@@ -37,15 +40,10 @@ export class DelayedSender {
     const { id, record: identified } = withNewId(job);
     const { record, level } = delayed(identified, due);
     this.pendingCount++;
-    const { partition, offset, timestamp } = await this.sender.send(
-      record,
-      timeoutMs,
-      level,
-      this.checked,
-    )
-      .finally(() => this.pendingCount--);
+    const sent = this.sender.send(record, timeoutMs, level, this.checked);
+    const { partition, offset, timestamp } = await sent.finally(() => this.pendingCount--);
     // A failure is an outage or close(), which add() reports itself.
-    if (timestamp >= this.inspectedMs + OVERDUE_MS) {
+    if (timestamp >= this.inspectedMs + INSPECTION_MS) {
       void Promise.allSettled([this.warnIfOverdue(timestamp)]);
     }
     return { id, topic: delayedTopicOf(this.queue), partition, offset };
@@ -61,19 +59,22 @@ export class DelayedSender {
     );
   }
 
-  /** It retries an outage for as long as a job waits, so that each job has its own deadline. */
+  /** It retries an outage or a missing topic for as long as a job waits, so that each job has its own deadline. */
   private async check(): Promise<void> {
     const { cluster, queue } = this;
     this.expiryMs = Infinity;
     for (;;) {
       try {
-        await setUpDelayedTopic(cluster, queue);
+        // This error names the topic, so a timeout can distinguish it from a slow creation.
+        await cluster.withRetries(() => cluster.topic(queue));
+        const setUp = () => setUpDelayedTopic(cluster, queue);
+        this.passed = await checkIfChanged(cluster, queue, this.passed, setUp);
         this.expiryMs = cluster.clock.monotonic() + CHECK_VALID_MS;
         return;
       } catch (error) {
-        if (isRetriableError(error) && !isMissingTopic(error) && this.pendingCount > 0) continue;
+        if (isRetriableError(error) && this.pendingCount > 0) continue;
         this.expiryMs = -Infinity;
-        throw explainMissingTopic(error, queue);
+        throw error instanceof KafkaError ? withHint(error) : error;
       }
     }
   }

@@ -1,5 +1,10 @@
 /** Creates, checks and counts the topic of a queue's delayed jobs. */
-import { configValues, readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import {
+  configValues,
+  describeConfigs,
+  readConfigs,
+  topicResource,
+} from "../../../client/admin/configs.ts";
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
 import {
   describeInherited,
@@ -7,6 +12,7 @@ import {
   type VisibleTopic,
   withSupportedConfigs,
 } from "../../../client/admin/derived_topics.ts";
+import { isAuthorized, topicMetadata } from "../../../client/admin/topics.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { currentTopic } from "../../../client/producer/topic_sender.ts";
 import { delayedTopicOf, LEVELS } from "../../../protocol/delayed_jobs.ts";
@@ -19,7 +25,7 @@ import {
   UPLOAD_LAG,
 } from "../../../protocol/derived_topic.ts";
 
-export { ABSENT, hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
+export { hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
 export { delayedTopicOf };
 
 /** Forwarders read the broker's time by appending an empty record to this partition. */
@@ -76,6 +82,30 @@ export async function requireUsable(cluster: ClusterClient, queue: string): Prom
 
 export function requireRetention(cluster: ClusterClient, queue: string): Promise<void> {
   return requireConfigs(cluster, delayedTopicOf(queue), RETENTION);
+}
+
+/** Runs `check` unless the configs of both topics equal `passed`. Returns the configs with which it has passed. */
+export async function checkIfChanged(
+  cluster: ClusterClient,
+  queue: string,
+  passed: string | null,
+  check: () => Promise<void>,
+): Promise<string | null> {
+  const resources = [queue, delayedTopicOf(queue)].map(topicResource);
+  const read = () => cluster.withRetries(() => describeConfigs(cluster, resources));
+  const before = JSON.stringify(await read());
+  if (before === passed) return passed;
+  const after = await check().then(read);
+  return after.every(({ error }) => !error) && JSON.stringify(after) === before ? before : null;
+}
+
+/** A worker that cannot forward must not take levels from the other workers. */
+export async function requirePermissions(cluster: ClusterClient, queue: string): Promise<void> {
+  const names = [queue, delayedTopicOf(queue)];
+  for (const topic of await topicMetadata(cluster, names, { includeOperations: true })) {
+    const lacks = (["READ", "WRITE"] as const).find((each) => isAuthorized(topic, each) === false);
+    if (lacks && !topic.errorCode) throw new Error(`Grant ${lacks} on topic ${topic.name}`);
+  }
 }
 
 /** Creates the topic if it is missing, and throws unless jobs are safe in it. */

@@ -38,7 +38,7 @@ const TICK_MS = 50;
 const TICKS_MAX = 400;
 
 /** Enough to join, find a position, lose it, and forward a page. */
-const STEPS = 6;
+const RUN_MS = 1_000;
 
 /** The last version of the offset APIs and of Produce that names topics. */
 const NAMED_VERSION = 9;
@@ -60,6 +60,8 @@ export class DelayedQueue implements Disposable {
   onProbe = (): void => {};
   private readonly handlers = new Map<number, { max: number; respond(body: never): unknown }>();
   readonly forwarder: Forwarder;
+  /** A step can sleep beyond the end of a run. */
+  private step: Promise<void> | null = null;
 
   constructor(private readonly partition = 0) {
     this.serveTopics();
@@ -204,7 +206,10 @@ export class DelayedQueue implements Disposable {
 
   /** Returns the jobs that were forwarded since the last call. */
   async run(): Promise<string[]> {
-    for (let step = 0; step < STEPS; step++) await this.drive(this.forwarder.step());
+    for (const endMs = this.clock.monotonic() + RUN_MS; this.clock.monotonic() < endMs;) {
+      this.step ??= this.forwarder.step().finally(() => this.step = null);
+      if (await Promise.race([this.step, setImmediate(true)])) this.clock.advance(TICK_MS);
+    }
     return this.sent.splice(0);
   }
 

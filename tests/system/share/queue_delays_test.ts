@@ -159,8 +159,8 @@ Deno.test("delayed jobs: the documented permissions suffice, and a missing one i
   await queue.add("job", { delayMs: 1 });
   const { jobs, errors } = observe(queue);
   await until(() => errors.some((each) => each.includes(DELAYED)));
-  await allow("TOPIC", DELAYED, "READ", "DELETE");
   await allow("GROUP", DELAYED, "READ");
+  await allow("TOPIC", DELAYED, "DELETE", "READ");
   await until(() => jobs.length === 1);
 });
 
