@@ -45,6 +45,7 @@ import { securedOverload } from "./secured/overload.ts";
 import { secured } from "./secured/secured.ts";
 import { bullMqResults } from "./share/bullmq.ts";
 import { delayedJobResults } from "./share/delayed_jobs.ts";
+import { idleQueueResults } from "./share/idle_queues.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
 import { storageResults } from "./storage.ts";
@@ -185,6 +186,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     delayedJobResults,
     "extra",
   ),
+  "idle-queues": standalone("100 idle queues in one process", idleQueueResults, "extra"),
   faults: {
     ...standalone(
       "three nodes with disk and network faults, clock steps and kills (40 minutes; needs root)",
