@@ -214,9 +214,16 @@ export class RecordLocks {
     if (queued !== undefined) return queued.result!.promise;
     const { offset } = lock.record;
     const result = Promise.withResolvers<void>();
-    const range = { firstOffset: offset, lastOffset: offset };
     lock.isHeld = type === "renew";
-    this.enqueue({ ...range, partition: lock, type, lock, result, isIsolated: false });
+    this.enqueue({
+      firstOffset: offset,
+      lastOffset: offset,
+      partition: lock,
+      type,
+      lock,
+      result,
+      isIsolated: false,
+    });
     return result.promise;
   }
 

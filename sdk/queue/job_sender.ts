@@ -53,7 +53,10 @@ export class JobSender {
     ready?: Promise<void>,
   ): Promise<RecordMetadata> {
     const job: Job = {
-      ...record,
+      key: record.key,
+      value: record.value,
+      headers: record.headers,
+      timestamp: record.timestamp,
       requestedPartition,
       isCanceled: false,
       isInDoubt: false,

@@ -65,8 +65,12 @@ export const textOf = (bytes: Uint8Array | null): string | null =>
   bytes === null ? null : decoder.decode(bytes);
 
 export function jobInfoOf({ topic, partition, record, deliveryCount }: AcquiredRecord): JobInfo {
+  const { id, offset } = positionOf(topic, partition, record.offset);
   return withStoredId({
-    ...positionOf(topic, partition, record.offset),
+    id,
+    topic,
+    partition,
+    offset,
     key: textOf(record.key),
     headers: Object.fromEntries(
       record.headers.map(([name, value]) => [textOf(name), textOf(value)]),

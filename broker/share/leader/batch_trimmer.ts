@@ -15,13 +15,13 @@ import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
 import type { RecordsSource } from "../../../protocol/schema/schema.ts";
 
 /** A smaller batch is cheap to send, and a larger one would block the event loop while it is indexed. */
-const BATCH_BYTES_MIN = 32 * 1024;
+const BATCH_BYTES_MIN = 2 * 1024;
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
 
 /** A batch is sent whole if a fetch acquires more than this fraction of it. */
 const ACQUIRED_FRACTION_MAX = 1 / 8;
 
-/** Further batches are sent whole until one expires. Evicting one instead could index a batch for every fetch. */
+/** Further batches are sent whole until one expires or is used up. Evicting another could index a batch for every fetch. */
 const CACHED_BATCHES_MAX = 16;
 const CACHE_MS = 2000;
 
@@ -58,7 +58,7 @@ export class BatchTrimmer {
   trim(partitionId: string, source: RecordsSource, range: OffsetRange): Uint8Array | null {
     if (source.byteLength < BATCH_BYTES_MIN || source.byteLength > BATCH_BYTES_MAX) return null;
     const recordCount = range.lastOffset - range.firstOffset + 1;
-    const indexed = this.find(partitionId, source, recordCount);
+    const indexed = this.find(partitionId, source, range);
     if (indexed === null) return null;
     const { batch, positions } = indexed;
     if (range.firstOffset < batch.baseOffset || range.lastOffset > batch.lastOffset) return null;
@@ -80,8 +80,9 @@ export class BatchTrimmer {
   private find(
     partitionId: string,
     source: RecordsSource,
-    acquiredCount: number,
+    { firstOffset, lastOffset }: OffsetRange,
   ): IndexedBatch | null {
+    const acquiredCount = lastOffset - firstOffset + 1;
     const { header, cache } = this;
     try {
       if (source.copyTo(header.bytes, 0) < BATCH_HEADER_BYTES) return null;
@@ -97,7 +98,9 @@ export class BatchTrimmer {
         this.clock.schedule(CACHE_MS, () => cache.delete(key));
         cache.set(key, indexOf(source));
       }
-      return cache.get(key) ?? null;
+      const indexed = cache.get(key) ?? null;
+      if (lastOffset >= header.lastOffset) cache.delete(key);
+      return indexed;
     } catch {
       // The records are already acquired. Sending the stored batch reports a read error or corruption.
       return null;

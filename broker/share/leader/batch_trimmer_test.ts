@@ -36,6 +36,16 @@ Deno.test("BatchTrimmer returns a valid batch with exactly the acquired records"
   }
 });
 
+Deno.test("BatchTrimmer keeps trimming while a consumer passes more batches than it caches", () => {
+  const trimmer = new BatchTrimmer(clock);
+  const stored = new BatchView(buildBatch(inputs.slice(0, 100)));
+  for (let offset = 0; offset < 10_000; offset++) {
+    if (offset % 100 === 0) stored.baseOffset = offset;
+    const range = { firstOffset: offset, lastOffset: offset };
+    assertEquals(new BatchView(trimmer.trim("p", sourceOf(stored.bytes), range)!).recordCount, 1);
+  }
+});
+
 Deno.test("BatchTrimmer does not give a corrupt batch a valid CRC", () => {
   const bytes = buildBatch(inputs);
   bytes[bytes.length - 2] ^= 1;
