@@ -33,6 +33,9 @@ export const REQUEST_FAILURES = [{ tag: FAILURE_TAG, data: new Uint8Array(0) }];
 /** Marks a partition of such a response whose waiting retries keep new records from being delivered. */
 export const BLOCKED_BY_RETRIES = REQUEST_FAILURES;
 
+/** Marks the first response of such a session: a waiting fetch ends once another request follows on its connection. */
+export const YIELDS_TO_NEXT = REQUEST_FAILURES;
+
 export function failureOf({ unknownTaggedFields }: Tagged): Uint8Array | undefined {
   return unknownTaggedFields?.find(({ tag }) => tag === FAILURE_TAG)?.data;
 }

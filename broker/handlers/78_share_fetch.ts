@@ -8,7 +8,7 @@ import {
   type ShareFetchResponse,
 } from "../../protocol/messages/78_share_fetch.ts";
 import type { RawTaggedField, RecordsSource } from "../../protocol/schema/schema.ts";
-import { BLOCKED_BY_RETRIES } from "../../protocol/share_exemption.ts";
+import { BLOCKED_BY_RETRIES, YIELDS_TO_NEXT } from "../../protocol/share_exemption.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSharedSteps } from "../dispatch/incremental.ts";
 import { NO_RECORDS } from "../fetch/partition_data.ts";
@@ -119,7 +119,9 @@ function* buildResponse(
     yield;
   }
   const { environment } = context.services.shareLeader;
-  return response.finish(environment.configOf(session.groupId).lockDurationMs);
+  const body = response.finish(environment.configOf(session.groupId).lockDurationMs);
+  const isFirst = session.epoch === INITIAL_EPOCH + 1;
+  return isFirst && fetch?.yieldsToNext ? { ...body, unknownTaggedFields: YIELDS_TO_NEXT } : body;
 }
 
 export const shareFetch = apiHandler({

@@ -56,6 +56,8 @@ export class Client {
   pause: Pause | null = null;
   /** Set during the TLS handshake and the first SASL exchange. */
   pendingAuthentication: PendingAuthentication | null = null;
+  /** Whether a request has arrived and waits for the current one. */
+  hasQueuedRequest = false;
   /** Whether the client has closed its side, or the connection is closed. */
   isDisconnected = false;
   private identity = ANONYMOUS;
@@ -158,6 +160,7 @@ export class Client {
 
   /** Called when a request has arrived and is queued behind the current one. */
   onRequestQueued(): void {
+    this.hasQueuedRequest = true;
     if (this.delayedOperation?.yieldsToNext === true) this.delayedOperation.complete();
   }
 

@@ -233,6 +233,7 @@ export class Connection implements ResponseWriterOwner {
   private handleFrame(): void {
     const { bytes, frameStart, frameEnd } = this.frames;
     if (this.writer.isIdle) this.pendingApiKey = this.apiKey();
+    this.options.client.hasQueuedRequest = false;
     const outcome = this.options.process(bytes, frameStart, frameEnd, this.options.client);
     this.writer.add(outcome, this.receivedMs);
   }

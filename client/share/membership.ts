@@ -13,6 +13,13 @@ const LEAVE_EPOCH = -1;
  */
 const FIRST_INTERVAL_MS = 50;
 
+/**
+ * Members learn of a change only by a heartbeat, and one change often follows another, as in a rolling deploy. So
+ * after a new epoch, this many heartbeats come at a fraction of the interval.
+ */
+const QUICK_HEARTBEATS = 10;
+const QUICK_FRACTION = 1 / 5;
+
 /** The coordinator no longer knows the member or its group. */
 const REJOIN_ERRORS: readonly ErrorName[] = [
   "UNKNOWN_MEMBER_ID",
@@ -38,16 +45,25 @@ export class ShareMembership {
   private missingResponses = 0;
   private unassignedIntervalMs = FIRST_INTERVAL_MS;
   private hasTriedToJoin = false;
+  private isSubscribed = true;
+  private quickHeartbeats = 0;
   /** It stays valid while the member rejoins, because partitions are not exclusive. */
   assignment: Assignment = [];
 
   constructor(private readonly options: MembershipOptions) {}
 
+  /** Gives up the partitions with the next heartbeat. Leaving instead would permit an offset reset under held records. */
+  unsubscribe(): void {
+    this.isSubscribed = false;
+  }
+
   /** Sends one heartbeat, and returns the delay until the next in milliseconds. Throws `KafkaError`. */
   async heartbeat(): Promise<number> {
     const { cluster, groupId, memberId, topics } = this.options;
-    const isJoinOrRetry = this.mustSendTopics;
-    const subscribedTopicNames = isJoinOrRetry || this.missingResponses > 0 ? [...topics] : null;
+    const { isSubscribed, mustSendTopics: isJoinOrRetry } = this;
+    if (!isSubscribed && this.epoch === JOIN_EPOCH) return Infinity;
+    const sendsTopics = isJoinOrRetry || this.missingResponses > 0;
+    const subscribedTopicNames = !isSubscribed ? [] : sendsTopics ? [...topics] : null;
     this.mustSendTopics = this.hasTriedToJoin = true;
     const request = { groupId, memberId, memberEpoch: this.epoch, subscribedTopicNames };
     this.missingResponses++;
@@ -60,13 +76,19 @@ export class ShareMembership {
     if (response.errorCode !== 0) cluster.invalidateCoordinator(groupId);
     requireNoError(response.errorCode, response.errorMessage);
     this.mustSendTopics = false;
+    if (this.assignment.length > 0 && response.memberEpoch !== this.epoch) {
+      this.quickHeartbeats = QUICK_HEARTBEATS;
+    }
     this.epoch = response.memberEpoch;
+    if (!isSubscribed) return response.heartbeatIntervalMs;
     const received = response.assignment?.topicPartitions;
     // A new object makes the consumer look up the leaders and report missing topics.
     if (received && (isJoinOrRetry || assignmentKey(received) !== assignmentKey(this.assignment))) {
       this.assignment = received;
     }
-    if (this.assignment.length > 0) return response.heartbeatIntervalMs;
+    if (this.assignment.length > 0) {
+      return response.heartbeatIntervalMs * (this.quickHeartbeats-- > 0 ? QUICK_FRACTION : 1);
+    }
     const intervalMs = Math.min(this.unassignedIntervalMs, response.heartbeatIntervalMs);
     this.unassignedIntervalMs = intervalMs * 2;
     return intervalMs;

@@ -137,7 +137,9 @@ export class ShareConsumer implements AsyncDisposable {
       this.heartbeats = this.sendHeartbeats();
       void this.followLeaders();
     }
-    const call = this.call = { ...options, deadlineMs: this.clock.monotonic() + options.waitMs };
+    const { recordsMax, waitMs, bytesMax, signal } = options;
+    const deadlineMs = this.clock.monotonic() + waitMs;
+    const call = this.call = { recordsMax, waitMs, bytesMax, signal, deadlineMs };
     const onAbort = () => this.received.notify();
     options.signal?.addEventListener("abort", onAbort);
     try {
@@ -206,6 +208,7 @@ export class ShareConsumer implements AsyncDisposable {
 
   /** Resolves once the fetches in flight have ended. */
   async awaitFetches(): Promise<void> {
+    this.wakeSessions();
     await Promise.all(Array.from(this.sessions.values(), ({ fetched }) => fetched));
   }
 
@@ -227,11 +230,14 @@ export class ShareConsumer implements AsyncDisposable {
   }
 
   /**
-   * Stops fetching. `receive` returns the records that are already acquired, and then none. Releasing them
-   * instead would use up a delivery attempt.
+   * Stops fetching, and hands the partitions to the other members. `receive` returns the records that are already
+   * acquired, and then none. Releasing them instead would use up a delivery attempt.
    */
   drain(): void {
+    if (this.isDraining) return;
     this.isDraining = true;
+    this.membership.unsubscribe();
+    this.heartbeatDue.notify();
     this.received.notify();
   }
 
@@ -296,7 +302,7 @@ export class ShareConsumer implements AsyncDisposable {
   private async sendHeartbeats(): Promise<void> {
     let retries = 0;
     while (!this.isClosed) {
-      const { assignment } = this.membership;
+      const { isDraining, membership: { assignment } } = this;
       const sentMs = this.clock.monotonic();
       let delayMs: number;
       try {
@@ -311,7 +317,7 @@ export class ShareConsumer implements AsyncDisposable {
       if (this.isClosed) return;
       if (assignment !== this.membership.assignment) this.markRoutesStale();
       this.retireUnusedSessions();
-      await this.heartbeatDue.wait(delayMs);
+      if (isDraining === this.isDraining) await this.heartbeatDue.wait(delayMs);
     }
   }
 

@@ -1,10 +1,12 @@
 /**
  * A share session with one leader (KIP-932). It belongs to a connection and allows one request at a time, so
- * an acknowledgement must wait for the fetch before it. Fetches are therefore short while locks are held.
+ * an acknowledgement must wait for the fetch before it. Fetches are therefore short while locks are held, and
+ * long only if the leader lets another request end them (ADR 48).
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { nextSessionEpoch } from "../../protocol/counters.ts";
 import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
+import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
@@ -24,6 +26,9 @@ import { Wakeup } from "./wakeup.ts";
 /** How long a fetch waits for records if the session holds no locks, and if it does. */
 const IDLE_WAIT_MS = 500;
 export const HOLDING_WAIT_MS = 100;
+
+/** The wait after an idle fetch, if it can be interrupted. A longer one would delay the failover from a hung leader. */
+const LONG_WAIT_MS = 5_000;
 
 /** A session that holds locks sends a request at least this often, to notice that it was lost. */
 const KEEPALIVE_MS = 1_000;
@@ -102,11 +107,13 @@ function requestTopics(acknowledgements: Acknowledgements, added: readonly Share
 function byPartitionKey<P extends { readonly partitionIndex: number }>(
   topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[],
 ): Map<string, P> {
-  return new Map(
-    topics.flatMap(({ topicId, partitions }) =>
-      partitions.map((each) => [partitionKey({ topicId, partition: each.partitionIndex }), each])
-    ),
-  );
+  const found = new Map<string, P>();
+  for (const { topicId, partitions } of topics) {
+    for (const each of partitions) {
+      found.set(partitionKey({ topicId, partition: each.partitionIndex }), each);
+    }
+  }
+  return found;
 }
 
 export class ShareSession {
@@ -126,6 +133,12 @@ export class ShareSession {
   private servedCall: object | null = null;
   private nextFetchMs = -Infinity;
   private requestedMs = -Infinity;
+  /** Whether the leader has announced `YIELDS_TO_NEXT`. */
+  private canInterrupt = false;
+  /** Whether the last fetch waited in vain. */
+  private isIdle = false;
+  /** The partitions of the long fetch in flight, until it is interrupted. */
+  private polled: ReadonlyMap<string, SharePartition> | null = null;
   private state: "running" | "closing" | "aborted" = "running";
   private readonly stopped: Promise<void>;
   isFetching = false;
@@ -162,9 +175,17 @@ export class ShareSession {
     this.wake();
   }
 
-  /** Must be called when the demand has grown. */
+  /** Must be called when the demand has changed. */
   wake(): void {
     this.wakeup.notify();
+    const { polled, assigned, options } = this;
+    if (polled === null) return;
+    const isCurrent = polled.size === assigned.size &&
+      [...polled.keys()].every((key) => assigned.has(key));
+    if (isCurrent && this.state === "running" && options.demand() !== null) return;
+    this.polled = null;
+    // Unlike a disconnect, this loses no record that the fetch has just acquired. The fetch reports any error.
+    void Promise.allSettled([this.cluster?.sendToNode(options.leader, ApiVersions, {}, 0)]);
   }
 
   private async run(): Promise<void> {
@@ -212,17 +233,23 @@ export class ShareSession {
 
   private startRequest() {
     const { groupId, memberId, openCluster } = this.options;
-    const header = { groupId, memberId, shareSessionEpoch: this.epoch };
+    const shareSessionEpoch = this.epoch;
     this.epoch = nextSessionEpoch(this.epoch);
     this.requestedMs = this.clock.monotonic();
-    return { header, cluster: this.cluster ??= openCluster() };
+    return { groupId, memberId, shareSessionEpoch, cluster: this.cluster ??= openCluster() };
   }
 
   private async acknowledge(sent: Acknowledgements, isRenewAck: boolean): Promise<void> {
     let response: Decoded<typeof ShareAcknowledge.response>;
     try {
-      const { header, cluster } = this.startRequest();
-      const request = { ...header, isRenewAck, topics: requestTopics(sent) };
+      const { groupId, memberId, shareSessionEpoch, cluster } = this.startRequest();
+      const request = {
+        groupId,
+        memberId,
+        shareSessionEpoch,
+        isRenewAck,
+        topics: requestTopics(sent),
+      };
       response = await cluster.sendToNode(this.options.leader, ShareAcknowledge, request);
       requireNoError(response.errorCode, response.errorMessage);
     } catch (error) {
@@ -231,15 +258,18 @@ export class ShareSession {
     if (response.acquisitionLockTimeoutMs > 0) {
       this.locks.durationMs = response.acquisitionLockTimeoutMs;
     }
-    this.complete(sent, byPartitionKey(response.responses));
+    const partitions = byPartitionKey(response.responses);
+    this.complete(sent, (key) => partitions.get(key));
   }
 
-  private waitMsMax({ call, delaysOthers }: Demand, sent: Acknowledgements): number {
+  private waitMsMax({ call, delaysOthers, deadlineMs }: Demand, sent: Acknowledgements): number {
     // The results of acknowledgements arrive with the response, so such a fetch does not wait.
     if (sent.size > 0) return 0;
     // Every leader is checked once before any of them waits.
     if (delaysOthers) return call === this.servedCall ? HOLDING_WAIT_MS : 0;
-    return this.locks.isEmpty ? IDLE_WAIT_MS : HOLDING_WAIT_MS;
+    if (!this.locks.isEmpty) return HOLDING_WAIT_MS;
+    const mayBeLong = this.canInterrupt && this.isIdle && deadlineMs === Infinity;
+    return mayBeLong ? LONG_WAIT_MS : IDLE_WAIT_MS;
   }
 
   private async fetch(demand: Demand, sent: Acknowledgements): Promise<void> {
@@ -251,11 +281,14 @@ export class ShareSession {
     this.failed.clear();
     this.servedCall = demand.call;
     this.isFetching = true;
+    if (maxWaitMs === LONG_WAIT_MS) this.polled = assigned;
     let response: Decoded<typeof ShareFetch.response> | null = null;
     try {
-      const { header, cluster } = this.startRequest();
+      const { groupId, memberId, shareSessionEpoch, cluster } = this.startRequest();
       response = await cluster.sendToNode(this.options.leader, ShareFetch, {
-        ...header,
+        groupId,
+        memberId,
+        shareSessionEpoch,
         maxWaitMs,
         minBytes: 1,
         maxBytes: demand.bytesMax,
@@ -268,13 +301,17 @@ export class ShareSession {
       });
       requireNoError(response.errorCode, response.errorMessage);
       this.registered = assigned;
+      this.canInterrupt ||= failureOf(response) !== undefined;
     } catch (error) {
       response = null;
       this.fail(sent, error as Error);
     }
+    this.polled = null;
     const records = response === null ? [] : await this.onResponse(response, sent);
     const nowMs = this.clock.monotonic();
-    if (records.length === 0 && !this.locks.hasQueued && nowMs - this.requestedMs < maxWaitMs / 2) {
+    const isEarly = nowMs - this.requestedMs < maxWaitMs / 2;
+    this.isIdle = records.length === 0 && !isEarly && maxWaitMs >= IDLE_WAIT_MS;
+    if (records.length === 0 && !this.locks.hasQueued && isEarly) {
       this.nextFetchMs = Math.max(this.nextFetchMs, nowMs + EMPTY_BACKOFF_MS);
     }
     this.isFetching = false;
@@ -284,17 +321,18 @@ export class ShareSession {
   private async onResponse(response: Decoded<typeof ShareFetch.response>, sent: Acknowledgements) {
     const partitions = byPartitionKey(response.responses);
     this.locks.durationMs = response.acquisitionLockTimeoutMs;
-    const results = Array.from(partitions, ([key, each]) => {
-      const { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage } = each;
-      return [key, { errorCode, errorMessage }] as const;
+    this.complete(sent, (key) => {
+      const each = partitions.get(key);
+      return each &&
+        { errorCode: each.acknowledgeErrorCode, errorMessage: each.acknowledgeErrorMessage };
     });
-    this.complete(sent, new Map(results));
-    const acquired: Lock[][] = [];
+    const acquired: Lock[] = [];
     for (const [key, data] of partitions) {
       const partition = this.registered.get(key);
-      if (partition !== undefined) acquired.push(await this.acquire(partition, data));
+      if (partition === undefined) continue;
+      for (const lock of await this.acquire(partition, data)) acquired.push(lock);
     }
-    return acquired.flat();
+    return acquired;
   }
 
   private async acquire(partition: SharePartition, data: FetchedPartition): Promise<Lock[]> {
@@ -328,11 +366,11 @@ export class ShareSession {
 
   private complete(
     sent: Acknowledgements,
-    results: ReadonlyMap<string, { errorCode: number; errorMessage: string | null }>,
+    resultOf: (key: string) => { errorCode: number; errorMessage: string | null } | undefined,
   ): void {
     for (const [key, acknowledgements] of sent) {
       const [{ partition }] = acknowledgements;
-      const result = results.get(key);
+      const result = resultOf(key);
       const error = result === undefined
         ? new KafkaError("UNKNOWN_SERVER_ERROR", "the response has no result for the partition")
         : errorOf(result.errorCode, result.errorMessage, partition);
@@ -371,6 +409,7 @@ export class ShareSession {
     this.locks.loseAll(cause);
     // The leader may have been upgraded.
     this.locks.supportsExemption = true;
+    this.canInterrupt = false;
   }
 
   /** Sends the queued acknowledgements, releases the other records, and closes the session. */

@@ -153,7 +153,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
 
   /** The jobs of a partition share a subject, so that a queue of long jobs does not warn about each. */
   private *waits(): Iterable<Wait> {
-    const { topic } = this.options;
+    const { topic, jobTimeoutMs } = this.options;
     for (const { subject, partition, cause, sinceMs } of this.consumer.outages) {
       const position = partition && { topic, partition: partition.partition };
       yield { code: "UNAVAILABLE", subject, cause, sinceMs, ...position };
@@ -162,9 +162,10 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
       if (blocked !== null) {
         const subject = `A dead letter of ${topic}-${partition}`;
         yield { code: "UNAVAILABLE", subject, ...blocked, topic, partition };
-      } else if (attempt.runningSinceMs !== null) {
+      } else if (attempt.runningSinceMs !== null && jobTimeoutMs === undefined) {
         const subject = `A handler of ${topic}-${partition}`;
-        const cause = `job ${job.id} is still running; jobTimeoutMs in work() limits its time`;
+        const cause =
+          `job ${job.id} is still running; set jobTimeoutMs in work() if that is normal`;
         const sinceMs = attempt.runningSinceMs;
         yield { code: "HANDLER_STUCK", subject, cause, sinceMs, topic, partition };
       }
@@ -192,7 +193,7 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
     const unwatch = this.monitor.watch(() => [{ code: "UNAVAILABLE", ...start, cause }]);
     do {
       try {
-        await this.failures.prepare();
+        await this.failures.prepare(this.options.concurrency ?? 1);
         this.isPrepared = !this.isStopping;
       } catch (error) {
         cause = explainMissingTopic(error, topic);
@@ -311,9 +312,17 @@ export class QueueWorker<T> implements Worker, IsolatedWorker {
   }
 
   private decode({ record, job, attempt }: Delivery): Job<T> {
+    const { id, topic, partition, offset, key, headers, timestamp, deliveryCount } = job;
     try {
       return {
-        ...job,
+        id,
+        topic,
+        partition,
+        offset,
+        key,
+        headers,
+        timestamp,
+        deliveryCount,
         data: this.options.codec.decode(record.record.value),
         get signal() {
           return attempt.handlerSignal;

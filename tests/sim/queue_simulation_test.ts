@@ -3,6 +3,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { IS_FULL_SIZE, seedsOf } from "../../lib/testing/runs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
 import type { EventCounts } from "./core/simulation.ts";
+import { simulateDeploy } from "./workloads/queue/deploy.ts";
 import { NETWORK_FAULTS, QUEUE_FAULTS, simulateQueue } from "./workloads/queue/history.ts";
 
 const SAMPLE_RUNS = 3;
@@ -34,4 +35,9 @@ Deno.test("queue simulation: jobs make progress or are reported, and never start
   if (!hasSample && SEEDS.length < FULL_RUNS) return;
   const required = SEEDS.length >= FULL_RUNS ? FULL_EVENTS : SAMPLE_EVENTS;
   assertEquals(required.filter((event) => !counts.has(event)), [], "these events never occurred");
+});
+
+Deno.test("queue simulation: a rolling deploy delays no job beyond a heartbeat interval, and repeats none", async () => {
+  const cluster = await prepareCluster();
+  for (const seed of seedsOf("DEPLOY", IS_FULL_SIZE ? 30 : 2)) await simulateDeploy(seed, cluster);
 });

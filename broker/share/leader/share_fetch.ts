@@ -67,6 +67,10 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     this.bytesMin = Math.min(request.minBytes, this.bytesMax);
   }
 
+  get yieldsToNext(): boolean {
+    return failureOf(this.request) !== undefined;
+  }
+
   private get arrivedMs(): number {
     return this.deadlineMs - this.request.maxWaitMs;
   }
@@ -273,7 +277,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
 
   private async wait(): Promise<void> {
     const { client, services: { clock, shareLeader } } = this.context;
-    if (this.isWaitOver) return;
+    if (this.isWaitOver || (client.hasQueuedRequest && this.yieldsToNext)) return;
     const over = new Promise<void>((resolve) => this.onWaitOver = resolve);
     shareLeader.waiting.add(this);
     client.waitFor(this, Math.max(0, this.deadlineMs - clock.monotonic()), clock);

@@ -5,9 +5,11 @@ import { patchMethod } from "../../../lib/testing/patches.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
+import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { AlterClientQuotas } from "../../../protocol/messages/49_alter_client_quotas.ts";
+import { failureOf, REQUEST_FAILURES } from "../../../protocol/share_exemption.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { ACCEPT, REJECT, RELEASE, RENEW, ShareNode, WireMember } from "./wire_member.ts";
 
@@ -31,6 +33,25 @@ Deno.test("share fetch: members get disjoint records, and acknowledgements survi
   assertEquals(await a.acknowledge([[0, 1, RELEASE, ACCEPT]]), "NONE");
   await node.node.restart({ crash: true });
   assertEquals(await (await node.member("c")).ranges(), ["0-0#2", "3-4#1"]);
+});
+
+Deno.test("share fetch: the next request ends the wait only for Takhin's client, whenever it arrives", async () => {
+  await using node = await ShareNode.start();
+  const [ours, other] = [await node.member("a"), await node.member("b")];
+  for (const isWaiting of [false, true, false]) {
+    const isFirst = ours.epoch === 0;
+    const fetched = ours.request({ unknownTaggedFields: REQUEST_FAILURES });
+    if (isWaiting) await node.untilWaiting(1);
+    await ours.client.request(ApiVersions, 0, {});
+    assertEquals(failureOf(await fetched) !== undefined, isFirst);
+  }
+  const fetched = other.request();
+  const next = other.client.request(ApiVersions, 0, {});
+  await node.untilWaiting(1);
+  await produce(node, "a");
+  const [response] = await Promise.all([fetched, next]);
+  assertEquals(response.responses[0].partitions[0].acquiredRecords.length, 1);
+  assertEquals(failureOf(response), undefined);
 });
 
 Deno.test("share sessions: epochs and the session limit are enforced", async () => {

@@ -1,15 +1,13 @@
 /** One history of `takhin/queue` with a long fault. Its jobs make progress, or its workers report why not. */
-import { inNextIteration } from "../../../../lib/async/clock.ts";
-import { replace } from "../../../../lib/testing/patches.ts";
 import { type Problem, Queue, type Worker } from "../../../../sdk/queue/mod.ts";
 import type { PreparedCluster } from "../../clusters/prepared_cluster.ts";
-import { SimulatedCluster } from "../../clusters/simulated_cluster.ts";
+import type { SimulatedCluster } from "../../clusters/simulated_cluster.ts";
 import { CLIENT_PORT, NODE_IDS } from "../../core/machine.ts";
-import { allOf } from "../../core/overrides.ts";
-import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
-import { BOOTSTRAP_SERVERS, ClientProcess, simulatedRuntime } from "../client/client_process.ts";
+import { type EventCounts, Simulation } from "../../core/simulation.ts";
+import { BOOTSTRAP_SERVERS, ClientProcess } from "../client/client_process.ts";
 import { RequestFaults } from "../client/request_faults.ts";
 import { DELIVERY_LIMIT, JOB_KINDS, Jobs, type ModelJob, mustFail } from "./jobs.ts";
+import { runQueueHistory, WORKER_MACHINE } from "./run.ts";
 
 /** The cause that a problem must give for each fault. Null means that any problem is a false alarm. */
 const CAUSES = {
@@ -33,7 +31,6 @@ export const NETWORK_FAULTS = [
 ] as const;
 
 const TOPIC = "jobs";
-const [PRODUCER_MACHINE, WORKER_MACHINE] = [200, 201];
 
 /** More than the slow and hung jobs, so that no job waits for a slot. */
 const CONCURRENCY = 20;
@@ -41,17 +38,7 @@ const CONCURRENCY = 20;
 /** A minute, plus the delay of a probe, and the intervals of heartbeats and of the progress check. */
 const REPORT_MS_MAX = 75_000;
 const RECOVERY_MS_MAX = 150_000;
-const HISTORY_MS_MAX = 400_000;
 const POLL_MS = 1_000;
-
-/** Idle nodes cause most of the cost of a long history. */
-const CONFIG = {
-  "group.initial.rebalance.delay.ms": "100",
-  "broker.heartbeat.interval.ms": "1000",
-  "replica.fetch.wait.max.ms": "1000",
-  "replica.lag.time.max.ms": "3000",
-  "replica.socket.timeout.ms": "3000",
-};
 
 class History {
   private readonly sim: Simulation;
@@ -235,38 +222,13 @@ class History {
 }
 
 /** Returns the event log. Consecutive seeds cycle through the faults. */
-export async function simulateQueue(
+export function simulateQueue(
   seed: number,
   prepared: PreparedCluster,
   counts: EventCounts,
 ): Promise<string> {
-  const sim = new Simulation(seed, counts, prepared.endMs);
-  const cluster = new SimulatedCluster(sim, prepared);
   const fault = QUEUE_FAULTS[(seed - 1) % QUEUE_FAULTS.length];
-  const undo = allOf(
-    simulatedRuntime(sim),
-    () => replace(Date, "now", { value: () => sim.clock.now() }),
-    () => replace(Math, "random", { value: () => sim.between(0, 999) / 1000 }),
-  )();
-  try {
-    for (const machine of cluster.machines) {
-      Object.assign(machine.config, CONFIG);
-      // Delays and backoffs follow the brokers' clocks, and are checked to the millisecond.
-      machine.hasClockSkew = false;
-      machine.start();
-    }
-    const producer = new ClientProcess(cluster.network, "producer", PRODUCER_MACHINE);
-    const history = producer.enter(() => new History(cluster, fault).run());
-    return await runHistory(
-      sim,
-      `QUEUE_SEED=${seed} QUEUE_RUNS=1 (${fault})`,
-      history,
-      HISTORY_MS_MAX,
-    );
-  } finally {
-    cluster.abandon();
-    // Pending continuations must not see the real clock and network.
-    await new Promise<void>(inNextIteration);
-    undo();
-  }
+  const sim = new Simulation(seed, counts, prepared.endMs);
+  const name = `QUEUE_SEED=${seed} QUEUE_RUNS=1 (${fault})`;
+  return runQueueHistory(sim, prepared, name, (cluster) => new History(cluster, fault).run());
 }
