@@ -4,14 +4,24 @@ import { ShareFetchOperation } from "../../../broker/share/leader/share_fetch.ts
 import { patchMethod } from "../../../lib/testing/patches.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { AlterClientQuotas } from "../../../protocol/messages/49_alter_client_quotas.ts";
-import { failureOf, REQUEST_FAILURES } from "../../../protocol/share_exemption.ts";
+import { ShareFetch } from "../../../protocol/messages/78_share_fetch.ts";
+import { failureOf, REQUEST_FAILURES, type Tagged } from "../../../protocol/share_exemption.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
-import { ACCEPT, REJECT, RELEASE, RENEW, ShareNode, WireMember } from "./wire_member.ts";
+import {
+  ACCEPT,
+  FOREVER_MS,
+  REJECT,
+  RELEASE,
+  RENEW,
+  ShareNode,
+  WireMember,
+} from "./wire_member.ts";
 
 const produce = ({ admin }: ShareNode, ...values: string[]) =>
   produceBatch(admin, "t", batchOf(values));
@@ -37,19 +47,30 @@ Deno.test("share fetch: members get disjoint records, and acknowledgements survi
 
 Deno.test("share fetch: the next request ends the wait only for Takhin's client, whenever it arrives", async () => {
   await using node = await ShareNode.start();
-  const [ours, other] = [await node.member("a"), await node.member("b")];
-  for (const isWaiting of [false, true, false]) {
-    const isFirst = ours.epoch === 0;
-    const fetched = ours.request({ unknownTaggedFields: REQUEST_FAILURES });
+  const connection = await ClientConnection.connect({ host: "127.0.0.1", port: node.node.port });
+  using _ = { [Symbol.dispose]: () => connection.close() };
+  const sendNext = () => connection.request(ApiVersions, 0, {});
+  const fetch = (memberId: string, shareSessionEpoch: number, tagged: Tagged) =>
+    connection.request(ShareFetch, 2, {
+      groupId: "g",
+      memberId,
+      shareSessionEpoch,
+      maxWaitMs: FOREVER_MS,
+      maxRecords: 1,
+      batchSize: 1,
+      topics: [{ topicId: node.topicId, partitions: [{ partitionIndex: 0 }] }],
+      ...tagged,
+    });
+  for (const [epoch, isWaiting] of [false, true, false].entries()) {
+    const fetched = fetch("ours", epoch, { unknownTaggedFields: REQUEST_FAILURES });
     if (isWaiting) await node.untilWaiting(1);
-    await ours.client.request(ApiVersions, 0, {});
-    assertEquals(failureOf(await fetched) !== undefined, isFirst);
+    await sendNext();
+    assertEquals(failureOf(await fetched) !== undefined, epoch === 0);
   }
-  const fetched = other.request();
-  const next = other.client.request(ApiVersions, 0, {});
+  const responses = Promise.all([fetch("other", 0, {}), sendNext()]);
   await node.untilWaiting(1);
   await produce(node, "a");
-  const [response] = await Promise.all([fetched, next]);
+  const [response] = await responses;
   assertEquals(response.responses[0].partitions[0].acquiredRecords.length, 1);
   assertEquals(failureOf(response), undefined);
 });
