@@ -8,7 +8,7 @@ const PACKAGE = "takhin/queue";
 const { Queue } = await import(PACKAGE);
 
 const [bootstrapServers, prefix, count, kind] = process.argv.slice(2);
-const SETTLE_MS = 25_000;
+const SETTLE_MS = 40_000;
 const WINDOW_MS = 30_000;
 const SAMPLE_MS = 250;
 const PROBES = 20;

@@ -113,7 +113,7 @@ Deno.test("idle queues: a process that only adds jobs exits without close()", as
   assertEquals(new TextDecoder().decode(await mustRun([Deno.execPath(), "eval", program])), "0\n");
 });
 
-Deno.test("delayed jobs: a worker that lacks any permission says why, and takes no level", async () => {
+Deno.test("delayed jobs: a worker that lacks any permission reports it, and takes no level", async () => {
   await using secured = await SecuredBroker.start(CONFIGS);
   await using owner = queueOn(secured.node, "jobs", as("admin"));
   await owner.setup({ delayedJobs: true });
