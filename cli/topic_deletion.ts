@@ -12,6 +12,7 @@ import type { Arguments } from "../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
 import { InputError } from "./command.ts";
 import { confirm } from "./confirm.ts";
+import { delayedJobLines } from "./format/data_loss.ts";
 import { printError } from "./format/output.ts";
 
 const DELETION_ENABLED = "delete.topic.enable";
@@ -57,18 +58,20 @@ export function checkDeletion(name: string, rules: DeletionRules): string[] {
   throw new KafkaError("POLICY_VIOLATION", `${warning} ${LIFT_PROTECTION}`);
 }
 
-/** Warns of the internal topics among the arguments. On a terminal, throws `InputError` unless the user agrees. */
-export async function confirmInternalTopics(
+/** Warns of internal topics and delayed jobs. On a terminal, throws `InputError` unless the user agrees. */
+export async function confirmDeletion(
   { cluster }: MonitoredCluster,
   args: Arguments,
   { auditTopic }: DeletionRules,
 ): Promise<void> {
-  const named = args.positional.filter((name) => deletionWarning(name, auditTopic) !== null);
-  if (named.length === 0) return;
-  const existing = (await cluster.metadata(named)).topics
-    .filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    .map(({ name }) => name!);
-  for (const name of existing) printError(`Warning: ${deletionWarning(name, auditTopic)}`);
+  const existing: string[] = [];
+  for (const { name, errorCode } of (await cluster.metadata(args.positional)).topics) {
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+    const internal = deletionWarning(name!, auditTopic);
+    const lines = internal ? [internal] : await delayedJobLines(cluster, name!, "delete");
+    for (const line of lines) printError(`Warning: ${line}`);
+    if (lines.length > 0) existing.push(name!);
+  }
   if (existing.length > 0 && !await confirm(args, `Delete ${existing.join(", ")}?`)) {
     throw new InputError("canceled; no topic was deleted");
   }

@@ -43,6 +43,7 @@ import {
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
+import { delayedJobLines } from "../format/data_loss.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
 import { table } from "../format/table.ts";
@@ -296,6 +297,7 @@ export const groupResetOffsets: Command = {
         throw new InputError(`cannot shift ${error.partitionName}: it has no committed offset`);
       });
       resets.forEach(warnIfAdjusted);
+      (await delayedJobLines(cluster, groupId, resets)).forEach(printError);
       if (!args.has("execute")) {
         printResets(args, groupId, resets);
         printError("Dry run: nothing was changed. Add --execute to commit these offsets.");

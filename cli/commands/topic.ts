@@ -34,10 +34,10 @@ import { topicPermissionWarnings } from "../../client/admin/data_loss/permission
 import { LossPreview } from "../../client/admin/data_loss/preview.ts";
 import type { MonitoredCluster } from "../../client/availability.ts";
 import { deletionWarning, isSystemTopic } from "../../config/internal_topics.ts";
-import { dataLossLines } from "../format/data_loss.ts";
+import { dataLossLines, delayedJobLines } from "../format/data_loss.ts";
 import {
   checkDeletion,
-  confirmInternalTopics,
+  confirmDeletion,
   type DeletionRules,
   readDeletionRules,
 } from "../topic_deletion.ts";
@@ -246,6 +246,7 @@ async function previewDeletions(
     }
     requireNoError(errorCode);
     const warnings = [...topicPermissionWarnings(topic), ...checkDeletion(name!, rules)];
+    warnings.push(...await delayedJobLines(monitored.cluster, name!, "delete"));
     const dataLoss = [await preview.ofDeletion(name!)];
     const headline = `Would delete topic ${name} with ${
       pluralize(partitions.length, "partition")
@@ -264,7 +265,7 @@ export const topicDelete: Command = {
   options: {
     ...CONNECT_OPTIONS,
     "if-exists": { summary: "Succeed if a topic does not exist" },
-    yes: { letter: "y", summary: "Do not ask on a terminal before deleting an internal topic" },
+    yes: { letter: "y", summary: "Do not ask before deleting an internal topic or delayed jobs" },
     "dry-run": DRY_RUN_OPTION,
     json: JSON_OPTION,
   },
@@ -276,7 +277,7 @@ export const topicDelete: Command = {
       }
       const rules = await readDeletionRules(monitored);
       if (args.has("dry-run")) return await previewDeletions(monitored, args, rules);
-      await confirmInternalTopics(monitored, args, rules);
+      await confirmDeletion(monitored, args, rules);
       const results = await deleteTopics(monitored.cluster, names);
       return await forEach(results, ({ name, error }) => {
         if (error?.errorName === "UNKNOWN_TOPIC_OR_PARTITION" && args.has("if-exists")) {
@@ -343,6 +344,7 @@ async function previewAlteration(
     ? null
     : deletionWarning(name, (await readDeletionRules(monitored)).auditTopic);
   if (internal !== null) warnings.push(internal);
+  if (dataLoss[0]) warnings.push(...await delayedJobLines(monitored.cluster, name, "cleanup"));
   return reportDryRun(
     args,
     { name, partitions, ...changes, warnings, dataLoss },
@@ -365,6 +367,7 @@ async function warnOfDataLoss(
   try {
     const losses = await new LossPreview(monitored).ofConfigs({ resource, edits }, Date.now());
     dataLossLines(losses.filter(({ records }) => records !== 0)).forEach(printError);
+    if (losses[0]) (await delayedJobLines(monitored.cluster, name, "cleanup")).forEach(printError);
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     printError(`Cannot check whether the change deletes records: ${error.message}`);

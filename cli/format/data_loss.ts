@@ -1,4 +1,5 @@
 /** Formats the preview of the data that a change deletes. */
+import { delayedJobWarnings } from "../../client/admin/data_loss/delayed_jobs.ts";
 import type { DataLoss } from "../../client/admin/data_loss/summary.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printable } from "../../lib/text/printable.ts";
@@ -56,6 +57,9 @@ function lossLines(loss: DataLoss, namesTopics: boolean): string[] {
   }
   return [...lines, ...notes];
 }
+
+export const delayedJobLines = (...of: Parameters<typeof delayedJobWarnings>): Promise<string[]> =>
+  delayedJobWarnings(...of).then((warnings) => warnings.map(({ message }) => message));
 
 /** Set `namesTopics` if the change is not about a single topic. */
 export function dataLossLines(losses: readonly DataLoss[], { namesTopics = false } = {}): string[] {

@@ -1,5 +1,6 @@
 /** Routes for configs. */
 import { z } from "zod";
+import { delayedJobWarnings } from "../../../../client/admin/data_loss/delayed_jobs.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
   CONFIG_KINDS,
@@ -99,12 +100,15 @@ const change = operation({
     const changes = await plannedChanges(context, params, configs);
     const differences = await differenceWarnings(context.serviceHost, params, configs);
     await alterEntity(context.cluster, params, configs, dryRun);
+    const dataLoss = dryRun ? await configDataLoss(context, params, changes) : null;
+    const { cluster } = context;
+    const jobs = dataLoss?.[0] ? await delayedJobWarnings(cluster, params.name, "cleanup") : [];
     return {
       ...params,
       dryRun,
-      warnings: [...ignoredConfigWarnings(params.kind, configs), ...differences],
+      warnings: [...jobs, ...ignoredConfigWarnings(params.kind, configs), ...differences],
       changes,
-      dataLoss: dryRun ? await configDataLoss(context, params, changes) : null,
+      dataLoss,
     };
   },
 });

@@ -4,6 +4,7 @@ import {
   planOffsetResets,
   type ResetTarget,
 } from "../../../../client/admin/offset_reset.ts";
+import { delayedJobWarnings } from "../../../../client/admin/data_loss/delayed_jobs.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import {
   deleteGroupOffsets,
@@ -157,6 +158,7 @@ export async function setOffsets(
     }
   }
   const planned = [...resets.values()].sort(comparePartitions);
+  warnings.push(...await delayedJobWarnings(cluster, groupId, planned));
   if (!dryRun && planned.length > 0) {
     const failed = await resetGroupOffsets(cluster, group, planned);
     const unchanged = new Set(

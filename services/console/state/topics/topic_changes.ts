@@ -2,6 +2,8 @@
 import { createTopics } from "../../../../client/admin/create_topic.ts";
 import type { PartitionLog } from "../../../../client/admin/data_loss/summary.ts";
 import { requireAll } from "../../../../client/admin/requests.ts";
+import { delayedJobWarnings } from "../../../../client/admin/data_loss/delayed_jobs.ts";
+import { delayedTopicOf, queueOfDelayed } from "../../../../protocol/delayed_jobs.ts";
 import { createPartitions, deleteRecords, deleteTopics } from "../../../../client/admin/topics.ts";
 import {
   AUDIT,
@@ -130,14 +132,16 @@ export async function changeTopic(
       () => (serviceHost.topics.get(name)?.partitions.length ?? after) >= after,
     );
   }
+  const dataLoss = dryRun ? await configDataLoss(context, entity, changes) : null;
   return {
     dryRun,
     warnings: [
+      ...dataLoss?.length ? await delayedJobWarnings(cluster, name, "cleanup") : [],
       ...partitionsWarning(before, after),
       ...ignoredConfigWarnings("topic", configs),
       ...differences,
     ],
-    dataLoss: dryRun ? await configDataLoss(context, entity, changes) : null,
+    dataLoss,
     name,
     partitions: { before, after },
     configs: changes,
@@ -275,13 +279,15 @@ export async function deleteTopic(
       topic,
     ],
   );
+  const hasJobs = serviceHost.topics.has(delayedTopicOf(queueOfDelayed(name) ?? name));
+  const jobs = hasJobs ? await delayedJobWarnings(cluster, name, "delete") : [];
   if (!dryRun) {
     requireAll(await deleteTopics(cluster, [name]));
     await waitForMetadata(serviceHost, () => serviceHost.topics.get(name)?.id !== topic.id);
   }
   return {
     dryRun,
-    warnings: [...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
+    warnings: [...jobs, ...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
     name,
     partitions,
     unavailablePartitions,
@@ -349,12 +355,13 @@ export async function purgeTopic(
   });
   const usedBy = await getTopicUsage(context, topic);
   const starts = moves.map(({ partition, after: offset }) => ({ partition, offset }));
+  const jobs = await delayedJobWarnings(cluster, name, starts);
   if (!dryRun) await deleteRecords(cluster, name, starts);
   const purged = new Map(moves.map(({ partition, after }) => [partition, after]));
   const before = ({ start }: PartitionLog, partition: number) => purged.get(partition) ?? start;
   return {
     dryRun,
-    warnings: [...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
+    warnings: [...jobs, ...internalTopicWarnings(serviceHost, name), ...usageWarnings(usedBy)],
     name,
     partitions: moves.map(({ partition, before, after }) => ({
       partition,
