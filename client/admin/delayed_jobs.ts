@@ -123,7 +123,9 @@ export async function countDelayedJobs(
   if (levels === null) return null;
   const delayed = levels.reduce((sum, { from, until }) => sum + until - from, 0);
   const jobs = { delayed, overdue: null, isExact: true, oldestDueMs: null, levels };
-  await addOverdue(cluster, queue, jobs, run).catch(nullOn("TOPIC_AUTHORIZATION_FAILED"));
+  await addOverdue(cluster, queue, jobs, run).catch(
+    nullOn("TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED"),
+  );
   return jobs;
 }
 

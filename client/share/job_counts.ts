@@ -56,8 +56,7 @@ async function readInFlight(monitored: MonitoredCluster, { topic, group }: Queue
 type Counted = "unfinished" | "waiting" | "active" | "retrying" | "delayed" | "overdue";
 
 export interface JobCounts extends Record<Counted | "deadLetters", number | null> {
-  /** By partition. */
-  readonly waitingIn: ReadonlyMap<number, number> | null;
+  readonly waitingByPartition: ReadonlyMap<number, number> | null;
   readonly delayedJobs: Partial<DelayedJobs> | null;
 }
 
@@ -73,7 +72,7 @@ export async function countJobs(
   const ifKnown = <R>(read: Promise<R>) =>
     awaitWithTimeout(cluster.clock, timeoutMs, ifAvailable(read)).catch(
       nullOn("GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "OFFSET_OUT_OF_RANGE"),
-    );
+    ).catch(nullOn("CLUSTER_AUTHORIZATION_FAILED")); // A console role may forbid fetching.
   const counting = countDelayedJobs(cluster, queue.topic, { run: scheduler?.run.bind(scheduler) });
   const [lags, inFlight, deadLetters, delayedJobs] = await Promise.all([
     ifKnown(unfinishedJobs(cluster, queue)),
@@ -82,19 +81,19 @@ export async function countJobs(
     ifKnown(counting.then((jobs) => jobs ?? { delayed: 0, overdue: 0, isExact: true })),
   ]);
   // The lag and the in-flight records are read at different times.
-  const waitingIn = lags && inFlight && new Map(Array.from(lags, ([partition, lag]) => {
+  const waitingByPartition = lags && inFlight && new Map(Array.from(lags, ([partition, lag]) => {
     const delivered = inFlight.get(partitionName(queue.topic, partition)) ?? {};
     return [partition, Math.max(0, lag - sum(Object.values(delivered)))];
   }));
   return {
     unfinished: lags && sum(lags.values()),
-    waiting: waitingIn && sum(waitingIn.values()),
-    active: inFlight && sum(inFlight.values().map(({ acquired }) => acquired)),
-    retrying: inFlight && sum(inFlight.values().map(({ available }) => available)),
+    waiting: waitingByPartition && sum(waitingByPartition.values()),
+    active: inFlight && sum(Array.from(inFlight.values(), ({ acquired }) => acquired)),
+    retrying: inFlight && sum(Array.from(inFlight.values(), ({ available }) => available)),
     delayed: delayedJobs?.delayed ?? null,
     overdue: delayedJobs?.overdue ?? null,
     deadLetters,
-    waitingIn,
+    waitingByPartition,
     delayedJobs,
   };
 }

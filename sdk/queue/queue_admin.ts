@@ -57,7 +57,7 @@ export class QueueAdmin {
       const lookup = cluster.topic(queue.topic).catch((error) =>
         isMissingTopic(error) ? error : Promise.reject(error)
       );
-      const [{ waitingIn: _, delayedJobs: __, ...counts }, missing] = await Promise.all([
+      const [{ waitingByPartition: _, delayedJobs: __, ...counts }, missing] = await Promise.all([
         countJobs({ cluster, monitor }, queue, this.#counter, timeoutMs),
         awaitWithTimeout(clock, timeoutMs, ifAvailable(lookup)).catch(
           nullOn("TOPIC_AUTHORIZATION_FAILED"),

@@ -1,5 +1,6 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { Queue } from "../../sdk/queue/mod.ts";
 import { acquire, job, joinStreams, readAll, setGroupConfig } from "../support/group_fixtures.ts";
 import { addTopic, produceRecords } from "../support/topics.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
@@ -67,6 +68,23 @@ export const SHARE_GROUPS: Scenarios = {
     const page = await fixture.page("groups/printers");
     await expectText(page, "reports-0, offset 0, held by worker");
     await expectText(page, "The group has no dead-letter topic");
+    assertEquals(await accessibilityProblems(page), []);
+  },
+
+  "groups: a queue without a worker is found, and shows its overdue jobs": async (fixture) => {
+    const queue = new Queue("mail", { bootstrapServers: fixture.node.address });
+    await using _ = { [Symbol.asyncDispose]: () => queue.close() };
+    await queue.setup();
+    const year = new Date().getUTCFullYear() + 2;
+    await queue.add("later", { runAt: Date.UTC(year, 0) });
+    await queue.add("soon", { delayMs: 1 });
+    const page = await fixture.page("groups");
+    await page.getByRole("link", { name: "Queue: mail (no worker yet)" }).click();
+    await openTab(page, "Delayed · 2");
+    await expectText(row(page, "later"), `${year}-01-01 08:00:00`);
+    await openTab(page, "Overdue · 1");
+    await row(page, "later").waitFor({ state: "hidden" });
+    await expectText(page, "soon");
     assertEquals(await accessibilityProblems(page), []);
   },
 

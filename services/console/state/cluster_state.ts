@@ -3,6 +3,7 @@ import type { ServiceHost } from "../../host.ts";
 import { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { ProducerIdentities } from "../../../client/producer/producer_identity.ts";
+import type { DeadLetterCounter } from "../../../client/replay/unreplayed.ts";
 import {
   fetchCommittedOffsets,
   type GroupListing,
@@ -45,6 +46,7 @@ export class ClusterState {
   readonly identities: ProducerIdentities;
   /** The share groups whose dead letters this node is replaying. */
   readonly replayingGroups = new Set<string>();
+  readonly deadLetterCounters = new Map<string, DeadLetterCounter>();
 
   constructor(private readonly serviceHost: ServiceHost) {
     const { clock, scheduler } = serviceHost;

@@ -20,6 +20,7 @@ import { routePath } from "../../../services/http/router.ts";
 import { RestProxy } from "../../../services/proxy/proxy.ts";
 import { openRegistryApp } from "../../../services/registry/http/app.ts";
 import { deadLetter } from "../../../broker/share/dead_letters/letters.ts";
+import { startAtEarliest } from "../../support/share_groups.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
 import { assertNoSecret, encode, hasSecret, SECRET } from "./secret.ts";
 import { LoopDeadline } from "../../../lib/testing/wait.ts";
@@ -122,6 +123,10 @@ const PROBES: Readonly<Record<string, Probe>> = {
             fixture.call("POST", `${TOPIC}/records${query}`, { records: [{ source, ...edit }] }),
         ),
     ) + (await fixture.call("GET", `${TOPIC}/records`)).text;
+  },
+  "GET /api/v1/groups/:group/queues/:topic/:state": async (fixture) => {
+    await startAtEarliest(await fixture.node.connect(), "jobs");
+    return (await fixture.call("GET", "/api/v1/groups/jobs/queues/orders/waiting")).text;
   },
   "POST /api/v1/topics/:topic/searches": afterSearch("GET"),
   "GET /api/v1/searches/:id": afterSearch("GET", ""),

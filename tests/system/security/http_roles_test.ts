@@ -74,6 +74,9 @@ const API: Readonly<Record<string, RouteCase>> = {
   "post /groups/{group}/replay": { needs: "write", query: DRY, body: { topic: "t" } },
   "get /groups": { needs: "view" },
   "get /groups/{group}": { needs: "view" },
+  "get /queues": { needs: "view" },
+  "get /groups/{group}/queues/{topic}": { needs: "view" },
+  "get /groups/{group}/queues/{topic}/{state}": { needs: "read" },
   "get /groups/{group}/history": { needs: "view" },
   "delete /groups/{group}/offsets": { needs: "admin", query: `${DRY}&topic=t` },
   "delete /groups/{group}": { needs: "admin", query: DRY },
@@ -139,7 +142,7 @@ const API: Readonly<Record<string, RouteCase>> = {
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   ...{ topic: "t", partition: "0", offset: "0", group: "g", kind: "topic", name: "t" },
   ...{ user: "alice", transactionalId: "nobody" },
-  ...{ part: "value", subject: "s", plugin: "HttpSink" },
+  ...{ part: "value", state: "delayed", subject: "s", plugin: "HttpSink" },
 };
 
 /** Routes outside the console API. */

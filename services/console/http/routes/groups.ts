@@ -1,6 +1,6 @@
 /** Routes for consumer groups, share groups and streams groups. */
 import { z } from "zod";
-import { PAGE_LIMIT } from "../../api/common.ts";
+import { PAGE_LIMIT, TopicName } from "../../api/common.ts";
 import {
   DeleteOffsetsQuery,
   GroupChangeQuery,
@@ -12,10 +12,13 @@ import {
   OffsetsSet,
   SetOffsets,
 } from "../../api/groups.ts";
+import { Queue, Queues } from "../../api/queues.ts";
+import { Records, RecordsQuery } from "../../api/records.ts";
 import { deleteOffsets, removeGroup, setOffsets } from "../../state/groups/group_changes.ts";
 import { groupDetails } from "../../state/groups/group_details.ts";
 import { groupsPage } from "../../state/groups/group_rows.ts";
 import { groupHistory } from "../../state/groups/lag_history.ts";
+import { findQueues, jobsPage, queueDetails } from "../../state/groups/queues.ts";
 import { requireTopic } from "../../state/topics/topic_changes.ts";
 import { operation } from "../operation.ts";
 
@@ -130,4 +133,37 @@ const remove = operation({
     removeGroup(context, group, dryRun),
 });
 
+const viewed = { method: "get", tag, role: "view" } as const;
+const queueParams = params.extend({ topic: TopicName });
+
+const listQueues = operation({
+  ...viewed,
+  path: "/queues",
+  summary: "List up to 100 job queues, starting with those that no worker has joined",
+  query: GroupsQuery.pick({ topic: true, q: true }),
+  response: Queues,
+  run: async ({ query }, context) => ({ items: await findQueues(context, query) }),
+});
+
+const countJobs = operation({
+  ...viewed,
+  path: `${path}/queues/{topic}`,
+  summary: "Count a queue's jobs by state",
+  params: queueParams,
+  response: Queue,
+  run: ({ params }, context) => queueDetails(context, params),
+});
+
+const listJobs = operation({
+  ...viewed,
+  path: `${path}/queues/{topic}/{state}`,
+  summary: "List a queue's jobs in one state",
+  role: "read",
+  params: queueParams.extend({ state: z.enum(["waiting", "delayed", "overdue", "dead"]) }),
+  query: RecordsQuery.pick({ limit: true, after: true }),
+  response: Records,
+  run: ({ params, query }, context) => jobsPage(context, params, query),
+});
+
 export const GROUP_OPERATIONS = [list, listByTopic, read, history, set, removeOffsets, remove];
+export const QUEUE_OPERATIONS = [listQueues, countJobs, listJobs];

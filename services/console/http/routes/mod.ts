@@ -6,7 +6,7 @@ import { BROKER_OPERATIONS } from "./brokers.ts";
 import { CLUSTER_OPERATIONS } from "./cluster.ts";
 import { CONFIG_OPERATIONS } from "./configs.ts";
 import { CONNECTOR_OPERATIONS } from "./connectors.ts";
-import { GROUP_OPERATIONS } from "./groups.ts";
+import { GROUP_OPERATIONS, QUEUE_OPERATIONS } from "./groups.ts";
 import { OVERVIEW_OPERATIONS } from "./overview.ts";
 import { QUOTA_OPERATIONS } from "./quotas.ts";
 import { REASSIGNMENT_OPERATIONS } from "./reassignments.ts";
@@ -27,6 +27,7 @@ const SINGLE: readonly Operation[] = [
   ...SEARCH_OPERATIONS,
   ...TRANSFER_OPERATIONS,
   ...GROUP_OPERATIONS,
+  ...QUEUE_OPERATIONS,
   ...SCHEMA_OPERATIONS,
   ...CONNECTOR_OPERATIONS,
   ...CONFIG_OPERATIONS,

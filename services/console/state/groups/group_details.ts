@@ -17,7 +17,7 @@ import { getClusterState } from "../cluster_state.ts";
 import { type GroupPositions, groupPositions } from "./group_positions.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
-import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
+import { firstUnconsumed, lagAt, lagsByDesign, secondsSince } from "./lag.ts";
 import { type GroupProgress, lagTrend } from "./progress.ts";
 import { shareDetails } from "./share_details.ts";
 import { NO_WORKERS_REMEDY } from "./share_problems.ts";
@@ -72,7 +72,7 @@ function groupProblems(
       values: {},
     }];
   }
-  if (members.length > 0 || lag === null || lag === 0) return [];
+  if (members.length > 0 || !lag || lagsByDesign(groupId)) return [];
   if (connector !== undefined) {
     return [{
       code: "connectorNotRunning",
@@ -158,7 +158,9 @@ async function partitionRow(
   const lagSeconds = lag === null
     ? null
     : secondsSince(state, unconsumed === null ? [] : [unconsumed]);
-  const trend = lag === null ? null : state.trends.observe(group.groupId, lag, key);
+  const trend = lag === null || lagsByDesign(group.groupId)
+    ? null
+    : state.trends.observe(group.groupId, lag, key);
   return {
     topic: name,
     partition,

@@ -2,7 +2,6 @@
 import type { Caller, ServiceHost } from "../../../host.ts";
 import { memberCountsOn } from "../../../../client/admin/any_group.ts";
 import { ascending } from "../../../../client/availability.ts";
-import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Steps } from "../../../../lib/async/steps.ts";
 import { partialAge } from "../../../../protocol/next_record.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -10,7 +9,7 @@ import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import { type CommittedTopic, fetchCommittedOffsets, type ListedGroup } from "./group_offsets.ts";
 import { lagOf, uncommittedPartitions } from "./group_lags.ts";
-import { secondsSince } from "./lag.ts";
+import { lagsByDesign, secondsSince } from "./lag.ts";
 import { type GroupProgress, isAnyStalled, lagTrend, progressOf } from "./progress.ts";
 import { isShareGroupStalled } from "./share_stall.ts";
 import { withSinkStarts } from "./sink_groups.ts";
@@ -90,7 +89,9 @@ export async function buildGroupRows(
       topics: ofGroup?.length ?? null,
       lag: lowerBound(lag, isComplete),
       lagSeconds,
-      trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), age, isIdle) : null,
+      trend: isComplete && !lagsByDesign(groupId)
+        ? lagTrend(state.trends.observe(groupId, lag), age, isIdle)
+        : null,
       // Without a committed offset, the group's position depends on its `auto.offset.reset`.
       isStalled: partitions === undefined ? null : isAnyStalled(
         partitions,
@@ -152,8 +153,7 @@ async function sortValues(
   }
   const { byGroup: lags } = await state.lags.get();
   const field = sort === "lag" ? "lag" : "seconds";
-  // No consumer reads the group that stores a replay's position, so it ranks below all others.
-  return ({ groupId }) => isReplayGroupId(groupId) ? -1 : lags.get(groupId)?.[field] ?? null;
+  return ({ groupId }) => lagsByDesign(groupId) ? -1 : lags.get(groupId)?.[field] ?? null;
 }
 
 export interface GroupListOptions {

@@ -1,4 +1,6 @@
 /** Computes consumer lag, in records and in time. */
+import { isReplayGroupId } from "../../../../client/dead_letters.ts";
+import { queueOfDelayed } from "../../../../protocol/delayed_jobs.ts";
 import type { TopicImage } from "../../../host.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { lowerBound } from "../partial.ts";
@@ -104,3 +106,7 @@ export function topicLag(
 export function reportedLag({ lag, isComplete }: TopicLag): number | null {
   return lowerBound(lag, isComplete);
 }
+
+/** Whether the lag is dead letters or delayed jobs, which wait on purpose. */
+export const lagsByDesign = (groupId: string): boolean =>
+  isReplayGroupId(groupId) || queueOfDelayed(groupId) !== null;

@@ -104,6 +104,7 @@ export async function recordsPage(
   context: CallerContext,
   name: string,
   query: z.output<typeof RecordsQuery>,
+  matches: (record: StoredRecord) => boolean = () => true,
 ): Promise<Records> {
   const { serviceHost, caller } = context;
   using cluster = createMaskingClient(serviceHost, caller);
@@ -136,7 +137,7 @@ export async function recordsPage(
       beginnings,
       ends,
       limit,
-      isIncluded: isolation === "committed" ? isCommitted : () => true,
+      isIncluded: (record) => (isolation !== "committed" || isCommitted(record)) && matches(record),
     },
     ({ key, value }) => displayBytes(key) + displayBytes(value),
     RECORDS_BYTES_MAX,
@@ -195,7 +196,7 @@ function positionText(position: CursorPosition): string {
  * The `next` cursor of record pages: a direction, and a position in each partition. Such as
  * `newest~0.120~1.end` or `oldest~0.120~1.t1767225600000`.
  */
-function formatCursor({ isForward, positions }: Cursor): string {
+export function formatCursor({ isForward, positions }: Cursor): string {
   const parts = Array.from(
     positions,
     ([partition, at]) => `${partition}.${positionText(at)}`,

@@ -1,5 +1,4 @@
 /** Builds the rows of the topic list. */
-import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import {
   type Caller,
   type PartitionImage,
@@ -16,7 +15,7 @@ import type { Topic, TOPIC_SORTS, TopicHealth, Topics } from "../../api/topics.t
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import { defaultCleanupPolicies } from "../config_comparison.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
-import { oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
+import { lagsByDesign, oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
 import { holdsInternalState } from "./internal_state.ts";
 import { topicTiering } from "./tiered_sizes.ts";
@@ -71,7 +70,7 @@ function slowestByPartition(
 ): SlowestConsumer[] {
   const last = new Map<number, { committed: CommittedTopic; i: number; offset: number }>();
   for (const committed of consumers) {
-    if (isReplayGroupId(committed.groupId)) continue;
+    if (lagsByDesign(committed.groupId)) continue;
     for (const [i, partition] of committed.partitions.entries()) {
       if (committed.share !== undefined && !committed.share[i].lag) continue;
       const offset = committed.offsets[i];

@@ -4,8 +4,10 @@ import type { Encoding, Record, Records } from "../../api/records.ts";
 import { path, request, RequestError } from "./request.ts";
 
 export interface RecordsFilter {
-  readonly partitions: readonly number[];
-  readonly from: "newest" | "oldest";
+  /** Another path that lists records, such as a queue's jobs. */
+  readonly resource?: string;
+  readonly partitions?: readonly number[];
+  readonly from?: "newest" | "oldest";
   readonly offset?: string;
   readonly time?: number;
   readonly isolation?: "committed" | "uncommitted";
@@ -58,9 +60,9 @@ async function readNextPage(
   loaded: State | null,
   signal: AbortSignal,
 ): Promise<State> {
-  const { partitions, from, offset, time, ...options } = filter;
+  const { resource, partitions, from, offset, time, ...options } = filter;
   const start = offset !== undefined ? { offset } : time !== undefined ? { time } : { from };
-  const response = await request<Records>(path("topics", topic, "records"), {
+  const response = await request<Records>(resource ?? path("topics", topic, "records"), {
     query: {
       partition: partitions,
       limit: loaded === null ? FIRST_PAGE_SIZE : PAGE_SIZE,
@@ -111,7 +113,7 @@ export function useRecords(topic: string, filter: RecordsFilter | null): RecordP
           setState(loaded);
           renderedAt = performance.now();
         }
-      } while (loadsAll.current && hasMore(loaded));
+      } while ((loadsAll.current || loaded.items.length === 0) && hasMore(loaded));
       setError(null);
     } catch (error) {
       if (controller.signal.aborted) return;

@@ -5,3 +5,8 @@
 export function isReplayGroupId(groupId: string): boolean {
   return groupId.endsWith(".takhin-replay");
 }
+
+/** Returns the queue of a topic of delayed jobs, or of the group that forwards them, and otherwise null. */
+export function queueOfDelayed(name: string): string | null {
+  return /^(.+)\.takhin-delayed$/.exec(name)?.[1] ?? null;
+}

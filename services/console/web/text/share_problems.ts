@@ -5,6 +5,19 @@ const HUNG_HANDLER =
   "如果处理函数已挂起，请重启该消费者，并限制每条消息的处理时间（takhin/queue 的 jobTimeoutMs）。";
 
 export const CHINESE_SHARE_PROBLEMS: Readonly<Record<string, Translation>> = {
+  jobsOverdue: ({ minutes, isIdle }) => ({
+    message: `延迟任务已逾期 ${minutes} 分钟，因为没有消费者${isIdle ? "在运行" : "转发它们"}。`,
+    remedy: isIdle
+      ? "请启动消费者。只有消费者会将到期任务移入队列。"
+      : "请检查消费者的日志，以及它们对 .takhin-delayed 主题和消费组的 ACL。",
+  }),
+  delayedJobs: ({ queue, jobs, effect }) => ({
+    message: `队列 ${queue} 的${jobs ? ` ${jobs} 个` : "未知数量的"}延迟任务` + {
+      discarded: "将被丢弃，不再运行。",
+      atRisk: "可能被丢弃，除非保留不受限且 cleanup.policy 为 delete。",
+      kept: "会在重新创建该主题后运行，除非同时删除其 .takhin-delayed 主题。",
+    }[effect],
+  }),
   windowBlocked: ({ limit }) => ({
     message: `一条未完成的消息阻塞了在途窗口（${limit} 条），新消息无法投递。`,
     remedy: `${HUNG_HANDLER}为该组设置 takhin.share.retry.backoff.ms 后，后续消息可以越过慢消息。`,

@@ -1,27 +1,31 @@
 /** A group's page: its lag, likely causes, and offset resets. Share and streams groups have tabs. */
-import { useState } from "react";
+import { type ReactNode, useState } from "react";
 import type { GroupDetails } from "../../../api/groups.ts";
+import type { Queue } from "../../../api/queues.ts";
 import { useHasRole } from "../../data/me.ts";
+import { isReplayGroupId, queueOfDelayed } from "../../data/replay_group.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { count, duration } from "../../format.ts";
-import { linkTo, navigate } from "../../router.ts";
+import { duration } from "../../format.ts";
+import { linkTo, navigate, useRoute } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
-import { EmptyState, PageError } from "../../ui/notice.tsx";
+import { EmptyState, PageError, ServerNotice } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
 import { ReplayGroup } from "./replay.tsx";
 import { GroupConfigs } from "./configs.tsx";
 import { DeleteGroup } from "./delete.tsx";
 import { DeleteOffsets } from "./delete_offsets.tsx";
 import { InFlight } from "./in_flight.tsx";
+import { Jobs } from "./jobs.tsx";
 import { knownLag, omittedPartitions } from "./known_lag.ts";
 import { LagChart } from "./lag_chart.tsx";
 import { Members } from "./members.tsx";
 import { GroupPartitions } from "./partitions.tsx";
 import { type Fix, GroupProblems } from "./problems.tsx";
+import { QueueLinks } from "./queue_links.tsx";
 import { ResetOffsets } from "./reset_offsets.tsx";
 import { GroupState, GroupTypeTag, StalledTag } from "./state.tsx";
 import { TopologyView } from "./topology.tsx";
@@ -35,8 +39,8 @@ const useText = texts({
   delete: "Delete",
   replay: "Replay dead letters…",
   deadLetterTopic: "Dead-letter topic: ",
-  deadLetters: (records: string) => ` (${pluralize(records, "record")})`,
   connector: "Connector: ",
+  jobs: "Jobs",
   partitions: "Partitions",
   "in-flight": "In flight",
   members: "Members",
@@ -54,8 +58,8 @@ const useText = texts({
   delete: "删除",
   replay: "死信重投…",
   deadLetterTopic: "死信主题：",
-  deadLetters: (records: string) => `（${records} 条消息）`,
   connector: "连接器：",
+  jobs: "任务",
   partitions: "分区",
   "in-flight": "处理中",
   members: "成员",
@@ -68,10 +72,10 @@ const useText = texts({
 const POLL_INTERVAL_MS = 2_000;
 
 const TABS: Readonly<Record<string, readonly Tab[]>> = {
-  Share: ["partitions", "in-flight", "members", "settings"],
+  Share: ["jobs", "partitions", "in-flight", "members", "settings"],
   Streams: ["partitions", "members", "topology", "settings"],
 };
-type Tab = "partitions" | "in-flight" | "members" | "topology" | "settings";
+type Tab = "jobs" | "partitions" | "in-flight" | "members" | "topology" | "settings";
 type OpenDialog = Fix | { readonly dialog: "replay" | "delete" };
 
 function GroupSummary({ group }: { readonly group: GroupDetails }) {
@@ -106,11 +110,11 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
           <a href={linkTo(["connectors", group.connector])}>{group.connector}</a>
         </span>
       )}
+      {queueOfDelayed(group.groupId) && <QueueLinks name={group.groupId} />}
       {deadLetterTopic && (
         <span>
           {text.deadLetterTopic}
           <a href={linkTo(["topics", deadLetterTopic])}>{deadLetterTopic}</a>
-          {group.share?.deadLetters != null && text.deadLetters(count(group.share.deadLetters))}
         </span>
       )}
     </>
@@ -150,14 +154,14 @@ interface GroupContentProps {
   readonly group: GroupDetails;
   readonly tab?: string;
   readonly isStale: boolean;
+  readonly jobs: ReactNode;
 }
 
-function GroupContent({ group, tab, isStale }: GroupContentProps) {
+function GroupContent({ group, tab, isStale, jobs }: GroupContentProps) {
   const text = useText();
   const { groupId, share, topology } = group;
-  const tabs = TABS[group.type] ?? [];
-  const current = tabs.find((each) => each === tab) ?? "partitions";
-  const members = new Map(group.memberDetails.map((member) => [member.memberId, member]));
+  const tabs = TABS[group.type]?.filter((each) => each !== "jobs" || jobs) ?? [];
+  const current = tabs.find((each) => each === tab) ?? tabs[0] ?? "partitions";
   return (
     <>
       {tabs.length > 0 && (
@@ -167,14 +171,30 @@ function GroupContent({ group, tab, isStale }: GroupContentProps) {
           current={current}
         />
       )}
+      {current === "jobs" && jobs}
       {current === "partitions" && !share && <LagChart group={group} isStale={isStale} />}
       {current === "partitions" && <GroupPartitions group={group} />}
-      {current === "in-flight" && share && <InFlight share={share} members={members} />}
+      {current === "in-flight" && <InFlight group={group} />}
       {current === "members" && <Members group={group} />}
       {current === "topology" && topology && <TopologyView topology={topology} />}
       {current === "settings" && <GroupConfigs group={group} />}
     </>
   );
+}
+
+/** A link names the topic of a queue, because its group does not exist until a worker joins. */
+function useQueue(id: string, group: GroupDetails | undefined) {
+  const first = group?.share && !isReplayGroupId(id) ? group.partitions[0]?.topic : undefined;
+  const topic = useRoute().query.get("topic") ?? first;
+  const resource = topic ? path("groups", id, "queues", topic) : null;
+  const { data: queue, error } = useResource<Queue>(resource, { pollMs: POLL_INTERVAL_MS });
+  const problem = queue?.problems[0] && (
+    <div className="bar">
+      <ServerNotice notice={queue.problems[0]} />
+    </div>
+  );
+  const loaded = topic && queue && <Jobs {...{ topic, queue, group }} resource={resource!} />;
+  return { problem, jobs: topic && <>{error && <PageError error={error} />}{loaded}</> };
 }
 
 export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: string }) {
@@ -186,10 +206,14 @@ export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: str
     channel: `group:${id}`,
   });
   const breadcrumb = <a href="#/groups">{text.groups}</a>;
+  const { problem, jobs } = useQueue(id, error?.status === 404 ? undefined : group);
   if (error?.status === 404) {
     return (
-      <Page title="" name={id} breadcrumb={breadcrumb}>
-        <EmptyState icon="groups" title={text.notFound(id)}>{text.notFoundHint}</EmptyState>
+      <Page title={id} breadcrumb={breadcrumb} summary={!jobs && <QueueLinks name={id} />}>
+        {problem}
+        {jobs ?? (
+          <EmptyState icon="groups" title={text.notFound(id)}>{text.notFoundHint}</EmptyState>
+        )}
       </Page>
     );
   }
@@ -206,8 +230,9 @@ export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: str
       actions={group && <GroupActions group={group} onOpen={setOpenDialog} />}
     >
       {error && <PageError error={error} onRetry={reload} />}
+      {problem}
       {group && <GroupProblems group={group} onFix={setOpenDialog} />}
-      {group && <GroupContent group={group} tab={tab} isStale={error !== null} />}
+      {group && <GroupContent group={group} tab={tab} isStale={error !== null} jobs={jobs} />}
       {open?.dialog === "offsets" && group && (
         <ResetOffsets group={group} skipped={open.skipped} onClose={onClose} onDone={onDone} />
       )}

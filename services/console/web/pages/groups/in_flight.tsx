@@ -1,5 +1,5 @@
 /** The records of a share group that have been delivered but are not finished. */
-import type { GroupMember, InFlightRange, ShareDetails } from "../../../api/groups.ts";
+import type { GroupDetails, GroupMember, InFlightRange } from "../../../api/groups.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../use_time.ts";
@@ -90,14 +90,15 @@ function useColumns(members: Members): Column<InFlightRange>[] {
   }];
 }
 
-interface InFlightProps {
-  readonly share: ShareDetails;
-  readonly members: Members;
-}
+type Filter = (range: InFlightRange) => boolean;
 
-export function InFlight({ share: { inFlight, inFlightUnknown }, members }: InFlightProps) {
+export function InFlight(
+  { group, only }: { readonly group: GroupDetails; readonly only?: Filter },
+) {
   const text = useText();
-  const columns = useColumns(members);
+  const { inFlight: all = [], inFlightUnknown = [] } = group.share ?? {};
+  const inFlight = only ? all.filter(only) : all;
+  const columns = useColumns(new Map(group.memberDetails.map((each) => [each.memberId, each])));
   const unknown = inFlightUnknown.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => `${topic}-${partition}`)
   );
@@ -109,7 +110,7 @@ export function InFlight({ share: { inFlight, inFlightUnknown }, members }: InFl
           <Callout>{text.unknown(unknown.slice(0, LISTED_MAX).join(", ") + more)}</Callout>
         </div>
       )}
-      {inFlight.length + unknown.length === 0 && (
+      {!only && inFlight.length + unknown.length === 0 && (
         <EmptyState title={text.empty}>{text.emptyHint}</EmptyState>
       )}
       {inFlight.length > 0 && (

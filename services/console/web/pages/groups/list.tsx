@@ -4,6 +4,7 @@ import { Filter } from "../../ui/field.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
 import { ListCount } from "../list_view.tsx";
+import { QueueLinks } from "./queue_links.tsx";
 import { orderOf } from "../topics/list.tsx";
 import { GroupGrid } from "./grid.tsx";
 
@@ -13,7 +14,7 @@ export function GroupList() {
   const q = query.get("q") ?? "";
   const by = query.get("sort") ?? "groupId";
   return (
-    <Page title={text.groups}>
+    <Page title={text.groups} summary={<QueueLinks q={q} />}>
       <GroupGrid
         query={{ q }}
         sort={{ by, order: orderOf(by, query.get("order")) }}

@@ -3,7 +3,7 @@ import { useEffect, useState } from "react";
 import type { Availability } from "../../../api/cluster.ts";
 import type { Group, Groups } from "../../../api/groups.ts";
 import type { Topic, Topics } from "../../../api/topics.ts";
-import { isReplayGroupId } from "../../data/replay_group.ts";
+import { isReplayGroupId, queueOfDelayed } from "../../data/replay_group.ts";
 import { useResource } from "../../data/resource.ts";
 import { duration, rate } from "../../format.ts";
 import { linkTo } from "../../router.ts";
@@ -83,7 +83,9 @@ export function LaggingGroups({ pollMs }: TopProps) {
   const { data } = useResource<Groups>("groups?sort=lagSeconds&limit=5", { pollMs });
   const outage = useUnavailableText();
   const total = useTotal();
-  const lagging = data?.items.filter((group) => mayLag(group) && !isReplayGroupId(group.groupId));
+  const lagging = data?.items.filter((group) =>
+    mayLag(group) && !isReplayGroupId(group.groupId) && !queueOfDelayed(group.groupId)
+  );
   const { data: availability } = useResource<Availability>("availability");
   const isComplete = data?.unavailableCoordinators.length === 0 &&
     (data.next === null || !availability?.unavailablePartitionCount);

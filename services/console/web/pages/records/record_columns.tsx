@@ -52,7 +52,7 @@ function Value({ record: { value, control, transaction } }: { readonly record: R
 }
 
 /** If space is short, the time, partition and offset share one column. On a phone, so do the key and value. */
-export function useRecordColumns(isPaneOpen: boolean): Column<Record>[] {
+export function useRecordColumns(isPaneOpen: boolean, extra?: Column<Record>): Column<Record>[] {
   const text = useRecordsText();
   const { zone } = useSettings();
   const isCompact = useMatches(NARROW) || isPaneOpen;
@@ -68,7 +68,7 @@ export function useRecordColumns(isPaneOpen: boolean): Column<Record>[] {
       twoLines(timeOf(record), <span className="muted">{record.partition} · {record.offset}</span>),
   };
   if (isPhone) {
-    return [position, {
+    return [extra ?? position, {
       id: "content",
       title: twoLines(text.key, text.value),
       width: "minmax(0, 1fr)",
@@ -92,7 +92,7 @@ export function useRecordColumns(isPaneOpen: boolean): Column<Record>[] {
       cell: ({ offset }) => offset,
     },
   ];
-  return [...isCompact ? [position] : separate, {
+  return [...isCompact ? [position] : separate, ...extra ? [extra] : [], {
     id: "key",
     title: text.key,
     width: (px) => `minmax(48px, ${px}px)`,

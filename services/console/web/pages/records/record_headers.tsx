@@ -37,7 +37,8 @@ const RETRY_HEADER = /^retry_topic-/;
 /** Followed by `partition` and `offset` in the other headers of the same dead letter. */
 const ORIGIN_TOPIC_HEADER = /^(kafka_dlt-original-|x-original-|__\w+\.errors\.)topic$/;
 /** The error messages of share groups, Kafka Connect, Kafka Streams and Spring. */
-const ERROR_HEADER = /^(?:__\w+\.errors\.(?:exception\.)?|(?:kafka_dlt|x)-exception-)message$/;
+export const ERROR_HEADER =
+  /^(?:__\w+\.errors\.(?:exception\.)?|(?:kafka_dlt|x)-exception-)message$/;
 /** The list of headers shows the rest. */
 const ERROR_CHARACTERS_MAX = 300;
 

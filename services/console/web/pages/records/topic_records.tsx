@@ -34,16 +34,17 @@ const LISTED_PARTITIONS_MAX = 20;
 interface RecordGridProps {
   readonly topic: string;
   readonly list: RecordList;
-  readonly selection: ReturnType<typeof useSelection>;
+  readonly selection?: ReturnType<typeof useSelection>;
+  readonly extra?: Parameters<typeof useRecordColumns>[1];
   /** Opens the produce dialog. Undefined if the user may not produce. */
   readonly onProduce?: (draft: Draft) => void;
 }
 
-function RecordGrid({ topic, list, selection, onProduce }: RecordGridProps) {
+export function RecordGrid({ topic, list, selection, extra, onProduce }: RecordGridProps) {
   const { items, tail, input, onVisibleRange } = list;
   const text = useRecordsText();
   const openKey = useRoute().query.get("record");
-  const columns = useRecordColumns(openKey !== null);
+  const columns = useRecordColumns(openKey !== null, extra);
   const isCurrent = list.isSearch || list.records.isCurrent;
   return (
     <div className="split" data-open={openKey !== null || undefined}>
@@ -185,7 +186,7 @@ function blockedPartitions({ filter }: RecordList, details?: TopicDetails): numb
 }
 
 /** Errors and warnings about missing records, shown above the list. */
-function RecordNotices(
+export function RecordNotices(
   { list, details }: { readonly list: RecordList; readonly details?: TopicDetails },
 ) {
   const outage = useUnavailableText();

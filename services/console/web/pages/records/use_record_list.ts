@@ -70,7 +70,7 @@ function withoutDuplicates(live: readonly Record[], found: readonly Record[]): r
   return [...live.filter((record) => !keys.has(recordKey(record))), ...found];
 }
 
-export function useRecordList(topic: string, details: TopicDetails | undefined) {
+export function useRecordList(topic: string, details?: TopicDetails, resource?: string) {
   const { zone } = useSettings();
   const { query } = useRoute();
   const input = filterInputOf(query);
@@ -79,7 +79,8 @@ export function useRecordList(topic: string, details: TopicDetails | undefined) 
   const parsed = parseFilter(input, zone);
   const [filter, problem] = typeof parsed === "string" ? [null, parsed] : [parsed, null];
   const isSearch = filter !== null && needsScan(filter);
-  const records = useRecords(topic, filter && !isSearch ? pageFilter(filter, formats) : null);
+  const page = filter && !isSearch ? pageFilter(filter, formats) : null;
+  const records = useRecords(topic, resource ? { resource } : page);
   const found = useSearch(
     topic,
     isSearch ? { ...filter.criteria, ...filter.range, order: filter.order, ...formats } : null,

@@ -25,6 +25,7 @@ import { ImportRecords } from "./import.tsx";
 import { MirrorNotice, MirrorTag } from "./mirror.tsx";
 import { Partitions } from "./partitions.tsx";
 import { ReplayDeadLetters } from "../groups/replay.tsx";
+import { QueueLinks } from "../groups/queue_links.tsx";
 import { TopicGroups } from "./topic_groups.tsx";
 import { TopicConfigs } from "./topic_configs.tsx";
 
@@ -139,6 +140,7 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
         <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
       )}
       {topic && <ConfigSummary topic={topic} />}
+      {topic && <QueueLinks name={topic.name} />}
       {topic?.mirror && <MirrorTag mirror={topic.mirror} />}
     </>
   );

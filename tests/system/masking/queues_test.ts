@@ -1,0 +1,206 @@
+/** The console's view of a queue: its jobs by state, under ACLs and masking, and the warnings of lost jobs. */
+import { run } from "../../../cli/testing/run.ts";
+import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
+import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { DUE_HEADER, LEVELS } from "../../../protocol/delayed_jobs.ts";
+import { setUpDelayedTopic } from "../../../sdk/queue/delayed/topic.ts";
+import type { Records } from "../../../services/console/api/records.ts";
+import { acquire, deadLetter, QUICK_GROUPS, setGroupConfig } from "../../support/group_fixtures.ts";
+import { produceRecords } from "../../support/topics.ts";
+import { HttpNode } from "./http_node.ts";
+import { assertNoSecret, encode, SECRET } from "./secret.ts";
+
+const DELAYED = "mail.takhin-delayed";
+const QUEUE = "/groups/mail/queues/mail";
+const STATES = ["waiting", "delayed", "overdue", "dead"];
+
+const payload = (id: string) => JSON.stringify({ id, card: SECRET });
+const job = (id: string) => ({ value: encode(payload(id)), timestamp: Date.now() });
+const delayed = (id: string, partition: number, inMs: number) => (
+  {
+    ...job(id),
+    partition,
+    headers: [[encode(DUE_HEADER), encode(`${Date.now() + inMs}`)]] as const,
+  }
+);
+
+/** No worker has run. Each topic also has a record that is not one of the queue's jobs. */
+async function start() {
+  const fixture = await HttpNode.start({
+    ...QUICK_GROUPS,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS;ApiKey:admin;ApiKey:view",
+    "takhin.mask.fields": "mail:$.card",
+  });
+  fixture.role = "admin";
+  const open = () => fixture.node.broker.serviceHost.internalClient("test");
+  using client = open();
+  await fixture.createTopics("mail", "dlq.mail");
+  await setGroupConfig(client, "mail", "share.auto.offset.reset", "earliest");
+  await setUpDelayedTopic(client, "mail");
+  await fixture.produce("mail", ...["a", "b", "c", "d"].map(job));
+  await produceRecords(client, DELAYED, [
+    delayed("forwarded", 0, -900_000),
+    delayed("late", 0, -600_000),
+    delayed("later", 0, 3_600_000),
+    delayed("tomorrow", 18, 86_400_000),
+    { ...job("clock"), partition: LEVELS },
+  ]);
+  await commitOffsets(client, DELAYED, [{ topic: DELAYED, partition: 0, offset: 1 }]);
+  const letter = (group: string, id: string) =>
+    deadLetter({ group, topic: "mail", partition: 0, offset: 0 }, payload(id));
+  await fixture.produce(
+    "dlq.mail",
+    letter("mail", "replayed"),
+    letter("other", "foreign"),
+    letter("mail", "dead"),
+  );
+  await alterShareOffsets(client, "mail.takhin-replay", [{
+    topic: "dlq.mail",
+    partition: 0,
+    offset: 1,
+  }]);
+  const call = async (method: string, path: string, body?: unknown) => {
+    const { status, text } = await fixture.call(method, `/api/v1${path}`, body);
+    if (fixture.role !== "admin") assertNoSecret(text, path);
+    return status === 200 ? JSON.parse(text) : status;
+  };
+  const ids = async (state: string, query = "") => {
+    const page: Records | number = await call("GET", `${QUEUE}/${state}${query}`);
+    return typeof page === "number"
+      ? page
+      : page.items.map(({ value }) => JSON.parse(value!.data).id);
+  };
+  const lists = () => Promise.all(STATES.map((state) => ids(state)));
+  return {
+    fixture,
+    open,
+    call,
+    ids,
+    lists,
+    [Symbol.asyncDispose]: () => fixture[Symbol.asyncDispose](),
+  };
+}
+
+Deno.test("console queues: each job is in one state, before and after a worker joins", async () => {
+  await using node = await start();
+  const { call, ids, lists } = node;
+  assertEquals((await call("GET", "/queues")).items, [{
+    topic: "mail",
+    group: "mail",
+    hasStarted: false,
+  }]);
+  const before = await call("GET", QUEUE);
+  assertEquals(before.counts, {
+    waiting: 4,
+    active: 0,
+    retrying: 0,
+    delayed: 3,
+    overdue: 1,
+    dead: 1,
+  });
+  assertMatch(before.problems[0].message, /overdue for 1\d minutes, because no worker is running/);
+  assertEquals((await call("GET", `/groups/${DELAYED}`)).problems, []);
+  const { next } = await call("GET", `${QUEUE}/waiting?limit=3`);
+  assertEquals(await ids("waiting", `?after=${next}`), ["d"]);
+
+  await using held = await acquire(node.open, "mail", "mail", 3);
+  await held.consumer.acknowledge(held.records[1], "accept");
+  const after = await call("GET", QUEUE);
+  assertEquals(after.counts, { ...before.counts, waiting: 1, active: 2 });
+  assertMatch(after.problems[0].message, /no worker forwards them/);
+  assertEquals((await lists()).map((list) => (list as string[]).sort()), [
+    ["d"],
+    ["late", "later", "tomorrow"],
+    ["late"],
+    ["dead"],
+  ]);
+  assertEquals((await call("GET", "/queues?topic=mail")).items[0].hasStarted, true);
+});
+
+Deno.test("console queues: ACLs and roles hide jobs and make counts unknown, and masks apply", async () => {
+  await using node = await start();
+  const { fixture, call, lists } = node;
+  const allow = async (resourceType: string, operation: string) => {
+    fixture.role = "admin";
+    const acl = { resourceName: "*", patternType: "literal", host: "*", permission: "allow" };
+    await call("POST", "/acls", {
+      create: [{ ...acl, principal: "ApiKey:read", resourceType, operation }],
+    });
+    fixture.role = "read";
+  };
+  const counts = async () => Object.values((await call("GET", QUEUE)).counts);
+  fixture.role = "read";
+  assertEquals([await call("GET", "/queues"), await call("GET", QUEUE)], [{ items: [] }, 404]);
+  assertEquals(await lists(), [404, 404, 404, 404]);
+  await allow("topic", "describe");
+  assertEquals([await call("GET", "/queues"), await counts()], [
+    { items: [] },
+    Array(6).fill(null),
+  ]);
+  await allow("group", "all");
+  assertEquals(await counts(), [4, 0, 0, 3, null, null]);
+  assertEquals(await lists(), [403, 403, 403, 403]);
+  await allow("topic", "read");
+  assertEquals(await counts(), [4, 0, 0, 3, 1, 1]);
+  assertEquals((await lists()).map((list) => (list as string[]).length), [4, 3, 1, 1]);
+  fixture.role = "view";
+  assertEquals([await counts(), await lists()], [[4, 0, 0, 3, null, null], [403, 403, 403, 403]]);
+});
+
+Deno.test("console queues: the API and the CLI warn of each change that affects delayed jobs", async () => {
+  await using node = await start();
+  const [topic, offsets] = [`/topics/${DELAYED}`, `/groups/${DELAYED}/offsets`];
+  const reset = (to: string, scope = {}) => ({ targets: [{ to, ...scope }] });
+  const cases: [method: string, path: string, body: unknown, expected: string, command?: string][] =
+    [
+      ["DELETE", topic, undefined, "3 discarded", `topic delete ${DELAYED} --dry-run`],
+      ["DELETE", `${topic}/records`, undefined, "3 discarded"],
+      ["DELETE", "/topics/mail", undefined, "3 kept", "topic delete mail --dry-run"],
+      ["DELETE", "/topics/mail/records", undefined, ""],
+      ["DELETE", "/topics/dlq.mail", undefined, "", "topic delete dlq.mail --dry-run"],
+      [
+        "PATCH",
+        topic,
+        { configs: { "retention.ms": "3600000" } },
+        "3 atRisk",
+        `topic alter ${DELAYED} --config retention.ms=3600000 --dry-run`,
+      ],
+      [
+        "PATCH",
+        `/configs/topic/${DELAYED}`,
+        { configs: { "cleanup.policy": "compact" } },
+        "3 atRisk",
+      ],
+      ["PATCH", topic, { configs: { "max.message.bytes": "5000000" } }, ""],
+      [
+        "POST",
+        offsets,
+        reset("latest"),
+        "2 discarded",
+        `group reset-offsets ${DELAYED} --all-topics --to-latest`,
+      ],
+      ["POST", offsets, reset("latest", { topic: DELAYED }), "3 discarded"],
+      ["POST", offsets, reset("earliest", { topic: DELAYED }), ""],
+      ["POST", "/groups/other/offsets", reset("latest", { topic: DELAYED }), ""],
+    ];
+  const cli = async (command: string) => {
+    const { out, err } = await run(
+      ...command.split(" "),
+      "-b",
+      `127.0.0.1:${node.fixture.node.port}`,
+    );
+    return /^.*delayed job.*$/m.exec(out + err)?.[0].trim();
+  };
+  for (const [method, path, body, expected, command] of cases) {
+    const { warnings } = await node.call(method, `${path}?dryRun=true`, body);
+    const found = warnings.find(({ code }: { code: string }) => code === "delayedJobs");
+    assertEquals(found ? `${found.values.jobs} ${found.values.effect}` : "", expected, path);
+    if (command !== undefined) assertEquals(await cli(command), found?.message, command);
+  }
+  assertMatch(
+    await cli(`topic delete ${DELAYED}`) ?? "",
+    /^Warning: 3 delayed jobs of mail will be discarded/,
+  );
+});
