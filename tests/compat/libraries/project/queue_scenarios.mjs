@@ -76,6 +76,8 @@ async function delay() {
   const queue = await open("delay");
   const { id } = await queue.add("soon", { delayMs: 1000 });
   await queue.add("next year", { runAt: new Date(Date.now() + 365 * 86_400_000) });
+  const { delayed, deadLetters } = await queue.counts();
+  assert.deepEqual([delayed, deadLetters], [2, 0]);
   assert.equal((await complete(queue, 1)).jobs[0].id, id);
 }
 
