@@ -12,7 +12,7 @@ import { Forwarder, type ForwarderOptions } from "./forwarder.ts";
 import { checkIfChanged, requirePermissions, requireRetention, requireUsable } from "./topic.ts";
 
 /** How late a queue's first delayed job can be. */
-const DISCOVERY_MS = 1_000;
+const DISCOVERY_MS = 500;
 const DENIED_DISCOVERY_MS = 60_000;
 const MAINTENANCE_MS = 10_000;
 const RETRY_BACKOFF_MS = 250;
