@@ -12,6 +12,9 @@ import { explainMissingTopic, isMissingTopic } from "./setup.ts";
 /** Longer than Kafka's `broker.session.timeout.ms`, after which a dead leader is replaced. */
 export const ADD_TIMEOUT_MS = 10_000;
 
+/** A topic that is missing for this long is not being created, so a longer timeout would not help. */
+const CREATION_MS_MAX = 5_000;
+
 /** A worker receives the whole batch for each job that it acquires, so batches are small. */
 const BATCH_RECORDS_MAX = 100;
 
@@ -78,6 +81,8 @@ export class JobSender {
       const queue = this.topic.replace(DELAYED_SUFFIX, "");
       const isOfQueue = cause?.message.includes(`topic ${queue}:`);
       const explained = isOfQueue ? explainMissingTopic(cause, queue) as Error : cause;
+      const isAbsent = isOfQueue && isMissingTopic(cause) && !job.isInDoubt;
+      if (isAbsent && this.cluster.clock.monotonic() - startMs >= CREATION_MS_MAX) return explained;
       const [outcome, meaning] = job.isInDoubt
         ? ["unknown", "The outcome is unknown: the job may have been stored"] as const
         : ["failed", "The job was not stored"] as const;

@@ -8,7 +8,7 @@ import { BACKOFF, BACKOFF_MAX, DELIVERY_LIMIT } from "./policy.ts";
 
 /** Brokers return values in their own form, such as `1.0` for `1`. */
 function canonical(value: unknown): string | number {
-  return Number(value) || String(value).toLowerCase().replace(/\s|\.0$/g, "");
+  return Number(String(value)) || String(value).toLowerCase().replace(/\s|\.0$/g, "");
 }
 
 /** `group` has the configs after `setup()`. The topic's configs are checked only with DescribeConfigs. */

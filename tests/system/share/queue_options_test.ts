@@ -13,7 +13,12 @@ import { patchMethod } from "../../../lib/testing/patches.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { Consumer } from "../../../sdk/client/mod.ts";
-import { Queue, type QueueOptions, type SetupOptions } from "../../../sdk/queue/mod.ts";
+import {
+  Queue,
+  type QueueOptions,
+  type SetupOptions,
+  TimeoutError,
+} from "../../../sdk/queue/mod.ts";
 import { BACKOFF, BACKOFF_MAX } from "../../../sdk/queue/policy.ts";
 import { portableClock } from "../../../sdk/runtime/clock.ts";
 import type { AclDraft } from "../../../security/testing/acls.ts";
@@ -65,6 +70,7 @@ const SETUPS: readonly (readonly [SetupOptions[], ...RegExp[]])[] = [
       topicConfigs: {
         "min.cleanable.dirty.ratio": 1,
         "preallocate": " FALSE",
+        "unclean.leader.election.enable": true,
         "cleanup.policy": "delete, compact",
       },
     }),
@@ -156,8 +162,21 @@ const CASES: Record<string, (node: TestBroker, cluster: ClusterClient) => Promis
   async "add() names setup() at its deadline if the topic is missing"(node) {
     await using queue = queueOn(node, "missing", { timeoutMs: 500 });
     for (const options of [{}, { delayMs: 1 }]) {
-      await assertRejects(() => queue.add("job", options), Error, "Topic missing does not exist");
+      const add = () => queue.add("job", options);
+      await assertRejects(add, TimeoutError, "Topic missing does not exist");
     }
+  },
+
+  async "add() throws the broker's error if the topic stays missing for long"(node) {
+    await using queue = queueOn(node, "absent", { timeoutMs: 1_000 });
+    using stack = new DisposableStack();
+    const { monotonic } = portableClock;
+    stack.defer(() => void (portableClock.monotonic = monotonic));
+    const adding = [{}, { delayMs: 1 }].map((options) =>
+      assertRejects(() => queue.add("job", options), KafkaError, "Topic absent does not exist")
+    );
+    portableClock.monotonic = () => monotonic() + 5_000;
+    await Promise.all(adding);
   },
 
   async "calls outlast a topic that is slow to appear"(node) {
