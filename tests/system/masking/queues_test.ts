@@ -3,6 +3,7 @@ import { run } from "../../../cli/testing/run.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { DUE_HEADER, LEVELS } from "../../../protocol/delayed_jobs.ts";
 import { setUpDelayedTopic } from "../../../sdk/queue/delayed/topic.ts";
 import type { Records } from "../../../services/console/api/records.ts";
@@ -117,23 +118,45 @@ Deno.test("console queues: each job is in one state, before and after a worker j
     ["dead"],
   ]);
   assertEquals((await call("GET", "/queues?topic=mail")).items[0].hasStarted, true);
+
+  held.consumer.drain();
+  const stopping = await waitFor(async () => {
+    const group = await call("GET", "/groups/mail");
+    return group.memberDetails[0].assignment.length === 0 ? group : undefined;
+  }, "the worker to give up its partition");
+  assertEquals([stopping.problems, stopping.partitions[0].problems], [[], []]);
+  assertEquals((await call("GET", QUEUE)).counts, after.counts);
+});
+
+Deno.test("console queues: a level lists its overdue jobs although it has recent ones", async () => {
+  await using node = await start();
+  using client = node.open();
+  await produceRecords(client, DELAYED, [delayed("old", 1, 0)]);
+  await waitUntil(async () => `${await node.ids("overdue")}`.includes("old"));
+  await produceRecords(client, DELAYED, [delayed("recent", 1, 3_600_000)]);
+  assertEquals((await node.ids("overdue") as string[]).sort(), ["late", "old"]);
 });
 
 Deno.test("console queues: ACLs and roles hide jobs and make counts unknown, and masks apply", async () => {
   await using node = await start();
   const { fixture, call, lists } = node;
+  const acl = { resourceName: "*", patternType: "literal", host: "*", permission: "allow" };
+  const aclOf = (resourceType: string, operation: string) => (
+    { ...acl, principal: "ApiKey:read", resourceType, operation }
+  );
   const allow = async (resourceType: string, operation: string) => {
     fixture.role = "admin";
-    const acl = { resourceName: "*", patternType: "literal", host: "*", permission: "allow" };
-    await call("POST", "/acls", {
-      create: [{ ...acl, principal: "ApiKey:read", resourceType, operation }],
-    });
+    await call("POST", "/acls", { create: [aclOf(resourceType, operation)] });
     fixture.role = "read";
   };
   const counts = async () => Object.values((await call("GET", QUEUE)).counts);
   fixture.role = "read";
   assertEquals([await call("GET", "/queues"), await call("GET", QUEUE)], [{ items: [] }, 404]);
   assertEquals(await lists(), [404, 404, 404, 404]);
+  await using other = await start();
+  await other.call("POST", "/acls", { create: [aclOf("group", "all")] });
+  other.fixture.role = "read";
+  assertEquals(await other.call("GET", "/queues"), { items: [] });
   await allow("topic", "describe");
   assertEquals([await call("GET", "/queues"), await counts()], [
     { items: [] },

@@ -115,7 +115,8 @@ export async function diagnoseShareGroup(
   async function problemsOf(row: GroupPartition): Promise<Notice[]> {
     const { partition, lag } = row;
     const [name, topic] = [nameOf(row), serviceHost.topics.get(row.topic)];
-    if (!lag || members.length === 0) return [];
+    // A stopping worker stays a member without a subscription until its jobs end.
+    if (!lag || members.every((each) => each.subscribedTopicNames?.length === 0)) return [];
     if (!assigned.has(name)) return [NO_MEMBER];
     if (topic === undefined || row.committed === null || row.end === null) return [];
     const counts = inFlight.counts.get(name);
