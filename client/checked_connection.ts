@@ -7,6 +7,7 @@ import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 /** A connection that was idle for this long is replaced. After a shorter pause, it is probed. */
 export const IDLE_MS_MAX = 60_000;
 const PROBE_AFTER_MS = 1_000;
+const BACKLOG_MS = 1_000;
 
 /** A shorter timeout could mistake a distant broker for a dead connection. */
 const READ_TIMEOUT_MS_MIN = 1_000;
@@ -28,7 +29,7 @@ export function connectionChecker(
     // This is Unix time, because timers and the monotonic clock can stop in a frozen process.
     let usedMs = clock.now();
     let hasShareSession = false;
-    const pending: string[] = [];
+    const pending: { readonly apiName: string; readonly sentMs: number }[] = [];
     const timer: Timer | null = idleMs === undefined ? null : every(clock, idleMs / 2, () => {
       if (connection.isClosed || hasShareSession) timer!.cancel();
       else if (pending.length === 0 && clock.now() - usedMs >= idleMs) connection.close();
@@ -38,6 +39,9 @@ export function connectionChecker(
         const isSuspect = pending.length === 0 && usedMs < droppedMs && droppedMs <= clock.now();
         const isStale = isSuspect || clock.now() - usedMs >= IDLE_MS_MAX;
         return connection.isClosed || (isStale && !hasShareSession);
+      },
+      get isBacklogged() {
+        return pending.length > 0 && clock.now() - pending[0].sentMs >= BACKLOG_MS;
       },
       close: () => connection.close(),
       async request(api, version, body) {
@@ -49,8 +53,8 @@ export function connectionChecker(
           connection.request(ApiVersions, 0, {}, probeTimeoutMs).catch(() => {});
         }
         usedMs = clock.now();
-        pending.push(api.name);
-        const mayBeSlow = pending.some((name) => SLOW_APIS.has(name));
+        pending.push({ apiName: api.name, sentMs: usedMs });
+        const mayBeSlow = pending.some(({ apiName }) => SLOW_APIS.has(apiName));
         try {
           return await connection.request(api, version, body, mayBeSlow ? Infinity : silenceMsMax);
         } catch (error) {

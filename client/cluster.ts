@@ -40,7 +40,13 @@ const RETRY_BACKOFF_MS_MIN = 10;
 const API_VERSIONS_VERSION = 3;
 
 /** A broker responds in order, so only requests that it does not hold can use a shared connection. */
-const QUICK = /^(Metadata|FindCoordinator|DescribeConfigs|(ShareGroup)?Heartbeat)$/;
+const SHARED_APIS: ReadonlySet<string> = new Set([
+  "Metadata",
+  "FindCoordinator",
+  "DescribeConfigs",
+  "Heartbeat",
+  "ShareGroupHeartbeat",
+]);
 
 /** A long-lived admin client can see any number of groups and transactional IDs. */
 export const CACHED_COORDINATORS_MAX = 10_000;
@@ -68,8 +74,9 @@ export interface ClusterOptions {
   readonly open?: (address: Address) => Promise<PeerConnection>;
   /** Wraps each connection that `connect` opens. It is replaced once the wrapper reports it as closed. */
   readonly wrap?: (connection: PeerConnection) => PeerConnection;
-  /** A client with the same connection options, whose connections carry the `QUICK` requests. */
-  readonly shared?: ClusterClient;
+  /** Returns a client with the same connection options, if there is one. Its connections carry `SHARED_APIS`. */
+  readonly shared?: () => ClusterClient | undefined;
+  readonly onClose?: () => void;
   /** Runs on each new connection before any other request uses it. If it rejects, the connection is closed. */
   readonly verify?: (broker: Broker, address: Address) => Promise<void>;
 }
@@ -109,20 +116,27 @@ export class ClusterClient {
   readonly clock: Clock;
   private readonly stalls: StallWatch | null;
 
-  constructor(readonly options: ClusterOptions) {
+  constructor(private readonly options: ClusterOptions) {
     this.clock = options.clock ?? systemClock;
     this.stalls = options.open !== undefined ? null : new StallWatch({
       clock: this.clock,
       liveBrokers: (except) => this.liveBrokers(except),
-      disconnect: (key) => this.brokers.get(key)?.connection.close(),
+      disconnect: (key) => {
+        for (const client of [this, this.shared]) client?.brokers.get(key)?.connection.close();
+      },
     });
+  }
+
+  private get shared(): ClusterClient | undefined {
+    return this.closed ? undefined : this.options.shared?.();
   }
 
   /** Returns the connection to a broker. Concurrent callers share one connection attempt. */
   private broker(address: Address, apiName = ""): Promise<Broker> {
-    const { shared } = this.options;
-    if (shared && !this.closed && QUICK.test(apiName)) return shared.broker(address);
     const key = addressKey(address);
+    const shared = SHARED_APIS.has(apiName) ? this.shared : undefined;
+    // A heartbeat must not wait for a quota's delay or for a slow request of another client.
+    if (shared && !shared.brokers.get(key)?.connection.isBacklogged) return shared.broker(address);
     const cached = this.brokers.get(key);
     if (cached !== undefined && !cached.connection.isClosed) return Promise.resolve(cached);
     cached?.connection.close();
@@ -187,7 +201,7 @@ export class ClusterClient {
       ...bootstrap,
     ];
     const unique = [...new Map(all.map((address) => [addressKey(address), address])).values()];
-    const owner = this.options.shared ?? this;
+    const owner = this.shared ?? this;
     return unique.sort((a, b) => Number(owner.isOpen(b)) - Number(owner.isOpen(a)));
   }
 
@@ -205,8 +219,8 @@ export class ClusterClient {
       address,
       result: await run(await this.broker(address, apiName)),
     });
-    const isOpen = candidates.some((each) => (this.options.shared ?? this).isOpen(each));
-    const delayMs = isOpen ? STALL_MS : CONNECT_HEDGE_MS;
+    const owner = this.shared ?? this;
+    const delayMs = candidates.some((each) => owner.isOpen(each)) ? STALL_MS : CONNECT_HEDGE_MS;
     const first = await hedge(candidates, attempt, this.clock, this.stalls ? delayMs : Infinity);
     this.preferred = first.address;
     return first;
@@ -219,6 +233,7 @@ export class ClusterClient {
     const { result } = await this.onAny(
       others,
       (broker) => sendNegotiated(broker, Metadata, { topics: [] }),
+      Metadata.name,
     );
     return result.brokers.map(addressKey);
   }
@@ -237,6 +252,7 @@ export class ClusterClient {
     let isAbandoned = false;
     const response = this.broker(address, api.name).then((broker) => {
       if (isAbandoned) throw new ConnectionError("the request was abandoned while connecting");
+      if (this.closed) throw new ConnectionError("the client is closed");
       return sendNegotiated(broker, api, body, versionMax);
     });
     const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
@@ -484,7 +500,8 @@ export class ClusterClient {
 
   /** Discards all discovered brokers (KIP-1102). If they are merely unreachable, `candidates` suffices. */
   private rebootstrap(): void {
-    for (const each of [this, this.options.shared]) each?.disconnect();
+    this.disconnect();
+    this.shared?.disconnect();
     this.addresses.clear();
     this.preferred = null;
     this.invalidateRoutes();
@@ -505,6 +522,7 @@ export class ClusterClient {
     for (const attempt of this.attempts) attempt.abort(new Error("the client is closed"));
     this.disconnect();
     for (const connection of this.handshakes) connection.close();
+    this.options.onClose?.();
   }
 
   [Symbol.dispose](): void {

@@ -86,6 +86,8 @@ const FAIL_FAST_APIS: ReadonlySet<number> = new Set(
 /** If the connection fails, all of its pending requests fail immediately. */
 export interface PeerConnection {
   readonly isClosed: boolean;
+  /** Whether a new request would wait behind one that is late. */
+  readonly isBacklogged?: boolean;
   request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,

@@ -2,13 +2,14 @@
 import { IDLE_MS_MAX } from "../../client/checked_connection.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { CompressionId } from "../../protocol/records/compression/codecs.ts";
+import type { ConnectionOptions } from "../connection.d.ts";
 import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { portableClock } from "../runtime/clock.ts";
 import { parseCompression } from "../runtime/compression.ts";
 import { type Log, logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
-import { copyOf, share } from "../runtime/shared_clients.ts";
+import { SharingClients } from "../runtime/shared_clients.ts";
 import type * as api from "./api.d.ts";
 import { dueOf } from "./delayed/levels.ts";
 import { DelayedSender } from "./delayed/sender.ts";
@@ -22,10 +23,13 @@ import { setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
 const CLOSE_TIMEOUT_MS = 30_000;
-const WORKER_IDLE_MS = 5_000;
 
 /** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
 const CLOSE_FLUSH_MS_MIN = 500;
+
+/** Pending calls and workers keep the process alive, and idle sockets do not. */
+const factoryOf = (options: ConnectionOptions) =>
+  clientFactory(options, "takhin-queue", { unref: true });
 
 export class Queue<T = unknown> implements api.Queue<T> {
   readonly group: string;
@@ -40,8 +44,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #log: Log;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
-  readonly #connection: object;
-  #shared: ReturnType<typeof share> | null = null;
+  readonly #workerClients: SharingClients;
   #retention: RetentionWatch | null = null;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
@@ -64,9 +67,8 @@ export class Queue<T = unknown> implements api.Queue<T> {
     }
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
-    const { bootstrapServers, clientId, tls, sasl, logger } = options;
-    const copy = this.#connection = copyOf({ bootstrapServers, clientId, tls, sasl });
-    this.#openCluster = clientFactory({ ...copy, logger }, "takhin-queue", { unref: true });
+    this.#openCluster = factoryOf(options);
+    this.#workerClients = new SharingClients(options, this.#openCluster, factoryOf);
     this.#log = logOf(options.logger);
     this.#timeoutMs = requireTimeout(options.timeoutMs);
     const callTimeoutMs = this.#timeoutMs ?? ADD_TIMEOUT_MS;
@@ -110,9 +112,14 @@ export class Queue<T = unknown> implements api.Queue<T> {
       "onCompleted",
       "onError",
     ]);
-    const [shared] = this.#shared ??= share(this.#connection, this.#openCluster);
-    const openCluster = () => this.#openCluster({ shared, idleMs: WORKER_IDLE_MS });
-    const forwarding = { queue: this.topic, compression: this.#compression, openCluster };
+    const openCluster = () => this.#workerClients.openCluster();
+    const forwarding = {
+      queue: this.topic,
+      compression: this.#compression,
+      openCluster,
+      sharingKey: this.#workerClients.key,
+      warn: this.#log.warn,
+    };
     const worker: api.Worker = new QueueWorker({
       ...options,
       openCluster,
@@ -122,7 +129,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
       handler,
       log: this.#log,
       startForwarder: (monitor, report) =>
-        new ForwarderSupervisor({ ...forwarding, report, warn: this.#log.warn }, monitor),
+        new ForwarderSupervisor({ ...forwarding, report }, monitor),
       onStopped: () => this.#workers.delete(worker),
     });
     this.#workers.add(worker);
@@ -151,7 +158,6 @@ export class Queue<T = unknown> implements api.Queue<T> {
     await this.#calls.close(dueMs - portableClock.monotonic());
     this.#retention?.stop();
     this.#cluster.close();
-    this.#shared?.[1]();
   }
 
   #requireOpen(): void {

@@ -26,10 +26,11 @@ export const CONNECTION_OPTIONS = [
   "logger",
 ] as const;
 
-type Passed = "retryTimeoutMs" | "requestTimeoutMs" | "onRetry" | "shared";
-export type RetryOptions = Pick<ClusterOptions, Passed> & {
+type PassedOptions = "retryTimeoutMs" | "requestTimeoutMs" | "onRetry" | "shared" | "onClose";
+export type RetryOptions = Pick<ClusterOptions, PassedOptions> & {
   /** The deadline of the calls that use the client, within which a dead connection is replaced. */
   readonly callTimeoutMs?: number;
+  /** A connection that is unused for this long is closed. */
   readonly idleMs?: number;
 };
 

@@ -1,32 +1,83 @@
 /** Lets the clients of a process that have equal options share connections (ADR 64). */
-import { randomUUID } from "node:crypto";
-import type { ClusterClient } from "../../client/cluster.ts";
+import type { ClusterClient, Node } from "../../client/cluster.ts";
+import { sleep } from "../../lib/async/clock.ts";
+import type { ConnectionOptions } from "../connection.d.ts";
+import type { RetryOptions } from "./clients.ts";
+import { copyOf, isClassInstance, keyOf } from "./connection_key.ts";
 
-const identities = new WeakMap<object, string>();
-const clients = new Map<string, { cluster: ClusterClient; users: Set<object> }>();
-const isPlain = (value: unknown): value is object =>
-  value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
+/** How long a client keeps an unused connection that it does not share. */
+const IDLE_MS = 5_000;
 
-/** A later change of the options must not affect the connections that others rely on. */
-export function copyOf<T>(value: T): T {
-  if (!isPlain(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, copyOf(each)])) as T;
+/** How often a pool checks for fenced brokers. A single broker has no failover. */
+const BROKER_CHECK_MS = 1_000;
+const SINGLE_BROKER_CHECK_MS = 10_000;
+
+type Open = (options?: RetryOptions) => ClusterClient;
+
+interface Pool {
+  readonly cluster: ClusterClient;
+  readonly users: Set<ClusterClient>;
 }
 
-/** Functions and buffers equal only themselves. A class instance as `tls` or `sasl` can change, so it equals nothing. */
-function keyOf(value: unknown, name = ""): string {
-  if (isPlain(value)) return `{${Object.entries(value).map(([k, v]) => k + keyOf(v, k)).sort()}}`;
-  if (Object(value) !== value) return `=${JSON.stringify(value)}`;
-  if (!identities.has(value!) || /^(tls|sasl)$/.test(name)) identities.set(value!, randomUUID());
-  return identities.get(value!)!;
+const pools = new Map<string, Pool>();
+
+/** A long poll is overdue only after its wait, which would delay the failover from a hung broker. */
+async function watchBrokers({ cluster, users }: Pool): Promise<void> {
+  let known: readonly Node[] = [];
+  for (;;) {
+    await sleep(cluster.clock, known.length === 1 ? SINGLE_BROKER_CHECK_MS : BROKER_CHECK_MS);
+    const [oldest] = users;
+    if (oldest === undefined) return;
+    // The users report an outage themselves.
+    const live = await oldest.nodes().catch(() => known);
+    const hasLostBroker = known.some(({ id }) => !live.some((node) => node.id === id));
+    if (hasLostBroker) { for (const user of users) user.checkPendingRequests(); }
+    known = live;
+  }
 }
 
-/** Returns the client for these options, and a function that closes it unless it has other users. */
-export function share(options: object, open: () => ClusterClient): [ClusterClient, () => void] {
-  const [key, user] = [keyOf({ options, network: globalThis.Deno?.connect }), {}];
-  const { cluster, users } = clients.get(key) ?? { cluster: open(), users: new Set() };
-  clients.set(key, { cluster, users: users.add(user) });
-  return [cluster, () => {
-    if (users.delete(user) && users.size === 0 && clients.delete(key)) cluster.close();
-  }];
+export class SharingClients {
+  /** Equal for the instances that share connections. */
+  readonly key: string;
+  private readonly current: ConnectionOptions;
+  private readonly initial: ConnectionOptions;
+  private readonly initialKey: string;
+
+  /** `open` uses `options`, and `factoryOf` returns the same kind of function for a copy of them. */
+  constructor(
+    { bootstrapServers, clientId, tls, sasl }: ConnectionOptions,
+    private readonly open: Open,
+    private readonly factoryOf: (options: ConnectionOptions) => Open,
+  ) {
+    this.current = { bootstrapServers, clientId, tls, sasl };
+    this.initial = copyOf(this.current);
+    this.initialKey = keyOf(this.initial);
+    // A class instance can change unnoticed, and each simulation has its own network.
+    const owner = [tls, sasl].some(isClassInstance) ? this : globalThis.Deno?.connect;
+    this.key = this.initialKey + keyOf(owner);
+  }
+
+  private createPool(): Pool {
+    const pool = { cluster: this.factoryOf(this.initial)(), users: new Set<ClusterClient>() };
+    pools.set(this.key, pool);
+    void watchBrokers(pool);
+    return pool;
+  }
+
+  /** The shared connections close with the last client that uses them. */
+  openCluster(): ClusterClient {
+    const { cluster, users } = pools.get(this.key) ?? this.createPool();
+    const user: ClusterClient = this.open({
+      idleMs: IDLE_MS,
+      // The pool has the initial credentials, so a client stops using it once they are rotated.
+      shared: () => keyOf(this.current) === this.initialKey ? cluster : undefined,
+      onClose: () => {
+        if (!users.delete(user) || users.size > 0) return;
+        pools.delete(this.key);
+        cluster.close();
+      },
+    });
+    users.add(user);
+    return user;
+  }
 }

@@ -4,6 +4,7 @@ import { IS_FULL_SIZE, seedsOf } from "../../lib/testing/runs.ts";
 import { prepareCluster } from "./clusters/prepared_cluster.ts";
 import type { EventCounts } from "./core/simulation.ts";
 import { simulateDeploy } from "./workloads/queue/deploy.ts";
+import { simulateFailover } from "./workloads/queue/failover.ts";
 import { NETWORK_FAULTS, QUEUE_FAULTS, simulateQueue } from "./workloads/queue/history.ts";
 
 const SAMPLE_RUNS = 3;
@@ -40,4 +41,11 @@ Deno.test("queue simulation: jobs make progress or are reported, and never start
 Deno.test("queue simulation: a rolling deploy delays no job beyond a heartbeat interval, and repeats none", async () => {
   const cluster = await prepareCluster();
   for (const seed of seedsOf("DEPLOY", IS_FULL_SIZE ? 30 : 2)) await simulateDeploy(seed, cluster);
+});
+
+Deno.test("queue simulation: long polls delay no job after a failover", async () => {
+  const cluster = await prepareCluster();
+  for (const seed of seedsOf("FAILOVER", IS_FULL_SIZE ? 20 : 3)) {
+    await simulateFailover(seed, cluster);
+  }
 });

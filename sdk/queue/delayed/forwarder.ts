@@ -7,6 +7,7 @@ import type { LostPosition } from "../../../client/consumer/lost_position.ts";
 import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
 import { currentTopic } from "../../../client/producer/topic_sender.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
+import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
 import { recordsOf } from "../../../protocol/records/read.ts";
@@ -15,12 +16,14 @@ import type { Wait } from "../../runtime/progress.ts";
 import { JobSender } from "../job_sender.ts";
 import { BrokerTime } from "./broker_time.ts";
 import { delayed, type Hop, Page } from "./levels.ts";
-import { CLOCK_PARTITION, delayedTopicOf } from "./topic.ts";
+import { CLOCK_PARTITION } from "./topic.ts";
 
 /** Bounds the memory of each level, and how long a burst in one delays the others. Its last batch may exceed it. */
 const PAGE_BYTES = 128 * 1024;
 const POLL_MS = 100;
-const LONG_POLL_MS = 10_000;
+
+/** It must stay below the request timeout. */
+const LONG_POLL_MS = 20_000;
 
 /** A step of the broker's clock is noticed after this long. */
 const SLEEP_MS_MAX = 300_000;
@@ -40,7 +43,6 @@ export interface ForwarderOptions {
   readonly compression?: CompressionId;
   readonly openCluster: () => ClusterClient;
   readonly report: (error: Error) => void;
-  readonly warn?: (message: string) => void;
 }
 
 interface Level {
@@ -67,11 +69,14 @@ export class Forwarder {
   private readonly levels = new Map<number, Level>();
   /** It outlasts the session, or a job whose handler blocks the event loop before the commit could repeat forever. */
   private readonly forwarded = new Map<number, ReturnType<typeof positionOf>>();
+  /** The position at which each level was last checked for jobs to delete. */
   private readonly purged = new Map<number, number>();
   /** A revocation waits for the current round, so that a rebalance repeats no job. */
   private readonly rounds = new SerialQueue();
-  /** The monotonic times of the next round, and of the end of the long polls and of the frequent heartbeats. */
-  private readonly due = { roundMs: 0, pollMs: 0, idleMs: 0 };
+  /** The monotonic times of the next round, of the end of the long fetches, and of the last frequent heartbeat. */
+  private nextRoundMs = 0;
+  private longFetchEndMs = 0;
+  private activeUntilMs = 0;
 
   constructor(private readonly options: ForwarderOptions, readonly topicId: string) {
     const { queue, compression, openCluster } = options;
@@ -95,14 +100,14 @@ export class Forwarder {
       groupId: this.topic,
       protocol: "classic",
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
-      heartbeatMsMax: () => cluster.clock.monotonic() < this.due.idleMs ? HEARTBEAT_MS : Infinity,
+      heartbeatMsMax: () =>
+        cluster.clock.monotonic() < this.activeUntilMs ? HEARTBEAT_MS : Infinity,
       metadataRefreshMs: SLEEP_MS_MAX,
       partitionBytesMax: PAGE_BYTES,
       initial: () => "beginning",
       onLost: () => this.levels.clear(),
-      // The classic protocol always revokes all partitions.
-      onRevoked: () => this.rounds.run(() => Promise.resolve(this.levels.clear())),
-      onAssigned: () => this.awaitRound(),
+      onRevoked: () => this.onRevoked(),
+      onAssigned: ({ length }) => this.onAssigned(length),
       onPositionLost: (lost) => this.reportLoss(lost),
     });
     this.consumer.subscribe([this.topic]);
@@ -129,26 +134,47 @@ export class Forwarder {
     this.options.report(new Error(message));
   }
 
-  /** A fetch omits the levels that have a page or are not ready, so it must end before they need the next fetch. */
-  private waitMs(): number {
-    const { consumer, topic, levels, due, clusters: [{ clock }, fetchCluster] } = this;
-    const [nowMs, { positions, memberId, assignment }] = [clock.monotonic(), consumer];
-    const isReady = !!memberId && positions.length === (assignment.get(topic)?.length ?? 0) &&
-      positions.every((each) => levels.has(each.partition) || !consumer.fetchWait(each));
-    if (!isReady && nowMs < due.pollMs) fetchCluster.disconnect();
-    if (!isReady) Object.assign(due, { pollMs: 0, idleMs: nowMs + ACTIVE_MS });
-    const waitMs = Math.min(LONG_POLL_MS, levels.size === 0 ? Infinity : due.roundMs - nowMs);
-    if (!isReady || waitMs <= POLL_MS) return POLL_MS;
-    due.pollMs = Math.max(due.pollMs, nowMs + waitMs);
-    return waitMs;
+  /** The classic protocol always revokes all partitions. */
+  private onRevoked(): Promise<void> {
+    this.markActive();
+    return this.rounds.run(() => Promise.resolve(this.levels.clear()));
+  }
+
+  private onAssigned(partitionCount: number): Promise<void> {
+    const hasOtherMembers = partitionCount <= CLOCK_PARTITION;
+    if (hasOtherMembers) this.markActive();
+    this.purged.clear();
+    return this.awaitRound();
+  }
+
+  /** Whether every assigned level has a position, and either a page or a working leader. */
+  private get isSettled(): boolean {
+    const { consumer, consumer: { memberId, positions, assignment } } = this;
+    if (!memberId || positions.length !== (assignment.get(this.topic)?.length ?? 0)) return false;
+    return positions.every((each) => this.levels.has(each.partition) || !consumer.fetchWait(each));
+  }
+
+  /** A fetch omits the levels that have a page or are not settled, so it must end before they need the next fetch. */
+  private poll(): Promise<readonly FetchedPartition[]> {
+    const [{ clock }, fetchCluster] = this.clusters;
+    const nowMs = clock.monotonic();
+    if (!this.isSettled) {
+      if (nowMs < this.longFetchEndMs) fetchCluster.disconnect();
+      this.longFetchEndMs = 0;
+      return this.consumer.pollBatches(POLL_MS, true);
+    }
+    const untilRoundMs = this.levels.size === 0 ? Infinity : this.nextRoundMs - nowMs;
+    const waitMs = Math.max(POLL_MS, Math.min(LONG_POLL_MS, untilRoundMs));
+    if (waitMs > POLL_MS) this.longFetchEndMs = Math.max(this.longFetchEndMs, nowMs + waitMs);
+    return this.consumer.pollBatches(waitMs, true);
   }
 
   /** Forwards at most one page of each level. After an error, the next call continues with the remaining jobs. */
   async step(): Promise<void> {
-    const responses = await this.consumer.pollBatches(this.waitMs(), true);
+    const responses = await this.poll();
     await this.rounds.run(async () => {
       for (const fetched of responses) await this.accept(fetched);
-      if (this.levels.size === 0 || this.cluster.clock.monotonic() < this.due.roundMs) return;
+      if (this.levels.size === 0 || this.cluster.clock.monotonic() < this.nextRoundMs) return;
       const nowMs = await this.time.now();
       if (!this.consumer.checkSession()) return;
       const forward = ([partition, level]: [number, Level]) =>
@@ -158,13 +184,16 @@ export class Forwarder {
       await this.commit();
       for (const result of results) if (result.status === "rejected") throw result.reason;
       const releases = Array.from(this.levels.values(), ({ page }) => page.releaseMs);
-      this.due.roundMs = Math.min(nowMs + SLEEP_MS_MAX, ...releases) - this.time.offsetMsMax;
+      this.nextRoundMs = Math.min(nowMs + SLEEP_MS_MAX, ...releases) - this.time.offsetMsMax;
     });
   }
 
-  /** Resolves once the current round has committed or failed. A call counts as activity. */
+  markActive(): void {
+    this.activeUntilMs = this.cluster.clock.monotonic() + ACTIVE_MS;
+  }
+
+  /** Resolves once the current round has committed or failed. */
   async awaitRound(): Promise<void> {
-    this.due.idleMs = this.cluster.clock.monotonic() + ACTIVE_MS;
     await this.rounds.run(() => Promise.resolve());
   }
 
@@ -183,7 +212,7 @@ export class Forwarder {
     const page = new Page(partition, jobs, nextOffset);
     this.levels.set(partition, { page, batches, committed: offset });
     this.consumer.pause(fetched);
-    this.due.roundMs = 0;
+    this.nextRoundMs = 0;
   }
 
   /** It has no deadline, because only the producer's own retries are idempotent. */
@@ -233,8 +262,10 @@ export class Forwarder {
     const proven = [...(await consumer.committed()).values()].filter((each) =>
       each.metadata === topicId && each.offset <= (moved.get(each.partition) ?? -1)
     );
-    if (proven.length > 0 && (await currentTopic(admin, topic, false)).topicId !== topicId) return;
-    if (proven.length > 0) await deleteRecords(admin, topic, proven);
+    if (proven.length > 0) {
+      if ((await currentTopic(admin, topic, false)).topicId !== topicId) return;
+      await deleteRecords(admin, topic, proven);
+    }
     for (const [level, offset] of moved) purged.set(level, offset);
   }
 

@@ -85,9 +85,23 @@ Deno.test("Forwarder: purges nothing for another client's commit, or in a new to
   await queue.run();
   queue.committed.metadata = "";
   assertEquals(await queue.purge(), []);
-  queue.committed.metadata = TOPIC_ID;
+  queue.add("b");
+  await queue.run();
   queue.topicId = OTHER_ID;
   assertEquals(await queue.purge(), []);
+});
+
+Deno.test("Forwarder: purges a position that it saw before the commit", async () => {
+  using queue = queueWith("a");
+  queue.errors.commit = ErrorCode.ILLEGAL_GENERATION;
+  await assertRejects(() => queue.run(), KafkaError);
+  queue.errors.commit = ErrorCode.NONE;
+  // The session expires, which drops the page before the position.
+  queue.clock.jump(11_000);
+  queue.forwarder.consumer.checkSession();
+  assertEquals(await queue.purge(), []);
+  await queue.run();
+  assertEquals(await queue.purge(), [1]);
 });
 
 Deno.test("Forwarder: forwards nothing from a new topic with the same name", async () => {

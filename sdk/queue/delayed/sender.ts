@@ -1,5 +1,7 @@
 /** Adds delayed jobs, once their topic is known to be safe. */
+import { hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
+import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/codecs.ts";
@@ -9,7 +11,7 @@ import { JobSender } from "../job_sender.ts";
 import { withNewId } from "../jobs.ts";
 import { withHint } from "../setup.ts";
 import { delayed, type Due } from "./levels.ts";
-import { checkIfChanged, delayedTopicOf, hasOverdueJobs, setUpDelayedTopic } from "./topic.ts";
+import { checkIfChanged, setUpDelayedTopic } from "./topic.ts";
 
 /** Configs can change at any time, so the topic is checked again after this long. */
 const CHECK_VALID_MS = 5_000;

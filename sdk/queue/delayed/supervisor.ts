@@ -2,22 +2,20 @@
 import { ABSENT } from "../../../client/admin/delayed_jobs.ts";
 import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
 import type { TopicMetadata } from "../../../client/cluster.ts";
-import { backoffMs } from "../../../lib/async/backoff.ts";
 import { awaitWithTimeout, sleep } from "../../../lib/async/clock.ts";
 import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
-import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import type { ProgressMonitor, Wait } from "../../runtime/progress.ts";
 import { messageOf } from "../../runtime/thrown.ts";
 import { Forwarder, type ForwarderOptions } from "./forwarder.ts";
+import { RejoinBackoff } from "./rejoin_backoff.ts";
 import { checkIfChanged, requirePermissions, requireRetention, requireUsable } from "./topic.ts";
+import { BATCH_MS, lookUpInBatch } from "./topic_lookup.ts";
 
-/** How late a queue's first delayed job can be. */
-const DISCOVERY_MS = 500;
 const DENIED_DISCOVERY_MS = 60_000;
 const MAINTENANCE_MS = 10_000;
 const RETRY_BACKOFF_MS = 250;
 const LEAVE_MS_MAX = 5_000;
-const REJOIN_MS_MAX = 300_000;
 
 /** A commit fails with these during a rebalance. */
 const REBALANCING: readonly unknown[] = [
@@ -30,18 +28,17 @@ type Activity = "Checking" | "Forwarding" | "Purging" | "Taking over";
 
 const deniedMessage = (queue: string, topic: string) =>
   `This worker cannot run delayed jobs of queue ${queue}. If it has any, grant Write and DescribeConfigs on topic ` +
-  `${queue}; Read, Write, Delete and DescribeConfigs on topic ${topic}; and Read on group ${topic}.`;
+  `${queue}; Read, Write, Delete and DescribeConfigs on topic ${topic}; and Read on group ${topic}. ` +
+  `Otherwise, Describe on topic ${topic} ends this warning.`;
 
-const lookups = new WeakMap<object, { names: Set<string>; found: Promise<TopicMetadata[]> }>();
-
-/** Waits up to `DISCOVERY_MS`, so that workers that share connections send one request. If it fails, each sends its own. */
-async function lookUp(cluster: ClusterClient, topic: string): Promise<TopicMetadata | undefined> {
-  const [key, names] = [cluster.options.shared ?? cluster, new Set<string>()];
-  const send = async () => lookups.delete(key) ? (await cluster.metadata([...names])).topics : [];
-  const found = lookups.get(key)?.found ?? sleep(cluster.clock, DISCOVERY_MS).then(send);
-  lookups.set(key, { found, names: (lookups.get(key)?.names ?? names).add(topic) });
-  return (await found.catch(() => [])).find(({ name }) => name === topic);
+export interface SupervisorOptions extends ForwarderOptions {
+  /** Equal for the workers that share connections. */
+  readonly sharingKey: string;
+  readonly warn: (message: string) => void;
 }
+
+const isTransient = (error: unknown): boolean =>
+  isRetriableError(error) || REBALANCING.includes(codeOf(error));
 
 export class ForwarderSupervisor {
   private readonly cluster: ClusterClient;
@@ -51,13 +48,15 @@ export class ForwarderSupervisor {
   private forwarder: Forwarder | null = null;
   private topicId: string | null = null;
   private isDenied = false;
+  /** The configs with which the running forwarder's checks have passed. */
   private passed: string | null = null;
-  private rejoin = { dueMs: 0, retries: 0 };
+  private rejoin: RejoinBackoff;
   private stopping: Promise<void> | null = null;
 
-  constructor(private readonly options: ForwarderOptions, monitor: ProgressMonitor) {
+  constructor(private readonly options: SupervisorOptions, monitor: ProgressMonitor) {
     this.cluster = options.openCluster();
     this.topic = delayedTopicOf(options.queue);
+    this.rejoin = new RejoinBackoff(this.cluster.clock);
     monitor.watch(() => this.waits());
     void this.run();
   }
@@ -90,34 +89,34 @@ export class ForwarderSupervisor {
       return true;
     } catch (cause) {
       wait.cause = cause;
-      const isTransient = isRetriableError(cause) || REBALANCING.includes(codeOf(cause));
-      if (!isTransient && this.topicId !== null && !this.cluster.isClosed) {
+      if (!isTransient(cause) && this.topicId !== null && !this.cluster.isClosed) {
         const message = `${this.subjectOf(activity)} failed: ${messageOf(cause)}`;
         this.options.report(new Error(message, { cause }));
-        // Other workers can have other permissions, versions and codecs, so this one leaves its levels to them.
-        const isLocal = !(cause instanceof KafkaError) || /AUTHORIZ|UNSUPP/.test(cause.errorName);
-        if (activity !== "Forwarding" || !isLocal || this.forwarder === null) return false;
-        this.pending.set("Taking over", { ...wait, ...this.pending.get("Taking over"), cause });
-        const delayMs = backoffMs(this.rejoin.retries++, MAINTENANCE_MS, REJOIN_MS_MAX);
-        this.rejoin.dueMs = this.cluster.clock.monotonic() + delayMs;
-        await this.retire(LEAVE_MS_MAX);
       }
       return false;
     }
   }
 
   private async run(): Promise<void> {
+    const { cluster, topic, options: { sharingKey } } = this;
     let seen: TopicMetadata | undefined;
     while (this.stopping === null) {
       await this.attempt("Checking", () => this.check(seen));
-      const { forwarder, cluster, isDenied } = this;
+      const { forwarder } = this;
       if (forwarder !== null) await this.attempt("Purging", () => forwarder.purge(cluster));
-      const { cause, sinceMs = 0 } = this.pending.get("Checking") ?? {};
-      const failedMs = cause && !isRetriableError(cause) ? cluster.clock.monotonic() - sinceMs : 0;
-      const restMs = Math.min(forwarder ? Infinity : failedMs, MAINTENANCE_MS - DISCOVERY_MS);
-      await sleep(cluster.clock, isDenied ? DENIED_DISCOVERY_MS : restMs);
-      seen = isDenied ? undefined : await lookUp(cluster, this.topic);
+      await sleep(cluster.clock, this.lookupDelayMs());
+      seen = this.isDenied ? undefined : await lookUpInBatch(cluster, sharingKey, topic);
     }
+  }
+
+  /** A missing topic is polled with every batch. A failing check backs off by the time for which it has failed. */
+  private lookupDelayMs(): number {
+    if (this.isDenied) return DENIED_DISCOVERY_MS;
+    const delayMsMax = MAINTENANCE_MS - BATCH_MS;
+    if (this.forwarder !== null) return delayMsMax;
+    const failure = this.pending.get("Checking");
+    if (failure === undefined || isRetriableError(failure.cause)) return 0;
+    return Math.min(delayMsMax, this.cluster.clock.monotonic() - failure.sinceMs);
   }
 
   /** The broker logs each denial, so after the first one, this looks among the topics that the principal may see. */
@@ -128,7 +127,7 @@ export class ForwarderSupervisor {
     }
     const { errorCode, topicId } = seen ?? (await cluster.metadata([topic])).topics[0];
     this.isDenied = this.topicId === null && errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    if (this.isDenied) this.options.warn?.(deniedMessage(this.options.queue, topic));
+    if (this.isDenied) this.options.warn(deniedMessage(this.options.queue, topic));
     if (ABSENT.some((name) => errorCode === ErrorCode[name])) return null;
     requireNoError(errorCode);
     return topicId;
@@ -138,9 +137,9 @@ export class ForwarderSupervisor {
     const { cluster, options: { queue }, topicId: previousId } = this;
     const topicId = this.topicId = await this.findTopicId(seen);
     if (topicId !== this.forwarder?.topicId) await this.retire(LEAVE_MS_MAX);
-    if (topicId !== previousId) this.rejoin = { dueMs: 0, retries: 0 };
-    if (topicId === null || cluster.clock.monotonic() < this.rejoin.dueMs) return;
-    const passed = this.forwarder && this.passed;
+    if (topicId !== previousId) this.rejoin = new RejoinBackoff(cluster.clock);
+    if (topicId === null || this.rejoin.isWaiting) return;
+    const passed = this.forwarder === null ? null : this.passed;
     this.passed = await checkIfChanged(cluster, queue, passed, () => this.start(topicId));
   }
 
@@ -163,10 +162,20 @@ export class ForwarderSupervisor {
 
   private async forward(forwarder: Forwarder): Promise<void> {
     while (this.forwarder === forwarder) {
-      const hasSucceeded = await this.attempt("Forwarding", () => forwarder.step());
-      if (!hasSucceeded) await sleep(this.cluster.clock, RETRY_BACKOFF_MS);
-      else if (forwarder.consumer.memberId) this.pending.delete("Taking over");
+      if (await this.attempt("Forwarding", () => forwarder.step())) {
+        if (forwarder.consumer.memberId) this.pending.delete("Taking over");
+      } else if (this.forwarder === forwarder) await this.backOff();
     }
+  }
+
+  /** Waits after a failed step, or leaves the group if another worker may do better. */
+  private async backOff(): Promise<void> {
+    const failure = this.pending.get("Forwarding");
+    if (failure && !isTransient(failure.cause)) this.rejoin.recordFailure(failure.cause);
+    if (!failure || !this.rejoin.isWaiting) return sleep(this.cluster.clock, RETRY_BACKOFF_MS);
+    const { sinceMs } = this.pending.get("Taking over") ?? failure;
+    this.pending.set("Taking over", { sinceMs, cause: failure.cause });
+    await this.retire(LEAVE_MS_MAX);
   }
 
   private async leave(forwarder: Forwarder): Promise<void> {
@@ -187,6 +196,7 @@ export class ForwarderSupervisor {
 
   /** If a handler crashes before this resolves, the jobs of the round are forwarded again, with new attempts. */
   async awaitCommit(): Promise<void> {
+    this.forwarder?.markActive();
     await this.forwarder?.awaitRound();
   }
 

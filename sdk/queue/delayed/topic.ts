@@ -1,4 +1,4 @@
-/** Creates, checks and counts the topic of a queue's delayed jobs. */
+/** Creates and checks the topic of a queue's delayed jobs. */
 import {
   configValues,
   describeConfigs,
@@ -24,9 +24,6 @@ import {
   TIERING,
   UPLOAD_LAG,
 } from "../../../protocol/derived_topic.ts";
-
-export { hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
-export { delayedTopicOf };
 
 /** Forwarders read the broker's time by appending an empty record to this partition. */
 export const CLOCK_PARTITION = LEVELS;

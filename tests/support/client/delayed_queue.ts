@@ -28,7 +28,8 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/sch
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 import { Forwarder } from "../../../sdk/queue/delayed/forwarder.ts";
 import { delayed } from "../../../sdk/queue/delayed/levels.ts";
-import { CLOCK_PARTITION, delayedTopicOf } from "../../../sdk/queue/delayed/topic.ts";
+import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
+import { CLOCK_PARTITION } from "../../../sdk/queue/delayed/topic.ts";
 
 export const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ";
 const QUEUE = "jobs";

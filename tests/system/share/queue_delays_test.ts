@@ -19,7 +19,7 @@ import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patche
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { Forwarder } from "../../../sdk/queue/delayed/forwarder.ts";
-import { hasOverdueJobs } from "../../../sdk/queue/delayed/topic.ts";
+import { hasOverdueJobs } from "../../../client/admin/delayed_jobs.ts";
 import { type Job, Queue, type QueueOptions, RejectError } from "../../../sdk/queue/mod.ts";
 import { portableClock } from "../../../sdk/runtime/clock.ts";
 import { STUCK_AFTER_MS } from "../../../sdk/runtime/progress.ts";

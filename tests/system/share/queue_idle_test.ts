@@ -63,7 +63,7 @@ Deno.test("idle queues: workers share one connection for heartbeats and lookups,
   await until(() => sent("Metadata").some(({ body }) => (body.topics as unknown[])?.length === 3));
   await queues[0].close();
   await queues[1].add("later", { delayMs: 86_400_000 });
-  await until(() => sent("Fetch").some(({ body }) => body.maxWaitMs === 10_000));
+  await until(() => sent("Fetch").some(({ body }) => body.maxWaitMs === 20_000));
   for (const data of ["first", "second"]) {
     await queues[1].add(data, { delayMs: 1 });
     await until(() => jobs.includes(data) && sent("Heartbeat").length > 0);
@@ -78,6 +78,23 @@ Deno.test("idle queues: workers share one connection for heartbeats and lookups,
   ]);
   for (const queue of queues) await queue.close();
   assert(requests.every(({ on }) => on.isClosed));
+});
+
+Deno.test("idle queues: a worker uses a password that is changed in its options, and stop() closes its connections", async () => {
+  await using secured = await SecuredBroker.start(CONFIGS);
+  await using owner = queueOn(secured.node, "jobs", as("admin"));
+  await owner.setup();
+  using patches = new DisposableStack();
+  const requests = recordRequests(patches);
+  for (const password of ["expired", "admin-secret"]) {
+    const sasl = { ...as("admin").sasl, password };
+    const worker = queueOn(secured.node, "jobs", { sasl }).work(() => {});
+    sasl.password = "admin-secret";
+    const sentCount = requests.length;
+    await until(() => requests.slice(sentCount).some(({ name }) => name === "ShareFetch"));
+    await worker.stop();
+    assert(requests.every(({ on }) => on.isClosed));
+  }
 });
 
 Deno.test("idle queues: an occasional delayed add() takes three requests, and notices a changed config", async () => {
