@@ -121,9 +121,7 @@ export class ClusterClient {
     this.stalls = options.open !== undefined ? null : new StallWatch({
       clock: this.clock,
       liveBrokers: (except) => this.liveBrokers(except),
-      disconnect: (key) => {
-        for (const client of [this, this.shared]) client?.brokers.get(key)?.connection.close();
-      },
+      disconnect: (key) => [this, this.shared].forEach((it) => it?.disconnect(key)),
     });
   }
 
@@ -252,7 +250,6 @@ export class ClusterClient {
     let isAbandoned = false;
     const response = this.broker(address, api.name).then((broker) => {
       if (isAbandoned) throw new ConnectionError("the request was abandoned while connecting");
-      if (this.closed) throw new ConnectionError("the client is closed");
       return sendNegotiated(broker, api, body, versionMax);
     });
     const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
@@ -492,10 +489,11 @@ export class ClusterClient {
     }
   }
 
-  /** Fails the requests in flight. Later ones connect again. */
-  disconnect(): void {
-    for (const { connection } of this.brokers.values()) connection.close();
-    this.brokers.clear();
+  /** Fails the requests in flight, by default to every broker. Later ones connect again. */
+  disconnect(key?: string): void {
+    for (const each of key ? [key] : this.brokers.keys()) {
+      this.brokers.get(each)?.connection.close();
+    }
   }
 
   /** Discards all discovered brokers (KIP-1102). If they are merely unreachable, `candidates` suffices. */

@@ -2,14 +2,13 @@
 import { IDLE_MS_MAX } from "../../client/checked_connection.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { CompressionId } from "../../protocol/records/compression/codecs.ts";
-import type { ConnectionOptions } from "../connection.d.ts";
 import { ADMIN_TIMEOUT_MS, Calls, requireTimeout } from "../runtime/calls.ts";
 import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { portableClock } from "../runtime/clock.ts";
 import { parseCompression } from "../runtime/compression.ts";
 import { type Log, logOf } from "../runtime/logger.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
-import { SharingClients } from "../runtime/shared_clients.ts";
+import { keyOf, openSharing } from "../runtime/shared_clients.ts";
 import type * as api from "./api.d.ts";
 import { dueOf } from "./delayed/levels.ts";
 import { DelayedSender } from "./delayed/sender.ts";
@@ -27,10 +26,6 @@ const CLOSE_TIMEOUT_MS = 30_000;
 /** Even with a shorter timeout, `close` lets a healthy broker acknowledge the pending jobs. */
 const CLOSE_FLUSH_MS_MIN = 500;
 
-/** Pending calls and workers keep the process alive, and idle sockets do not. */
-const factoryOf = (options: ConnectionOptions) =>
-  clientFactory(options, "takhin-queue", { unref: true });
-
 export class Queue<T = unknown> implements api.Queue<T> {
   readonly group: string;
   readonly #codec: api.Codec<T>;
@@ -44,7 +39,8 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #log: Log;
   readonly #admin: QueueAdmin;
   readonly #timeoutMs: number | undefined;
-  readonly #workerClients: SharingClients;
+  readonly #connection: object;
+  readonly #sharingKey: string;
   #retention: RetentionWatch | null = null;
   #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
@@ -67,8 +63,10 @@ export class Queue<T = unknown> implements api.Queue<T> {
     }
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec(options.largeNumbers);
-    this.#openCluster = factoryOf(options);
-    this.#workerClients = new SharingClients(options, this.#openCluster, factoryOf);
+    this.#openCluster = clientFactory(options, "takhin-queue", { unref: true });
+    const { bootstrapServers, clientId, tls, sasl } = options;
+    this.#connection = { bootstrapServers, clientId, tls, sasl, network: globalThis.Deno?.connect };
+    this.#sharingKey = keyOf(this.#connection);
     this.#log = logOf(options.logger);
     this.#timeoutMs = requireTimeout(options.timeoutMs);
     const callTimeoutMs = this.#timeoutMs ?? ADD_TIMEOUT_MS;
@@ -112,14 +110,9 @@ export class Queue<T = unknown> implements api.Queue<T> {
       "onCompleted",
       "onError",
     ]);
-    const openCluster = () => this.#workerClients.openCluster();
-    const forwarding = {
-      queue: this.topic,
-      compression: this.#compression,
-      openCluster,
-      sharingKey: this.#workerClients.key,
-      warn: this.#log.warn,
-    };
+    const openCluster = () => openSharing(this.#sharingKey, this.#connection, this.#openCluster);
+    const { warn } = this.#log;
+    const forwarding = { queue: this.topic, compression: this.#compression, openCluster };
     const worker: api.Worker = new QueueWorker({
       ...options,
       openCluster,
@@ -129,7 +122,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
       handler,
       log: this.#log,
       startForwarder: (monitor, report) =>
-        new ForwarderSupervisor({ ...forwarding, report }, monitor),
+        new ForwarderSupervisor({ ...forwarding, report, warn }, monitor, this.#sharingKey),
       onStopped: () => this.#workers.delete(worker),
     });
     this.#workers.add(worker);

@@ -1,83 +1,58 @@
 /** Lets the clients of a process that have equal options share connections (ADR 64). */
+import { randomUUID } from "node:crypto";
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { sleep } from "../../lib/async/clock.ts";
-import type { ConnectionOptions } from "../connection.d.ts";
 import type { RetryOptions } from "./clients.ts";
-import { copyOf, isClassInstance, keyOf } from "./connection_key.ts";
 
-/** How long a client keeps an unused connection that it does not share. */
-const IDLE_MS = 5_000;
-
-/** How often a pool checks for fenced brokers. A single broker has no failover. */
+const UNSHARED_IDLE_MS = 5_000;
 const BROKER_CHECK_MS = 1_000;
-const SINGLE_BROKER_CHECK_MS = 10_000;
 
-type Open = (options?: RetryOptions) => ClusterClient;
-
-interface Pool {
-  readonly cluster: ClusterClient;
-  readonly users: Set<ClusterClient>;
-}
-
+type Pool = { cluster: ClusterClient; users: Set<ClusterClient>; options: object };
 const pools = new Map<string, Pool>();
+const identities = new WeakMap<object, string>();
+
+/** Functions and buffers equal only themselves. A class instance in `tls` or `sasl` can change unnoticed, so it equals nothing. */
+export function keyOf(value: unknown, name = ""): string {
+  if (Object(value) !== value) return `${JSON.stringify(value)}`;
+  // The object literals of another realm, such as Jest's, have another prototype.
+  const isLiteral = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
+  if (isLiteral) return `{${Object.entries(value!).map(([k, v]) => `${k}:${keyOf(v, k)}`).sort()}}`;
+  if (name === "tls" || name === "sasl") return randomUUID();
+  if (!identities.has(value!)) identities.set(value!, randomUUID());
+  return identities.get(value!)!;
+}
 
 /** A long poll is overdue only after its wait, which would delay the failover from a hung broker. */
 async function watchBrokers({ cluster, users }: Pool): Promise<void> {
-  let known: readonly Node[] = [];
-  for (;;) {
-    await sleep(cluster.clock, known.length === 1 ? SINGLE_BROKER_CHECK_MS : BROKER_CHECK_MS);
+  for (let known: Node[] = []; !cluster.isClosed; await sleep(cluster.clock, BROKER_CHECK_MS)) {
     const [oldest] = users;
-    if (oldest === undefined) return;
     // The users report an outage themselves.
     const live = await oldest.nodes().catch(() => known);
     const hasLostBroker = known.some(({ id }) => !live.some((node) => node.id === id));
-    if (hasLostBroker) { for (const user of users) user.checkPendingRequests(); }
+    if (hasLostBroker) users.forEach((user) => user.checkPendingRequests());
     known = live;
   }
 }
 
-export class SharingClients {
-  /** Equal for the instances that share connections. */
-  readonly key: string;
-  private readonly current: ConnectionOptions;
-  private readonly initial: ConnectionOptions;
-  private readonly initialKey: string;
-
-  /** `open` uses `options`, and `factoryOf` returns the same kind of function for a copy of them. */
-  constructor(
-    { bootstrapServers, clientId, tls, sasl }: ConnectionOptions,
-    private readonly open: Open,
-    private readonly factoryOf: (options: ConnectionOptions) => Open,
-  ) {
-    this.current = { bootstrapServers, clientId, tls, sasl };
-    this.initial = copyOf(this.current);
-    this.initialKey = keyOf(this.initial);
-    // A class instance can change unnoticed, and each simulation has its own network.
-    const owner = [tls, sasl].some(isClassInstance) ? this : globalThis.Deno?.connect;
-    this.key = this.initialKey + keyOf(owner);
-  }
-
-  private createPool(): Pool {
-    const pool = { cluster: this.factoryOf(this.initial)(), users: new Set<ClusterClient>() };
-    pools.set(this.key, pool);
-    void watchBrokers(pool);
-    return pool;
-  }
-
-  /** The shared connections close with the last client that uses them. */
-  openCluster(): ClusterClient {
-    const { cluster, users } = pools.get(this.key) ?? this.createPool();
-    const user: ClusterClient = this.open({
-      idleMs: IDLE_MS,
-      // The pool has the initial credentials, so a client stops using it once they are rotated.
-      shared: () => keyOf(this.current) === this.initialKey ? cluster : undefined,
-      onClose: () => {
-        if (!users.delete(user) || users.size > 0) return;
-        pools.delete(this.key);
-        cluster.close();
-      },
-    });
-    users.add(user);
-    return user;
-  }
+/** `key` is that of the options when `open` was created. The shared connections close with their last user. */
+export function openSharing(
+  key: string,
+  options: object,
+  open: (options?: RetryOptions) => ClusterClient,
+): ClusterClient {
+  const pool = pools.get(key) ?? { cluster: open(), users: new Set(), options };
+  const user = open({
+    idleMs: UNSHARED_IDLE_MS,
+    // An application can rotate its credentials by changing its options.
+    shared: () => keyOf(options) === key && keyOf(pool.options) === key ? pool.cluster : undefined,
+    onClose: () => {
+      if (!pool.users.delete(user) || pool.users.size > 0) return;
+      pools.delete(key);
+      pool.cluster.close();
+    },
+  });
+  pool.users.add(user);
+  if (!pools.has(key)) void watchBrokers(pool);
+  pools.set(key, pool);
+  return user;
 }

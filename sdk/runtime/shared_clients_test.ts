@@ -9,8 +9,12 @@ import { FakeBroker } from "../../peers/testing/fake_broker.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import type { RetryOptions } from "./clients.ts";
-import { SharingClients } from "./shared_clients.ts";
+import { keyOf, openSharing } from "./shared_clients.ts";
 
+const OFFLINE = {
+  bootstrapServers: "broker:1",
+  connect: () => Promise.reject(new Error("offline")),
+};
 const [token, ca] = [() => "token", new Uint8Array(1)];
 const plain = (username: string, password: string) => ({ mechanism: "PLAIN", username, password });
 
@@ -36,15 +40,19 @@ function openClient(stack: DisposableStack, options: object) {
   let shared: RetryOptions["shared"];
   const open = (passed: RetryOptions = {}) => {
     shared = passed.shared;
-    return new ClusterClient({ bootstrapServers: "broker:1", clock: new ManualClock(), ...passed });
+    return new ClusterClient({ ...OFFLINE, clock: new ManualClock(), ...passed });
   };
-  stack.use(new SharingClients(options, open, () => open).openCluster());
+  stack.use(openSharing(keyOf(options), options, open));
   return shared!;
 }
 
 function isShared(a: object, b: object): boolean {
   const stacks = [new DisposableStack(), new DisposableStack()];
-  const [first, second] = [a, b].map((options, i) => openClient(stacks[i], options)()!);
+  const [first, second] = [a, b].map((options, i) => openClient(stacks[i], options)());
+  if (!first || !second) {
+    for (const stack of stacks) stack.dispose();
+    return false;
+  }
   stacks[0].dispose();
   assert(!second.isClosed);
   stacks[1].dispose();
@@ -71,10 +79,19 @@ Deno.test("shared clients: functions and buffers are compared by identity, and c
 Deno.test("shared clients: a client whose options change stops sharing", () => {
   using stack = new DisposableStack();
   const sasl = { token, extensions: { pool: "a" } };
-  const changed = openClient(stack, { sasl });
   const other = openClient(stack, { sasl: { token, extensions: { pool: "a" } } });
+  const changed = openClient(stack, { sasl });
   sasl.extensions.pool = "b";
   assertEquals([changed(), other()?.isClosed], [undefined, false]);
+});
+
+Deno.test("shared clients: no client uses connections whose options have changed", () => {
+  using stack = new DisposableStack();
+  const sasl = plain("a", "b");
+  openClient(stack, { sasl });
+  const other = openClient(stack, { sasl: plain("a", "b") });
+  sasl.username = "c";
+  assertEquals(other(), undefined);
 });
 
 /** The first broker never responds to the heartbeats of group "slow". */
@@ -89,9 +106,9 @@ function withSlowGroup(stack: AsyncDisposableStack) {
     stack.use(
       new ClusterClient({ bootstrapServers, clock, wrap: connectionChecker(clock), ...options }),
     );
-  const clients = new SharingClients({ bootstrapServers }, open, () => open);
+  const options = { bootstrapServers };
   const heartbeat = (groupId: string) =>
-    clients.openCluster().sendToNode(nodes[0], Heartbeat, { groupId });
+    openSharing(keyOf(options), options, open).sendToNode(nodes[0], Heartbeat, { groupId });
   const received = () => waitUntil(() => brokers[0].received.length > 0, "the heartbeat");
   return { clock, broker: brokers[0], heartbeat, received };
 }

@@ -21,8 +21,6 @@ import { CLOCK_PARTITION } from "./topic.ts";
 /** Bounds the memory of each level, and how long a burst in one delays the others. Its last batch may exceed it. */
 const PAGE_BYTES = 128 * 1024;
 const POLL_MS = 100;
-
-/** It must stay below the request timeout. */
 const LONG_POLL_MS = 20_000;
 
 /** A step of the broker's clock is noticed after this long. */
@@ -43,6 +41,7 @@ export interface ForwarderOptions {
   readonly compression?: CompressionId;
   readonly openCluster: () => ClusterClient;
   readonly report: (error: Error) => void;
+  readonly warn?: (message: string) => void;
 }
 
 interface Level {
@@ -69,7 +68,6 @@ export class Forwarder {
   private readonly levels = new Map<number, Level>();
   /** It outlasts the session, or a job whose handler blocks the event loop before the commit could repeat forever. */
   private readonly forwarded = new Map<number, ReturnType<typeof positionOf>>();
-  /** The position at which each level was last checked for jobs to delete. */
   private readonly purged = new Map<number, number>();
   /** A revocation waits for the current round, so that a rebalance repeats no job. */
   private readonly rounds = new SerialQueue();
@@ -106,8 +104,14 @@ export class Forwarder {
       partitionBytesMax: PAGE_BYTES,
       initial: () => "beginning",
       onLost: () => this.levels.clear(),
-      onRevoked: () => this.onRevoked(),
-      onAssigned: ({ length }) => this.onAssigned(length),
+      // The classic protocol always revokes all partitions.
+      onRevoked: () => this.rounds.run(() => Promise.resolve(this.levels.clear())),
+      onAssigned: (partitions) => {
+        const hasOtherMembers = partitions.length <= CLOCK_PARTITION;
+        if (hasOtherMembers) this.markActive();
+        this.purged.clear();
+        return this.awaitRound();
+      },
       onPositionLost: (lost) => this.reportLoss(lost),
     });
     this.consumer.subscribe([this.topic]);
@@ -134,19 +138,6 @@ export class Forwarder {
     this.options.report(new Error(message));
   }
 
-  /** The classic protocol always revokes all partitions. */
-  private onRevoked(): Promise<void> {
-    this.markActive();
-    return this.rounds.run(() => Promise.resolve(this.levels.clear()));
-  }
-
-  private onAssigned(partitionCount: number): Promise<void> {
-    const hasOtherMembers = partitionCount <= CLOCK_PARTITION;
-    if (hasOtherMembers) this.markActive();
-    this.purged.clear();
-    return this.awaitRound();
-  }
-
   /** Whether every assigned level has a position, and either a page or a working leader. */
   private get isSettled(): boolean {
     const { consumer, consumer: { memberId, positions, assignment } } = this;
@@ -156,16 +147,13 @@ export class Forwarder {
 
   /** A fetch omits the levels that have a page or are not settled, so it must end before they need the next fetch. */
   private poll(): Promise<readonly FetchedPartition[]> {
-    const [{ clock }, fetchCluster] = this.clusters;
-    const nowMs = clock.monotonic();
-    if (!this.isSettled) {
-      if (nowMs < this.longFetchEndMs) fetchCluster.disconnect();
-      this.longFetchEndMs = 0;
-      return this.consumer.pollBatches(POLL_MS, true);
-    }
-    const untilRoundMs = this.levels.size === 0 ? Infinity : this.nextRoundMs - nowMs;
-    const waitMs = Math.max(POLL_MS, Math.min(LONG_POLL_MS, untilRoundMs));
-    if (waitMs > POLL_MS) this.longFetchEndMs = Math.max(this.longFetchEndMs, nowMs + waitMs);
+    const { isSettled, clusters: [{ clock }, fetchCluster] } = this;
+    if (!isSettled && clock.monotonic() < this.longFetchEndMs) fetchCluster.disconnect();
+    if (!isSettled) this.longFetchEndMs = 0;
+    const untilRoundMs = this.levels.size === 0 ? Infinity : this.nextRoundMs - clock.monotonic();
+    if (!isSettled || untilRoundMs <= POLL_MS) return this.consumer.pollBatches(POLL_MS, true);
+    const waitMs = Math.min(LONG_POLL_MS, untilRoundMs);
+    this.longFetchEndMs = Math.max(this.longFetchEndMs, clock.monotonic() + waitMs);
     return this.consumer.pollBatches(waitMs, true);
   }
 

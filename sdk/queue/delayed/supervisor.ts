@@ -4,11 +4,10 @@ import { type ClusterClient, isRetriableError, requireNoError } from "../../../c
 import type { TopicMetadata } from "../../../client/cluster.ts";
 import { awaitWithTimeout, sleep } from "../../../lib/async/clock.ts";
 import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
-import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ProgressMonitor, Wait } from "../../runtime/progress.ts";
 import { messageOf } from "../../runtime/thrown.ts";
 import { Forwarder, type ForwarderOptions } from "./forwarder.ts";
-import { RejoinBackoff } from "./rejoin_backoff.ts";
 import { checkIfChanged, requirePermissions, requireRetention, requireUsable } from "./topic.ts";
 import { BATCH_MS, lookUpInBatch } from "./topic_lookup.ts";
 
@@ -16,6 +15,18 @@ const DENIED_DISCOVERY_MS = 60_000;
 const MAINTENANCE_MS = 10_000;
 const RETRY_BACKOFF_MS = 250;
 const LEAVE_MS_MAX = 5_000;
+const UNEXPECTED_ERROR_MS_MAX = 2_000;
+
+/** The worker may be the only one, so jobs can wait this long after the cause of its leaving is fixed. */
+const REJOIN_MS = 20_000;
+
+/** Other workers can have other permissions, versions and codecs. */
+const WORKER_ERRORS: readonly unknown[] = [
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  ErrorCode.UNSUPPORTED_VERSION,
+  ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+];
 
 /** A commit fails with these during a rebalance. */
 const REBALANCING: readonly unknown[] = [
@@ -31,14 +42,11 @@ const deniedMessage = (queue: string, topic: string) =>
   `${queue}; Read, Write, Delete and DescribeConfigs on topic ${topic}; and Read on group ${topic}. ` +
   `Otherwise, Describe on topic ${topic} ends this warning.`;
 
-export interface SupervisorOptions extends ForwarderOptions {
-  /** Equal for the workers that share connections. */
-  readonly sharingKey: string;
-  readonly warn: (message: string) => void;
+/** Whether the worker must leave its levels to the other workers. An unexpected error may be transient. */
+export function mustLeave(error: unknown, failedMs: number): boolean {
+  if (error instanceof KafkaError) return WORKER_ERRORS.includes(error.code);
+  return !isRetriableError(error) && failedMs >= UNEXPECTED_ERROR_MS_MAX;
 }
-
-const isTransient = (error: unknown): boolean =>
-  isRetriableError(error) || REBALANCING.includes(codeOf(error));
 
 export class ForwarderSupervisor {
   private readonly cluster: ClusterClient;
@@ -48,17 +56,15 @@ export class ForwarderSupervisor {
   private forwarder: Forwarder | null = null;
   private topicId: string | null = null;
   private isDenied = false;
-  /** The configs with which the running forwarder's checks have passed. */
-  private passed: string | null = null;
-  private rejoin: RejoinBackoff;
+  private passedConfigs: string | null = null;
+  private rejoinMs = 0;
   private stopping: Promise<void> | null = null;
 
-  constructor(private readonly options: SupervisorOptions, monitor: ProgressMonitor) {
+  constructor(private readonly options: ForwarderOptions, monitor: ProgressMonitor, key: string) {
     this.cluster = options.openCluster();
     this.topic = delayedTopicOf(options.queue);
-    this.rejoin = new RejoinBackoff(this.cluster.clock);
     monitor.watch(() => this.waits());
-    void this.run();
+    void this.run(key);
   }
 
   private subjectOf(activity: Activity): string {
@@ -89,7 +95,8 @@ export class ForwarderSupervisor {
       return true;
     } catch (cause) {
       wait.cause = cause;
-      if (!isTransient(cause) && this.topicId !== null && !this.cluster.isClosed) {
+      const isTransient = isRetriableError(cause) || REBALANCING.includes(codeOf(cause));
+      if (!isTransient && this.topicId !== null && !this.cluster.isClosed) {
         const message = `${this.subjectOf(activity)} failed: ${messageOf(cause)}`;
         this.options.report(new Error(message, { cause }));
       }
@@ -97,12 +104,11 @@ export class ForwarderSupervisor {
     }
   }
 
-  private async run(): Promise<void> {
-    const { cluster, topic, options: { sharingKey } } = this;
+  private async run(sharingKey: string): Promise<void> {
     let seen: TopicMetadata | undefined;
     while (this.stopping === null) {
       await this.attempt("Checking", () => this.check(seen));
-      const { forwarder } = this;
+      const { forwarder, cluster, topic } = this;
       if (forwarder !== null) await this.attempt("Purging", () => forwarder.purge(cluster));
       await sleep(cluster.clock, this.lookupDelayMs());
       seen = this.isDenied ? undefined : await lookUpInBatch(cluster, sharingKey, topic);
@@ -127,20 +133,19 @@ export class ForwarderSupervisor {
     }
     const { errorCode, topicId } = seen ?? (await cluster.metadata([topic])).topics[0];
     this.isDenied = this.topicId === null && errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    if (this.isDenied) this.options.warn(deniedMessage(this.options.queue, topic));
+    if (this.isDenied) this.options.warn?.(deniedMessage(this.options.queue, topic));
     if (ABSENT.some((name) => errorCode === ErrorCode[name])) return null;
     requireNoError(errorCode);
     return topicId;
   }
 
   private async check(seen?: TopicMetadata): Promise<void> {
-    const { cluster, options: { queue }, topicId: previousId } = this;
+    const { cluster, options: { queue } } = this;
     const topicId = this.topicId = await this.findTopicId(seen);
     if (topicId !== this.forwarder?.topicId) await this.retire(LEAVE_MS_MAX);
-    if (topicId !== previousId) this.rejoin = new RejoinBackoff(cluster.clock);
-    if (topicId === null || this.rejoin.isWaiting) return;
-    const passed = this.forwarder === null ? null : this.passed;
-    this.passed = await checkIfChanged(cluster, queue, passed, () => this.start(topicId));
+    if (topicId === null || cluster.clock.monotonic() < this.rejoinMs) return;
+    const passed = this.forwarder === null ? null : this.passedConfigs;
+    this.passedConfigs = await checkIfChanged(cluster, queue, passed, () => this.start(topicId));
   }
 
   private async start(topicId: string): Promise<void> {
@@ -162,19 +167,18 @@ export class ForwarderSupervisor {
 
   private async forward(forwarder: Forwarder): Promise<void> {
     while (this.forwarder === forwarder) {
-      if (await this.attempt("Forwarding", () => forwarder.step())) {
-        if (forwarder.consumer.memberId) this.pending.delete("Taking over");
-      } else if (this.forwarder === forwarder) await this.backOff();
+      const hasSucceeded = await this.attempt("Forwarding", () => forwarder.step());
+      if (!hasSucceeded && this.forwarder === forwarder) await this.backOff();
+      else if (hasSucceeded && forwarder.consumer.memberId) this.pending.delete("Taking over");
     }
   }
 
-  /** Waits after a failed step, or leaves the group if another worker may do better. */
   private async backOff(): Promise<void> {
-    const failure = this.pending.get("Forwarding");
-    if (failure && !isTransient(failure.cause)) this.rejoin.recordFailure(failure.cause);
-    if (!failure || !this.rejoin.isWaiting) return sleep(this.cluster.clock, RETRY_BACKOFF_MS);
-    const { sinceMs } = this.pending.get("Taking over") ?? failure;
-    this.pending.set("Taking over", { sinceMs, cause: failure.cause });
+    const { clock } = this.cluster;
+    const { cause, sinceMs = Infinity } = this.pending.get("Forwarding") ?? {};
+    if (!mustLeave(cause, clock.monotonic() - sinceMs)) return sleep(clock, RETRY_BACKOFF_MS);
+    this.pending.set("Taking over", { sinceMs, ...this.pending.get("Taking over"), cause });
+    this.rejoinMs = clock.monotonic() + REJOIN_MS;
     await this.retire(LEAVE_MS_MAX);
   }
 
