@@ -162,7 +162,8 @@ export class Forwarder {
     const responses = await this.poll();
     await this.rounds.run(async () => {
       for (const fetched of responses) await this.accept(fetched);
-      if (this.levels.size === 0 || this.cluster.clock.monotonic() < this.nextRoundMs) return;
+      const isDue = this.cluster.clock.monotonic() >= this.nextRoundMs || this.time.hasStepped;
+      if (this.levels.size === 0 || !isDue) return;
       const nowMs = await this.time.now();
       if (!this.consumer.checkSession()) return;
       const forward = ([partition, level]: [number, Level]) =>

@@ -29,6 +29,15 @@ Deno.test("Forwarder: commits and purges up to the first waiting job, and contin
   assertEquals([await queue.run(), await queue.purge()], [["b to queue", "c to queue"], [3]]);
 });
 
+Deno.test("Forwarder: a job that became due while the machine was suspended is forwarded at once", async () => {
+  using queue = queueWith("");
+  queue.add("a", 5000);
+  assertEquals(await queue.run(), []);
+  const { clock } = queue;
+  clock.now = () => clock.monotonic() + 5000;
+  assertEquals(await queue.run(), ["a to queue"]);
+});
+
 Deno.test("Forwarder: an idle forwarder writes nothing", async () => {
   using queue = queueWith("");
   let probes = 0;
