@@ -29,13 +29,18 @@ Deno.test("Forwarder: commits and purges up to the first waiting job, and contin
   assertEquals([await queue.run(), await queue.purge()], [["b to queue", "c to queue"], [3]]);
 });
 
-Deno.test("Forwarder: a job that became due while the machine was suspended is forwarded at once", async () => {
-  using queue = queueWith("");
-  queue.add("a", 5000);
+Deno.test("Forwarder: a job that became due while the machine was suspended waits only for the current fetch", async () => {
+  const [delayMs, fetchMs] = [3_600_000, 20_000];
+  using queue = queueWith("", levelFor(delayMs));
+  queue.add("a", delayMs);
   assertEquals(await queue.run(), []);
   const { clock } = queue;
-  clock.now = () => clock.monotonic() + 5000;
-  assertEquals(await queue.run(), ["a to queue"]);
+  clock.now = () => clock.monotonic() + delayMs;
+  const sent: string[] = [];
+  for (const endMs = clock.monotonic() + fetchMs; clock.monotonic() <= endMs;) {
+    sent.push(...await queue.run());
+  }
+  assertEquals(sent, ["a to queue"]);
 });
 
 Deno.test("Forwarder: an idle forwarder writes nothing", async () => {
