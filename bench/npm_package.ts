@@ -1,6 +1,6 @@
 import { joinPath } from "../lib/fs/files.ts";
 import packageJson from "../package.json" with { type: "json" };
-import { mustRun } from "../tests/support/processes/run.ts";
+import { mustDownload, mustRun } from "../tests/support/processes/run.ts";
 import { PROJECT } from "../tests/support/processes/spawn.ts";
 import { install } from "../tools/staging.ts";
 
@@ -12,4 +12,17 @@ export async function installPackage(directory: string): Promise<void> {
   const output = [`--modules=${modules}`, `--output=${modules}takhin/dist`];
   await mustRun([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output]);
   await Deno.copyFile(joinPath(PROJECT, "package.json"), `${modules}takhin/package.json`);
+}
+
+/** Returns the directory of an application that has other npm packages, and finds Takhin's in its parent. */
+export async function installWithPeers(
+  directory: string,
+  packages: readonly string[],
+): Promise<string> {
+  await installPackage(directory);
+  const cwd = joinPath(directory, "application");
+  await Deno.mkdir(cwd);
+  await Deno.writeTextFile(joinPath(cwd, "package.json"), '{"type":"module"}');
+  await mustDownload(["npm", "install", "--no-audit", "--prefer-offline", ...packages], { cwd });
+  return cwd;
 }

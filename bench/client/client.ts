@@ -1,11 +1,11 @@
 /** Compares `takhin/client` with KafkaJS and `@platformatic/kafka`, on one Takhin node. */
 import { LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import { joinPath } from "../../lib/fs/files.ts";
-import { mustDownload, mustRun } from "../../tests/support/processes/run.ts";
+import { mustRun } from "../../tests/support/processes/run.ts";
 import { ProgramError, PROJECT } from "../../tests/support/processes/spawn.ts";
 import { Broker } from "../brokers/broker.ts";
 import { takhin } from "../brokers/takhin.ts";
-import { installPackage } from "../npm_package.ts";
+import { installWithPeers } from "../npm_package.ts";
 import { inRounds, MIB } from "../parts/part.ts";
 import { atMost, Results, TAKHIN } from "../results.ts";
 
@@ -54,13 +54,9 @@ const DESCRIPTION =
   "from record to record. They are sent as arrays, and the application reads the value and the header. There is no schema.\n" +
   "- **Slow handler** sleeps after every 500 of 10 million records, in one round.";
 
-/** Returns the application's command. It finds Takhin's package in its parent directory. */
+/** Returns the application's command. */
 async function installClients(directory: string): Promise<string[]> {
-  await installPackage(directory);
-  const cwd = joinPath(directory, "application");
-  await Deno.mkdir(cwd);
-  await Deno.writeTextFile(joinPath(cwd, "package.json"), '{"type":"module"}');
-  await mustDownload(["npm", "install", "--no-audit", "--prefer-offline", ...PACKAGES], { cwd });
+  const cwd = await installWithPeers(directory, PACKAGES);
   for (const file of ["application.js", "clients.js"]) {
     await Deno.copyFile(joinPath(PROJECT, `bench/client/${file}`), joinPath(cwd, file));
   }

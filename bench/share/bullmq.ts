@@ -1,13 +1,13 @@
 /** Compares `takhin/queue` on one node with BullMQ on Redis. */
 import { joinPath } from "../../lib/fs/files.ts";
-import { mustDownload, outputOf, succeeds } from "../../tests/support/processes/run.ts";
+import { outputOf, succeeds } from "../../tests/support/processes/run.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { freePort } from "../../tests/support/processes/ports.ts";
 import { RunningProgram } from "../../tests/support/processes/running_program.ts";
 import { Broker } from "../brokers/broker.ts";
 import { cpuSeconds } from "../brokers/process_usage.ts";
 import { takhin } from "../brokers/takhin.ts";
-import { installPackage } from "../npm_package.ts";
+import { installWithPeers } from "../npm_package.ts";
 import { inRounds } from "../parts/part.ts";
 import { UnsupportedError, withOutputFile } from "../programs.ts";
 import { relativeTo, Results, TAKHIN } from "../results.ts";
@@ -32,13 +32,9 @@ const DESCRIPTION =
   "server, which is warm. In bulk, jobs are added 1,000 at a time before the worker starts. Single jobs are added 5 ms apart, " +
   "and their latency counts from the call of `add()` to the start of the handler. BullMQ removes completed jobs.";
 
-/** Returns the application's command. It finds Takhin's package in its parent directory. */
+/** Returns the application's command. */
 async function installApplication(directory: string): Promise<string[]> {
-  await installPackage(directory);
-  const cwd = joinPath(directory, "application");
-  await Deno.mkdir(cwd);
-  await Deno.writeTextFile(joinPath(cwd, "package.json"), "{}");
-  await mustDownload(["npm", "install", "--no-audit", "--prefer-offline", ...PACKAGES], { cwd });
+  const cwd = await installWithPeers(directory, PACKAGES);
   const program = joinPath(cwd, "application.mjs");
   await Deno.copyFile(joinPath(PROJECT, "bench/share/bullmq_application.js"), program);
   return ["node", program];

@@ -1,7 +1,12 @@
 /** Counts a queue's delayed jobs, and those among them whose due time has passed (ADR 64). */
 import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
-import { dueTimeOf, holdMs, LEVELS, remainingMsMin } from "../../protocol/delayed_jobs.ts";
-import { DELAYED_SUFFIX } from "../../protocol/derived_topic.ts";
+import {
+  delayedTopicOf,
+  dueTimeOf,
+  holdMs,
+  LEVELS,
+  remainingMsMin,
+} from "../../protocol/delayed_jobs.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { fetchBatches } from "../consumer/fetch.ts";
@@ -43,7 +48,7 @@ async function addOverdue(
   jobs: DelayedJobs,
   run: Run,
 ): Promise<void> {
-  const [topic, nowMs] = [queue + DELAYED_SUFFIX, cluster.clock.now()];
+  const [topic, nowMs] = [delayedTopicOf(queue), cluster.clock.now()];
   let [overdue, bytesLeft] = [0, FURTHER_BYTES_MAX];
   const readPage = async (partition: number, from: number, until: number): Promise<number> => {
     const limits = { bytesMax: PAGE_BYTES, maxWaitMs: 0 };
@@ -97,7 +102,7 @@ export async function delayedLevels(
   cluster: ClusterClient,
   queue: string,
 ): Promise<LevelRange[] | null> {
-  const topic = queue + DELAYED_SUFFIX;
+  const topic = delayedTopicOf(queue);
   const metadata = await cluster.topic(topic).catch(nullOn(...ABSENT));
   if (metadata === null || metadata.partitions.length <= LEVELS) {
     // Another application's topic can be replaced, which no later request would reveal.

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { ProducerOptions, RecordMetadata } from "../../client/producer/producer.ts";
 import { TopicSender, type TrackedRecord } from "../../client/producer/topic_sender.ts";
-import { DELAYED_SUFFIX } from "../../protocol/derived_topic.ts";
+import { queueOfDelayed } from "../../protocol/delayed_jobs.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { Calls } from "../runtime/calls.ts";
 import { TimeoutError } from "../runtime/timeout_error.ts";
@@ -78,7 +78,7 @@ export class JobSender {
       job.isCanceled = true;
       const { lastRetry } = this.cluster;
       const cause = lastRetry !== null && lastRetry.atMs >= startMs ? lastRetry.error : undefined;
-      const queue = this.topic.replace(DELAYED_SUFFIX, "");
+      const queue = queueOfDelayed(this.topic) ?? this.topic;
       const isOfQueue = cause?.message.includes(`topic ${queue}:`);
       const explained = isOfQueue ? explainMissingTopic(cause, queue) as Error : cause;
       const isAbsent = isOfQueue && isMissingTopic(cause) && !job.isInDoubt;

@@ -3,6 +3,7 @@ import { configValues, describeConfigs, groupResource } from "../../client/admin
 import { defaultDeadLetterTopic } from "../../client/admin/dead_letter_topic.ts";
 import { failedTo } from "../../client/admin/requests.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
+import type { QueueName } from "../../client/share/job_counts.ts";
 import { unsupportedFeature } from "../../client/versions/releases.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 
@@ -30,10 +31,7 @@ const KEYS = [
 export const BACKOFF_MS_DEFAULT = 1000;
 export const ATTEMPTS_DEFAULT = 5;
 
-export interface QueueName {
-  readonly topic: string;
-  readonly group: string;
-}
+export type { QueueName };
 
 export interface GroupConfigs {
   /** The queue's configs that the broker supports. */

@@ -1,7 +1,11 @@
 /** Runs a worker's forwarder while the queue has a usable topic of delayed jobs, and reports its problems. */
 import { ABSENT } from "../../../client/admin/delayed_jobs.ts";
-import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
-import type { TopicMetadata } from "../../../client/cluster.ts";
+import {
+  type ClusterClient,
+  isRetriableError,
+  requireNoError,
+  type TopicMetadata,
+} from "../../../client/cluster.ts";
 import { awaitWithTimeout, sleep } from "../../../lib/async/clock.ts";
 import { delayedTopicOf } from "../../../protocol/delayed_jobs.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";

@@ -3,7 +3,7 @@ import { countDelayedJobs } from "../../../client/admin/delayed_jobs.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { forEachInSteps } from "../../../lib/async/steps.ts";
 import { type Family, gauge, labels, rows } from "../../../metrics/family.ts";
-import { DELAYED_SUFFIX } from "../../../protocol/derived_topic.ts";
+import { queueOfDelayed } from "../../../protocol/delayed_jobs.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Selection } from "../selection.ts";
 import { isReportedBy } from "./topics.ts";
@@ -45,8 +45,8 @@ export async function overdueFamily(
   const selected: OverdueCount[] = [];
   const topics = showsNames && (group === null || only !== null) ? image.topicsByName.values() : [];
   await scheduler.runLater(forEachInSteps(topics, (topic) => {
-    if (!topic.name.endsWith(DELAYED_SUFFIX) || !isReportedBy(nodeId, topic)) return;
-    const queue = topic.name.slice(0, -DELAYED_SUFFIX.length);
+    const queue = queueOfDelayed(topic.name);
+    if (queue === null || !isReportedBy(nodeId, topic)) return;
     if ((only ?? queue) === queue) {
       selected.push(counts.getOrInsert(topic, new OverdueCount(queue)));
     }
