@@ -5,6 +5,7 @@
  * `bench/RESULTS.md`.
  */
 import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
+import { VERSION } from "../lib/version.ts";
 import { PROJECT } from "../tests/support/processes/spawn.ts";
 import { requireKafka } from "./brokers/install_kafka.ts";
 import { FAULT_RUN_MINUTES } from "./faults/fault_run.ts";
@@ -165,7 +166,7 @@ const QUICK_NOTE =
 
 async function describeRun(args: Arguments, { rounds }: Plan): Promise<Run> {
   const date = args.text("date") ?? Deno.env.get("BENCH_DATE");
-  return { commit: await describeCommit(PROJECT), rounds, date };
+  return { version: VERSION, commit: await describeCommit(PROJECT), rounds, date };
 }
 
 /** Returns whether no part failed. A part that fails does not stop the others. */

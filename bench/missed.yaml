@@ -39,9 +39,9 @@ Idle connections: >-
 Three secured nodes, p99 at 100,000 records/s: >-
   Three nodes and both clients saturate the two cores, so requests wait for a CPU. Even at 200 records/s, the floor's p99 is
   above 10 ms on this machine, with linger.ms=5. Separate machines were not measured.
-Three secured nodes, bulk CPU time / bfe3d68: >-
+Three secured nodes, bulk CPU time / 0.2.0: >-
   The kernel, OpenSSL and their copies take over 60% of the time, and most of the rest is the cost per request. ADR 76
   lists each remaining copy.
-Three secured nodes, CPU at 200 records/s / bfe3d68: >-
+Three secured nodes, CPU at 200 records/s / 0.2.0: >-
   Each request runs with cold CPU caches, and no function takes more than 3% of the time (ADR 76). V8 is also still
   compiling after this warm-up.

@@ -41,6 +41,12 @@ const rate = (name: string): Figure => ({ name, unit: "MB/s", better: "neither" 
 const ACCEPTED = rate("accepted from producers");
 const SUBMITTED = rate("submitted to the throttle");
 const WRITTEN = rate("written by the disk");
+const LIMITED: Figure = {
+  name: "rounds in which the limit determined the write rate",
+  unit: "count",
+  digits: 0,
+  better: "neither",
+};
 const LONGEST: Figure = {
   name: "Metadata latency: max",
   unit: "ms",
@@ -102,7 +108,8 @@ export const slowWrites: Part = async (context) => {
       `${OFFERED_MB_PER_SECOND} MB/s for ${seconds} s and a client sends it 20 Metadata requests ` +
       "per second. With cgroup v1, the kernel's own writeback bypasses the limit, so the topic " +
       `has ${SEGMENT_MIB} MiB segments, which the broker fsyncs itself. Data that is accepted but ` +
-      "not written accumulates in the page cache, so a higher accepted rate is not sustainable.",
+      "not written accumulates in the page cache, so a higher accepted rate is not sustainable. " +
+      "Kafka's latency counts only if the limit determined its write rate, and Takhin's always.",
   );
   for (const kind of context.brokers) {
     const { name } = kind;
@@ -110,6 +117,7 @@ export const slowWrites: Part = async (context) => {
       kind,
       await createEmptyDirectory(context, kind),
     );
+    let limitedRounds = 0;
     for (let round = 0; round < context.rounds; round++) {
       const broker = cluster.brokers[round % cluster.brokers.length];
       const warmupSeconds = scaledSeconds(context, WARMUP_SECONDS);
@@ -125,17 +133,12 @@ export const slowWrites: Part = async (context) => {
       results.record(ACCEPTED, name, accepted);
       results.record(SUBMITTED, name, submitted);
       results.record(WRITTEN, name, written);
-      if (!isLimited) {
-        const consequence = name === TAKHIN ? "does not show a slow disk" : "is omitted";
-        results.remark(
-          `In round ${round + 1}, the limit did not determine the write rate of ${name}, so ` +
-            `its latency ${consequence}.`,
-        );
-        if (name !== TAKHIN) continue;
-      }
+      if (isLimited) limitedRounds++;
+      else if (name !== TAKHIN) continue;
       results.record(LONGEST, name, longestMs);
       results.record(FENCED, name, await cluster.fencings() - fencedBefore);
     }
+    results.record(LIMITED, name, limitedRounds);
   }
   return results;
 };

@@ -8,6 +8,7 @@ import { requireSameBatches, verifiedBatches } from "../../tests/support/damage/
 import { NamespaceNetwork } from "../../tests/support/network/namespace_network.ts";
 import { createSites } from "../../tests/support/processes/node_site.ts";
 import { HOST } from "../../tests/support/processes/ports.ts";
+import { outputOf } from "../../tests/support/processes/run.ts";
 import { ProgramError } from "../../tests/support/processes/spawn.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { whyMountUnavailable } from "../../tests/support/small_disk.ts";
@@ -196,10 +197,19 @@ export async function faultResults(
   const bootstrapServers = nodes.map(({ host, site }) => `${host.address}:${site.port}`).join();
   await addTopics(stack.use(new ClusterClient({ bootstrapServers })), TOPICS);
   const writers = TOPICS.map(({ name }) => stack.use(new PacedWriter(bootstrapServers, name)));
+  // If the images are in memory (tmpfs), fsync costs nothing.
+  const backing = await outputOf([
+    "findmnt",
+    "--noheadings",
+    "--output=FSTYPE",
+    "--target",
+    directory,
+  ]);
   const results = new Results(
     "Availability under faults",
     "Three nodes, each with a network namespace and ext4 on a loop device, get " +
       `${count} faults (seed ${seed}), one every ${periodMs / 1000} s. ` +
+      `The devices' images share one ${backing.trim()} file system. ` +
       `A fault lasts ${periodMs / 2000} s, which is also the scrub interval. Each of ` +
       `${TOPICS.length} partitions gets ${RECORDS_PER_SECOND} records of ${RECORD_BYTES} bytes per ` +
       "second with acks=all and min.insync.replicas=2. Latency counts from the scheduled send time, " +

@@ -26,6 +26,7 @@ const ISR_SHRINK = /"broker left the ISR"/g;
 
 const rate = (name: string): Figure => ({ name, unit: "1/s", digits: 0 });
 const count = (name: string): Figure => ({ name, unit: "count", digits: 0 });
+const MEMORY: Figure = { name: "VmRSS of all nodes", unit: "MiB", digits: 0 };
 const RATIO = { unit: "x", digits: 2 };
 const STEADINESS = { name: "slowest window / fastest window", ...RATIO, target: atLeast(0.8) };
 const GROWTH = { name: "highest VmRSS, second half / first half", ...RATIO, target: atMost(1.1) };
@@ -35,11 +36,9 @@ function windowFigures(windows: readonly Usage[]): (readonly [Figure, number])[]
   const sizes = windows.map(({ residentBytes }) => residentBytes / MIB);
   const half = windows.length / 2;
   return [
-    ...rates.map((value, i) => [rate(`window ${i + 1}: records consumed`), value] as const),
+    ...rates.map((value) => [rate("records consumed"), value] as const),
     [STEADINESS, Math.min(...rates) / Math.max(...rates)],
-    ...sizes.map((value, i) =>
-      [{ name: `window ${i + 1}: VmRSS of all nodes`, unit: "MiB", digits: 0 }, value] as const
-    ),
+    ...sizes.map((value) => [MEMORY, value] as const),
     [GROWTH, Math.max(...sizes.slice(half)) / Math.max(...sizes.slice(0, half))],
   ];
 }
@@ -58,7 +57,7 @@ export const securedOverload: Part = async (context) => {
       `a single producer reach without pacing. Records are then due at ${OVERLOAD_FACTOR} times that ` +
       `rate for ${windows} windows of ${flood.seconds} s, and wait while the queues are full. Retention ` +
       "deletes old segments meanwhile. The run fails unless every record that was sent is " +
-      "acknowledged and consumed once. Measured once.",
+      "acknowledged and consumed once. The ranges are those of the windows of one run.",
   );
   await using cluster = await LoadedCluster.secured(context, context.brokers[0], RETENTION);
   await cluster.createTopic();

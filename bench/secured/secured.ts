@@ -3,6 +3,7 @@ import { sleep } from "../../tests/support/sleep.ts";
 import { BASELINE, withBaseline } from "../brokers/baseline.ts";
 import {
   inRounds,
+  MIB,
   type Part,
   type PartContext,
   scaled,
@@ -87,7 +88,11 @@ function figuresOf(
   const rate = { name: "records consumed", unit: "1/s", digits: 0 };
   if (workload === BULK) {
     const cpu = { name: "CPU", unit: "s/GiB", target: atMostOfKafka(0.6), change: atMost(0.75) };
-    return [[rate, usage.recordsPerSecond], [cpu, secondsPerGib(usage.cores, usage)]];
+    return [
+      [rate, usage.recordsPerSecond],
+      [cpu, secondsPerGib(usage.cores, usage)],
+      [{ name: "resident memory", unit: "MiB", digits: 0 }, usage.residentBytes / MIB],
+    ];
   }
   const change = (share: number) => workload === LIGHT ? atMost(share) : undefined;
   const figures: [Figure, number][] = [
@@ -175,7 +180,7 @@ function describe(context: PartContext): string {
     "SASL/PLAIN and a prefixed ACL for clients, replication factor 3 and min.insync.replicas=2. " +
     `One idempotent producer writes to random partitions of ${PARTITIONS}, and one consumer must ` +
     "receive every record. Both use kcat's librdkafka, with socket.nagle.disable=true and a " +
-    "consumer queue that never fills. CPU is the sum of the three nodes. " +
+    "consumer queue that never fills. CPU and memory are the sums of the three nodes. " +
     "Latency is end to end from the time at which a record was due, and includes linger.ms. " +
     `All clusters stay up, after a warm-up of ${warmup(KAFKA)} s for Kafka and ${
       warmup(TAKHIN)
@@ -184,7 +189,7 @@ function describe(context: PartContext): string {
     ...WORKLOADS.map(line),
     `${line({ ...LADDER.steps[0], name: LADDER.name })} Takhin runs alone, and the producer has ` +
     "librdkafka's defaults: the sticky partitioner, acks=all and no idempotence.\n",
-    `${BASELINE} is an earlier commit of Takhin. The ${RAW} column is the floor: three minimal Deno ` +
+    `${BASELINE} is the previous release of Takhin. The ${RAW} column is the floor: three minimal Deno ` +
     "processes that only receive, encrypt, forward, write and acknowledge the same bytes, with " +
     "Takhin's TLS library. They have a separate client, no partitions and no fetch requests.",
   ].join("\n");

@@ -1,22 +1,18 @@
 /** Upgrades an installation of 0.2.0, whose unit has a dynamic user, and rolls it back. */
 import { assertEquals, assertNotEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import type { Check } from "../compat/report.ts";
+import { extractPreviousRelease, PREVIOUS_RELEASE } from "../support/previous_release.ts";
 import { mustRun } from "../support/processes/run.ts";
-import { PROJECT } from "../support/processes/spawn.ts";
 import type { Guest } from "./guest.ts";
 import { KCAT, numbers, Operator } from "./operator.ts";
 
-const RELEASE = "bfe3d6838aebdca066a06de7c16e6a470f4fc0fc";
 const RECORDS = 100;
 const READ_COMMIT = "curl -sS http://127.0.0.1:8080/health | jq -j .commit";
 
 /** Builds the release from this repository's history, and follows its own guide. */
 async function installRelease(guest: Guest): Promise<void> {
   const source = guest.directory.join("release");
-  await Deno.mkdir(source);
-  await mustRun(["sh", "-c", `git archive ${RELEASE} | tar -xf - -C "$0"`, source], {
-    cwd: PROJECT,
-  });
+  await extractPreviousRelease(source);
   await mustRun([Deno.execPath(), "task", "bundle", "--output", "takhin"], { cwd: source });
   await guest.copy(["takhin", "deploy"], "/opt/release", source);
   const guide = await Deno.readTextFile(`${source}/docs/operate/deploy.md`);
@@ -44,13 +40,13 @@ export function upgrade(guest: Guest): Record<string, Check> {
       await operator.createAccount();
       await operator.follow("docs/reference/upgrade-notes.md", "Replace the systemd unit");
       await assertServes();
-      assertNotEquals(await guest.shell(READ_COMMIT), RELEASE);
+      assertNotEquals(await guest.shell(READ_COMMIT), PREVIOUS_RELEASE.commit);
       assertEquals(await guest.shell("ls -A /var/lib/private"), "");
     },
     "0.2.0 runs with the new unit": async () => {
       await guest.shell("install /opt/release/takhin /usr/local/bin; systemctl restart takhin");
       await assertServes();
-      assertEquals(await guest.shell(READ_COMMIT), RELEASE);
+      assertEquals(await guest.shell(READ_COMMIT), PREVIOUS_RELEASE.commit);
     },
     "the upgrade guide installs the new release again": async () => {
       const output = await operator.follow("docs/operate/upgrade.md", "Upgrade a single node");
