@@ -1,6 +1,11 @@
 /** Generates the exit codes and the commands in `docs/reference/cli.md` from the command table. */
-import { type Command, ExitCode, PROGRAM } from "../../cli/command.ts";
+import { type Command, ExitCode, JSON_OPTION, PROGRAM } from "../../cli/command.ts";
+import { API_OPTIONS } from "../../cli/commands/connector/target.ts";
+import { WAIT_OPTIONS } from "../../cli/commands/connector/wait.ts";
+import { STORE_OPTIONS } from "../../cli/commands/remote/store.ts";
+import { CONFIG_OPTIONS } from "../../cli/config/options.ts";
 import { CONNECT_OPTIONS } from "../../cli/connection/connect.ts";
+import { DRY_RUN_OPTION } from "../../cli/dry_run.ts";
 import { COMMANDS } from "../../cli/mod.ts";
 import type { Option, Options } from "../../lib/text/args.ts";
 import { anchorOf, code, escapeText, table } from "./markdown.ts";
@@ -12,6 +17,26 @@ const EXIT_CODES: Readonly<Record<keyof typeof ExitCode, string>> = {
   USAGE: "Nothing was done: the command line or configuration is invalid, the node could not " +
     "start, or Deno is too old.",
 };
+
+/** A command's section only names these flags. */
+const COMMON_FLAGS: Options = { "dry-run": DRY_RUN_OPTION, json: JSON_OPTION };
+
+/** A command's section links to these groups. A group must precede any group that it contains. */
+const OPTION_GROUPS: Readonly<Record<string, Options>> = {
+  "connection options": CONNECT_OPTIONS,
+  "Connect API options": API_OPTIONS,
+  "wait options": WAIT_OPTIONS,
+  "object store options": STORE_OPTIONS,
+  "configuration options": CONFIG_OPTIONS,
+};
+
+/** Each set of options that the page describes once, with the text that refers to it. */
+const SHARED_OPTIONS = [
+  ...Object.entries(OPTION_GROUPS)
+    .map(([title, options]) => ({ reference: `the [${title}](#${anchorOf(title)})`, options })),
+  ...Object.entries(COMMON_FLAGS)
+    .map(([name, option]) => ({ reference: code(`--${name}`), options: { [name]: option } })),
+];
 
 function optionTable(options: readonly (readonly [name: string, option: Option])[]): string {
   return table(
@@ -33,33 +58,50 @@ function formatNotes(notes: string): string[] {
 }
 
 function commandSection({ name, summary, usage, options, notes = "" }: Command): string {
-  const shared: Options = CONNECT_OPTIONS;
-  // A command that words a connection option differently lists both in its own table.
-  const connects = Object.keys(shared).every((option) => options[option] === shared[option]);
-  const specific = Object.entries(options).filter(([option]) => !(connects && option in shared));
+  const specific = new Map(Object.entries(options));
+  const references = [];
+  for (const shared of SHARED_OPTIONS) {
+    const entries = Object.entries(shared.options);
+    // A command that words one option of a group differently lists the group in its own table.
+    if (entries.some(([key, option]) => specific.get(key) !== option)) continue;
+    for (const [key] of entries) specific.delete(key);
+    references.push(shared.reference);
+  }
   return [
     `### ${PROGRAM} ${name}`,
     `${escapeText(summary)}.` +
-    (connects ? " Accepts the [connection options](#connection-options)." : ""),
+    (references.length > 0 ? ` Accepts ${new Intl.ListFormat("en").format(references)}.` : ""),
     `\`\`\`text\n${PROGRAM} ${usage}\n\`\`\``,
-    ...specific.length > 0 ? [optionTable(specific)] : [],
+    ...specific.size > 0 ? [optionTable([...specific])] : [],
     ...formatNotes(notes),
   ].join("\n\n");
+}
+
+/** Links to every command, with one line for the subcommands of each. */
+function commandIndex(): string {
+  const byParent = Map.groupBy(COMMANDS, ({ name }) => name.split(" ").slice(0, -1).join(" "));
+  return Array.from(byParent, ([parent, commands]) => {
+    const links = commands.map(({ name }) =>
+      `[${code(name.slice(parent.length).trim())}](#${anchorOf(`${PROGRAM} ${name}`)})`
+    );
+    return `- ${parent === "" ? "" : `${code(parent)}: `}${links.join(", ")}`;
+  }).join("\n");
 }
 
 export function cliReference(): string {
   const exitCodes = Object.entries(ExitCode)
     .map(([name, value]) => [String(value), EXIT_CODES[name as keyof typeof ExitCode]]);
-  const overview = COMMANDS.map(({ name, summary }) => [
-    `[${code(name)}](#${anchorOf(`${PROGRAM} ${name}`)})`,
-    escapeText(summary),
-  ]);
   return [
-    table(["Command", "Description"], overview),
+    commandIndex(),
     "## Exit codes",
     table(["Code", "Meaning"], exitCodes),
-    "## Connection options",
-    optionTable(Object.entries(CONNECT_OPTIONS)),
+    "## Shared options",
+    "Each command lists the shared options that it accepts.",
+    optionTable(Object.entries(COMMON_FLAGS)),
+    ...Object.entries(OPTION_GROUPS).flatMap(([title, options]) => [
+      `### ${title[0].toUpperCase()}${title.slice(1)}`,
+      optionTable(Object.entries(options)),
+    ]),
     "## Commands",
     ...COMMANDS.map(commandSection),
   ].join("\n\n");

@@ -21,6 +21,9 @@ function implemented(keys: ConfigKeys): Entry[] {
     .sort(([a], [b]) => a < b ? -1 : 1);
 }
 
+/** More columns would not fit the site, because keys are long. */
+const HEADER = ["Key (type)", "Default", "Description"];
+
 function formatDefault({ default: value }: ConfigKey): string {
   if (value === null || value === REQUIRED) return "–";
   if (value === "") return "empty";
@@ -28,51 +31,44 @@ function formatDefault({ default: value }: ConfigKey): string {
   return value.split(",").map(code).join(", ");
 }
 
+function row([name, key]: Entry, note = "", value = formatDefault(key)): string[] {
+  return [`${code(name)} (${key.type})`, value, `${escapeText(key.doc)} ${note}`.trimEnd()];
+}
+
 function brokerRow([name, key]: Entry): string[] {
   const inCluster = CLUSTER_DEFAULTS.get(name) ?? key.default;
   const value = formatDefault(key) +
     (inCluster === key.default ? "" : ` (cluster: ${code(String(inCluster))})`);
-  const update = needsRestart(name) ? "restart" : key.update ?? "restart";
-  return [code(name), key.type, value, update, escapeText(key.doc)];
+  const isDynamic = (key.update ?? "read-only") !== "read-only" && !needsRestart(name);
+  return row([name, key], isDynamic ? `Dynamic: ${key.update}.` : "", value);
 }
 
 function topicRow([name, key]: Entry): string[] {
   const synonyms = TOPIC_SYNONYMS[name as TopicConfigName] ?? [];
-  const brokerKeys = synonyms.map((synonym) => code(synonym.name)).join(", ") || "–";
-  return [code(name), key.type, formatDefault(key), brokerKeys, escapeText(key.doc)];
+  const brokerKeys = synonyms.map((synonym) => code(synonym.name)).join(", ");
+  return row([name, key], brokerKeys === "" ? "" : `Inherits ${brokerKeys}.`);
 }
 
 function plainTable(keys: ConfigKeys): string {
-  return table(
-    ["Key", "Type", "Default", "Description"],
-    implemented(keys).map((
-      [name, key],
-    ) => [code(name), key.type, formatDefault(key), escapeText(key.doc)]),
-  );
+  return table(HEADER, implemented(keys).map((entry) => row(entry)));
 }
 
 function brokerSections(): Section[] {
   const byCategory = Map.groupBy(implemented(BROKER_CONFIGS), ([name]) => findCategory(name));
   return CATEGORIES.map((category) => ({
     title: category.title,
-    body: table(
-      ["Key", "Type", "Default", "Update", "Description"],
-      byCategory.get(category)!.map(brokerRow),
-    ),
+    body: table(HEADER, byCategory.get(category)!.map(brokerRow)),
   }));
 }
 
 export function configReference(): string {
-  const topicTable = table(
-    ["Key", "Type", "Default", "Broker config", "Description"],
-    implemented(TOPIC_CONFIGS).map(topicRow),
-  );
+  const topicTable = table(HEADER, implemented(TOPIC_CONFIGS).map(topicRow));
   return sectionsWithContents([
     ...brokerSections(),
     {
       title: "Topic configs",
       body:
-        "A topic without its own value uses the first of the listed broker configs that is set." +
+        "A topic without its own value inherits the first of the listed broker configs that is set." +
         `\n\n${topicTable}`,
     },
     { title: "Group configs", body: plainTable(GROUP_CONFIGS) },

@@ -24,7 +24,7 @@ function isListedAsIgnored(name: string, suffix = ""): boolean {
 
 function rowsOf(name: string): string[][] {
   return BROKER_TABLES.split("\n")
-    .filter((line) => line.startsWith(`| \`${name}\` |`))
+    .filter((line) => line.startsWith(`| \`${name}\` (`))
     .map((line) => line.split(" | "));
 }
 
@@ -38,19 +38,19 @@ Deno.test("configuration reference: each key is either documented once or listed
   }
 });
 
-Deno.test("configuration reference: keys that are dynamic only in Kafka are marked as needing a restart", () => {
+Deno.test("configuration reference: keys that are dynamic only in Kafka are not marked as dynamic", () => {
   for (const name of ["listeners", "listener.security.protocol.map", "ssl.client.auth"] as const) {
     assertEquals(
-      [BROKER_CONFIGS[name].update, rowsOf(name)[0][3]],
-      ["per-broker", "restart"],
+      [BROKER_CONFIGS[name].update, rowsOf(name)[0][2].includes("Dynamic:")],
+      ["per-broker", false],
       name,
     );
   }
-  assertEquals(rowsOf("ssl.keystore.location")[0][3], "per-broker");
+  assert(rowsOf("ssl.keystore.location")[0][2].includes("Dynamic: per-broker."));
 });
 
 Deno.test("configuration reference: shows both defaults if a cluster has a different one", () => {
-  assertEquals(rowsOf("offsets.topic.replication.factor")[0][2], "`1` (cluster: `3`)");
+  assertEquals(rowsOf("offsets.topic.replication.factor")[0][1], "`1` (cluster: `3`)");
 });
 
 Deno.test("subjectOf: throws for a key without a section", () => {

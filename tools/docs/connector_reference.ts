@@ -12,7 +12,7 @@ import {
   TRANSFORM_CONFIG,
 } from "../../connect/tasks/config/connector_config.ts";
 import { topicCreationKeys } from "../../connect/tasks/config/topic_creation.ts";
-import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
+import { anchorOf, code, escapeText, sectionsWithContents, table } from "./markdown.ts";
 
 function defaultOf(key: ConfigKey<unknown>): string {
   if (key.default === undefined) return "Required";
@@ -28,11 +28,15 @@ function keyTable(definitions: ConfigDef): string {
     const values = key.choices
       ? ` Values: ${key.choices.filter(Boolean).map(code).join(", ")}.`
       : "";
-    return [code(name), key.type.toLowerCase(), defaultOf(key), escapeText(key.doc) + values];
+    return [
+      `${code(name)} (${key.type.toLowerCase()})`,
+      defaultOf(key),
+      escapeText(key.doc) + values,
+    ];
   });
   const rejected = unsupported.map(([name]) => code(name)).join(", ");
   return [
-    rows.length > 0 ? table(["Key", "Type", "Default", "Description"], rows) : "No keys.",
+    rows.length > 0 ? table(["Key (type)", "Default", "Description"], rows) : "No keys.",
     ...rejected === "" ? [] : [`Not supported: ${rejected}.`],
   ].join("\n\n");
 }
@@ -43,19 +47,44 @@ function withoutCommon(definitions: ConfigDef): ConfigDef {
   );
 }
 
+/** A plugin repeats fewer shared keys than this, because a link would save little. */
+const SHARED_KEYS_MIN = 6;
+
+/** Formats a plugin's keys. Those that an earlier plugin describes identically are only named. */
+function pluginKeys(config: ConfigDef, earlier: ReadonlyMap<string, ConfigDef>): string {
+  for (const [title, other] of earlier) {
+    const { shared = [], specific = [] } = Object.groupBy(Object.entries(config), ([name, key]) => {
+      const isShared = !key.isUnsupported && Object.hasOwn(other, name) &&
+        keyTable({ [name]: key }) === keyTable({ [name]: other[name] });
+      return isShared ? "shared" : "specific";
+    });
+    if (shared.length < SHARED_KEYS_MIN) continue;
+    const names = shared.map(([name]) => code(name)).join(", ");
+    return [
+      `These keys are the same as in [${title}](#${anchorOf(title)}): ${names}.`,
+      ...specific.length > 0 ? [keyTable(Object.fromEntries(specific))] : [],
+    ].join("\n\n");
+  }
+  return keyTable(config);
+}
+
 /** The `$Key` and `$Value` variants of a transform share one table. */
 async function pluginTables(catalog: Catalog, kind: PluginKind): Promise<string> {
   const variants = Map.groupBy(catalog.ofKind(kind), ({ className }) => className.split("$")[0]);
   const simpleName = (className: string) => className.replace(/^.*\./, "");
   const sections = [];
+  const earlier = new Map<string, ConfigDef>();
   for (const [className, entries] of variants) {
     const name = simpleName(className);
     const isAmbiguous = [...variants.keys()].filter((each) => simpleName(each) === name).length > 1;
+    const title = isAmbiguous ? `${name} (${className.split(".")[1]})` : name;
+    const { config } = await entries[0].load();
     sections.push([
-      `### ${isAmbiguous ? `${name} (${className.split(".")[1]})` : name}`,
+      `### ${title}`,
       entries.map((entry) => code(entry.className)).join(", "),
-      keyTable((await entries[0].load()).config),
+      pluginKeys(config, earlier),
     ].join("\n\n"));
+    earlier.set(title, config);
   }
   return sections.join("\n\n");
 }

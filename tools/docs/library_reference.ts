@@ -1,6 +1,6 @@
 /** The API references of the libraries, from their published types. They rely on the layout of `deno fmt`. */
 import { ErrorCode } from "../../protocol/errors.ts";
-import { code, type Section, sectionsWithContents } from "./markdown.ts";
+import { anchorOf, code, type Section, sectionsWithContents } from "./markdown.ts";
 
 const SECTION_MARKER = /^\/\/ # /m;
 
@@ -52,14 +52,12 @@ export function formatDeclarations(source: string): string {
 
 const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
 
-function libraryReference(...paths: string[]): string {
+function sectionsOf(...paths: string[]): Section[] {
   const parts = paths.flatMap((path) => read(path).split(SECTION_MARKER).slice(1));
-  const sections = parts.map((part): Section => {
+  return parts.map((part) => {
     const titleEnd = part.indexOf("\n");
     return { title: part.slice(0, titleEnd), body: formatDeclarations(part.slice(titleEnd)) };
   });
-  const connection = { title: "Connection", body: formatDeclarations(read("sdk/connection.d.ts")) };
-  return sectionsWithContents([...sections, connection]);
 }
 
 /** The published types cannot import `protocol/`, so they have a copy of its error names. */
@@ -70,7 +68,23 @@ export const KAFKA_ERROR_TYPES = {
     `${Object.keys(ErrorCode).map((name) => `  | "${name}"`).join("\n")};\n`,
 } as const;
 
-export const clientReference = (): string =>
-  libraryReference("sdk/client/api.d.ts", "sdk/codecs.d.ts");
-export const streamsReference = (): string =>
-  libraryReference("sdk/codecs.d.ts", "sdk/streams/api.d.ts");
+function sharedSections(): Section[] {
+  const connection = { title: "Connection", body: formatDeclarations(read("sdk/connection.d.ts")) };
+  return [...sectionsOf("sdk/codecs.d.ts"), connection];
+}
+
+export function clientReference(): string {
+  return sectionsWithContents([...sectionsOf("sdk/client/api.d.ts"), ...sharedSections()]);
+}
+
+/** Only names the declarations that both libraries share, and links to the client's reference. */
+export function streamsReference(): string {
+  const items = sharedSections().map(({ title, body }) => {
+    const names = [...new Set(body.match(/(?<=^### )\w+/gm))].map(code).join(", ");
+    return `- [${title}](client-api.md#${anchorOf(title)}): ${names}`;
+  });
+  return sectionsWithContents([
+    { title: "Shared with the client", body: items.join("\n") },
+    ...sectionsOf("sdk/streams/api.d.ts"),
+  ]);
+}

@@ -44,17 +44,21 @@ Deno.test("the client guide explains exactly the client's own error codes", () =
   assertEquals(section.match(/(?<=^\| `)\w+/gm), declaration.match(/(?<=")\w+/g));
 });
 
+Deno.test("the streams reference names every export that it shares with the client", () => {
+  const reference = streamsReference();
+  const names = read("codecs.d.ts").match(/(?<=^export \w+ )\w+/gm)!;
+  assertEquals(names.filter((name) => !reference.includes(`\`${name}\``)), []);
+});
+
 for (
-  const [library, generate] of Object.entries({
-    client: clientReference,
-    streams: streamsReference,
-  })
+  const [library, generate, paths] of [
+    ["client", clientReference, ["client/api.d.ts", "codecs.d.ts"]],
+    ["streams", streamsReference, ["streams/api.d.ts"]],
+  ] as const
 ) {
   Deno.test(`the ${library} reference has every export and every comment of the published types`, () => {
     // A file's first line describes the file.
-    const source = [`${library}/api.d.ts`, "codecs.d.ts"].map((path) =>
-      read(path).replace(/.*/, "")
-    ).join("");
+    const source = paths.map((path) => read(path).replace(/.*/, "")).join("");
     const reference = generate();
     const expected = [
       ...Array.from(source.matchAll(/^export \w+ (\w+)/gm), ([, name]) => `### ${name}\n`),

@@ -146,13 +146,14 @@ export const DOCUMENTED_METRICS: readonly Descriptor[] = CATEGORIES.flatMap(({ m
 );
 
 function row({ name, type, labelNames, help }: Descriptor): string[] {
-  return [code(name), type, labelNames.map(code).join(", ") || "–", escapeText(help)];
+  const labels = labelNames.length > 0 ? ` by ${labelNames.map(code).join(", ")}` : "";
+  return [code(name), type + labels, escapeText(help)];
 }
 
 export function metricsReference(): string {
   return sectionsWithContents(CATEGORIES.map(({ title, note, metrics }) => ({
     title,
     body: (note === undefined ? "" : `${note}\n\n`) +
-      table(["Metric", "Type", "Labels", "Description"], metrics.map(row)),
+      table(["Metric", "Type and labels", "Description"], metrics.map(row)),
   })));
 }

@@ -20,19 +20,20 @@ function kafkaVersions({ request }: Api): string {
   return request.latestUnstable ? `${range(min, max - 1)}, ${max} unstable` : range(min, max);
 }
 
+/** Formats the supported versions, followed by the advertised ones and Kafka's if they differ. */
+function versions(api: Api): string {
+  const entry = apiEntry(api.key);
+  if (entry === undefined) return "not supported";
+  const supported = range(entry.min, entry.max);
+  const others = { advertised: range(entry.advertisedMin, entry.max), Kafka: kafkaVersions(api) };
+  const notes = Object.entries(others).filter(([, value]) => value !== supported)
+    .map(([label, value]) => `(${label}: ${value})`);
+  return [supported, ...notes].join(" ");
+}
+
 function row(api: Api): string {
   const { key, name, listeners } = api;
-  const entry = apiEntry(key);
-  const cells = isRemoved(api)
-    ? ["–", "removed", "–", "–"]
-    : entry === undefined
-    ? [listeners.join(", "), kafkaVersions(api), "–", "not supported"]
-    : [
-      listeners.join(", "),
-      kafkaVersions(api),
-      range(entry.advertisedMin, entry.max),
-      range(entry.min, entry.max),
-    ];
+  const cells = isRemoved(api) ? ["–", "removed"] : [listeners.join(", "), versions(api)];
   return `| ${[key, name, ...cells].join(" | ")} |`;
 }
 
@@ -42,8 +43,8 @@ export function protocolMatrix(): string {
   return [
     `Takhin supports ${API_TABLE.length} of the ${present.length} APIs in Kafka 4.4.0.`,
     "",
-    "| Key | API | Listeners | Kafka 4.4.0 | Advertised | Supported |",
-    "| --: | --- | --- | --- | --- | --- |",
+    "| Key | API | Listeners | Versions |",
+    "| --: | --- | --- | --- |",
     ...APIS.map(row),
   ].join("\n");
 }

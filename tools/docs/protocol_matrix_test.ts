@@ -13,7 +13,7 @@ function cellsOf(api: string): string[] {
 }
 
 Deno.test("protocol matrix: distinguishes supported versions from advertised ones", () => {
-  assertEquals(cellsOf("Produce"), ["0", "Produce", "broker", "3-13", "0-13", "3-13"]);
+  assertEquals(cellsOf("Produce"), ["0", "Produce", "broker", "3-13 (advertised: 0-13)"]);
 });
 
 Deno.test("protocol matrix: marks every API without a handler as not supported", () => {
@@ -21,14 +21,13 @@ Deno.test("protocol matrix: marks every API without a handler as not supported",
     apiEntry(key) === undefined && request.versions !== "none"
   );
   for (const { name } of missing) {
-    assertEquals(cellsOf(name).slice(4), ["–", "not supported"], name);
+    assertEquals(cellsOf(name)[3], "not supported", name);
   }
 });
 
 Deno.test("protocol matrix: marks removed APIs and unstable versions", () => {
-  assertEquals(cellsOf("LeaderAndIsr").slice(2), ["–", "removed", "–", "–"]);
-  const [, , , kafka, advertised] = cellsOf("InitProducerId");
-  assertEquals([kafka, advertised], ["0-5, 6 unstable", "0-5"]);
+  assertEquals(cellsOf("LeaderAndIsr").slice(2), ["–", "removed"]);
+  assertEquals(cellsOf("InitProducerId")[3], "0-5 (Kafka: 0-5, 6 unstable)");
 });
 
 Deno.test("protocol matrix: lists every API once, sorted by key", () => {
