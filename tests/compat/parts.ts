@@ -3,6 +3,7 @@ import { credentials } from "./credentials/drill.ts";
 import { disaster } from "./disaster/drill.ts";
 import { grayFailures } from "./gray_failures/mod.ts";
 import { inPlace } from "./in_place/mod.ts";
+import { upgrade } from "./in_place/upgrade.ts";
 import { incidents } from "./incidents/mod.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
@@ -24,6 +25,7 @@ import { dumpLog } from "./parts/dump_log.ts";
 import { executable } from "./parts/executable.ts";
 import { failover } from "./parts/failover.ts";
 import { fiveNodes } from "./parts/five_nodes.ts";
+import { flink } from "./parts/flink.ts";
 import { directories } from "./parts/directories.ts";
 import { groups } from "./parts/groups.ts";
 import { kafkaReleases } from "./parts/kafka_releases.ts";
@@ -395,6 +397,20 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "server/catch_up.ts",
       "server/node_encryption.ts",
     ],
+  },
+  upgrade: {
+    run: upgrade,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 110, full: 220 },
+    protects: ["protocol/metadata_records/", "peers/", "tests/compat/in_place/"],
+  },
+  flink: {
+    run: flink,
+    lane: "parallel",
+    rotates: true,
+    seconds: { small: 45, full: 90 },
+    protects: ["coordinator/transaction/", "tests/support/flink/"],
   },
   tiered: {
     run: tiered,

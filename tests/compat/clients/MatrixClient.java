@@ -50,7 +50,7 @@ public final class MatrixClient {
     }
 
     /** Adds the properties that security.ts passes in the environment. */
-    private static void addSecurity(Properties config) throws IOException {
+    static void addSecurity(Properties config) throws IOException {
         config.load(new StringReader(System.getenv().getOrDefault("COMPAT_CLIENT_SECURITY", "")));
     }
 

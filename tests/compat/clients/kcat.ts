@@ -14,7 +14,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const utf8 = (text: string) => encoder.encode(text);
 
-const optionsOf = (security: ClientSecurity | undefined) =>
+export const kcatSecurityOptions = (security: ClientSecurity | undefined): string[] =>
   security === undefined ? [] : Object.entries(librdkafkaSettings(security)).flatMap((
     [key, value],
   ) => ["-X", `${key}=${value}`]);
@@ -38,7 +38,7 @@ export async function kcatWrite(
   security?: ClientSecurity,
 ): Promise<void> {
   const records = linesOf(await Deno.readTextFile(input)).map(recordOf);
-  const options = optionsOf(security);
+  const options = kcatSecurityOptions(security);
   const headers = HEADERS.flatMap(([name, value]) => ["-H", `${name}=${value}`]);
   for (const [partition, partitionRecords] of Map.groupBy(records, (record) => record.partition)) {
     const file = `${input}-${partition}`;
@@ -78,7 +78,16 @@ export async function* kcatRead(
 ): AsyncGenerator<[topic: string, lines: string[]]> {
   for (const topic of topics) {
     const from = ["-b", bootstrap, "-t", topic, "-o", "beginning"];
-    const command = ["kcat", "-C", "-q", "-e", ...optionsOf(security), ...from, "-f", FORMAT];
+    const command = [
+      "kcat",
+      "-C",
+      "-q",
+      "-e",
+      ...kcatSecurityOptions(security),
+      ...from,
+      "-f",
+      FORMAT,
+    ];
     yield [topic, parse(await mustRun(command, { env: security?.environment }))];
   }
 }

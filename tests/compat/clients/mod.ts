@@ -9,10 +9,10 @@ import {
   asEnvironment,
   type ClientSecurity,
   franzGoSettings,
-  javaProperties,
+  javaEnvironment,
   kafkajsSettings,
   kafkaPythonSettings,
-  librdkafkaSettings,
+  librdkafkaEnvironment,
 } from "./security.ts";
 import { adaptForKcat, kcatRead, kcatWrite } from "./kcat.ts";
 
@@ -105,12 +105,12 @@ const FRANZ_GO_COMMAND = [cached("franz-go/client")];
 const java = program(
   "java",
   JAVA_COMMAND,
-  (security) => ({ COMPAT_CLIENT_SECURITY: javaProperties(security) }),
+  javaEnvironment,
 );
 const confluent = program(
   "confluent-kafka",
   [PYTHON, compatFile("clients/confluent_client.py")],
-  (security) => asEnvironment(librdkafkaSettings(security)),
+  librdkafkaEnvironment,
 );
 const kafkaPython: Writer & Reader = {
   ...program(

@@ -1,5 +1,7 @@
 /** Translates TLS and SASL settings into each client's configuration. */
+import { ClusterClient } from "../../../client/cluster.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
+import { clientFactory } from "../../../sdk/runtime/clients.ts";
 
 const CA_FILE = testdataPath("tls/ca.crt");
 /** The client's private key and certificate. */
@@ -21,6 +23,12 @@ export interface ClientSecurity {
   readonly environment?: Settings;
 }
 
+/** TLS with a password, which all clients support. */
+export interface PasswordSecurity extends ClientSecurity {
+  readonly protocol: "SASL_SSL";
+  readonly sasl: NonNullable<ClientSecurity["sasl"]> & { readonly mechanism: "SCRAM-SHA-512" };
+}
+
 type Settings = Readonly<Record<string, string>>;
 
 const hasTls = ({ protocol }: ClientSecurity) => protocol !== "SASL_PLAINTEXT";
@@ -31,6 +39,26 @@ const hasToken = ({ sasl }: ClientSecurity) => sasl?.mechanism === "OAUTHBEARER"
 export const asEnvironment = (settings: unknown) => ({
   COMPAT_CLIENT_SECURITY: JSON.stringify(settings),
 });
+
+export const javaEnvironment = (security: ClientSecurity): Settings => ({
+  COMPAT_CLIENT_SECURITY: javaProperties(security),
+});
+
+export const librdkafkaEnvironment = (security: ClientSecurity): Settings =>
+  asEnvironment(librdkafkaSettings(security));
+
+/** Returns Takhin's own client, which the caller must close. */
+export function takhinClient(
+  bootstrapServers: string,
+  security: PasswordSecurity | undefined,
+  retryTimeoutMs?: number,
+): ClusterClient {
+  if (security === undefined) return new ClusterClient({ bootstrapServers, retryTimeoutMs });
+  const { mechanism, user: username, password } = security.sasl;
+  const tls = { ca: Deno.readTextFileSync(CA_FILE) };
+  const options = { bootstrapServers, tls, sasl: { mechanism, username, password } };
+  return clientFactory(options, "compat")({ retryTimeoutMs });
+}
 
 export function librdkafkaSettings(security: ClientSecurity): Settings {
   const { protocol, sasl } = security;

@@ -6,18 +6,37 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
 import { type ProgramResult, runText } from "../../support/processes/run.ts";
 import {
-  type RunningNode,
+  RunningNode,
   startKafka,
   startKafkaRelease,
   startTakhin,
 } from "../../support/processes/running_node.ts";
-import { takhinInvocation } from "../../support/processes/takhin.ts";
+import {
+  sourceCommand,
+  TAKHIN_ENV,
+  TAKHIN_READY,
+  takhinInvocation,
+} from "../../support/processes/takhin.ts";
 import { requireTrue } from "../report.ts";
-import { adminProperties, type Layout, type PlannedNode, writeNodeConfigs } from "./layout.ts";
+import {
+  adminProperties,
+  INITIAL_USERS,
+  type Layout,
+  type PlannedNode,
+  writeNodeConfigs,
+} from "./layout.ts";
 
-export type Software = "Kafka" | "Takhin";
+export type Software = "Kafka" | "Takhin" | "the previous release";
 
 export const WAIT_TIMEOUT_MS = 180_000;
+
+/** The nodes share a machine, so they cannot use the default HTTP ports. */
+const httpEnvironment = (): Record<string, string> => ({
+  TAKHIN_HTTP_ADDRESS: `${HOST}:${freePort()}`,
+  TAKHIN_REGISTRY_ADDRESS: "",
+  TAKHIN_PROXY_ADDRESS: "",
+  TAKHIN_CONNECT_ADDRESS: "",
+});
 
 export class MixedCluster implements AsyncDisposable {
   /** In the order of their replacement. */
@@ -38,9 +57,14 @@ export class MixedCluster implements AsyncDisposable {
     return this.nodes.filter(({ isBroker }) => isBroker);
   }
 
-  /** The plaintext addresses, for the load. */
+  /** The addresses for the load. */
   get bootstrap(): string {
     return this.brokers.map(({ port }) => `${HOST}:${port}`).join();
+  }
+
+  /** The directory to which the caller must extract the previous release before starting it. */
+  get previousSource(): string {
+    return joinPath(this.directory, "previous");
   }
 
   /** The product that last ran on the node. */
@@ -62,22 +86,20 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Starts nodes that need each other to become ready. */
-  async startTogether(nodes: readonly PlannedNode[]): Promise<void> {
-    const starts = nodes.map((node) => this.start(node));
+  async startTogether(nodes: readonly PlannedNode[], software?: Software): Promise<void> {
+    const starts = nodes.map((node) => this.start(node, software));
     // After a failure, the other nodes must still be recorded, so that they are killed.
     await Promise.allSettled(starts);
     await Promise.all(starts);
   }
 
   private launch(node: PlannedNode, software: Software): Promise<RunningNode> {
-    if (software === "Takhin") {
-      // The nodes share a machine, so they cannot use the default HTTP ports.
-      return startTakhin(node, {
-        TAKHIN_HTTP_ADDRESS: `${HOST}:${freePort()}`,
-        TAKHIN_REGISTRY_ADDRESS: "",
-        TAKHIN_PROXY_ADDRESS: "",
-        TAKHIN_CONNECT_ADDRESS: "",
-      });
+    if (software === "Takhin") return startTakhin(node, httpEnvironment());
+    if (software === "the previous release") {
+      const args = ["start", "--config", node.config, "--set", `cluster.id=${node.clusterId}`];
+      const env = { ...TAKHIN_ENV, ...httpEnvironment(), TAKHIN_INITIAL_USERS: INITIAL_USERS };
+      const command = [...sourceCommand(this.previousSource), ...args];
+      return new RunningNode(software, node, command, { env }).ready(new RegExp(TAKHIN_READY));
     }
     const { release } = this.layout;
     return release === null

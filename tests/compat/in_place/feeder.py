@@ -6,6 +6,8 @@ Each number goes to every partition of every topic. It prints each number that i
 only if all records were acknowledged. `expectedKey` in load.ts has the same rule for the keys.
 """
 
+import json
+import os
 import select
 import sys
 
@@ -23,6 +25,7 @@ def delivered(error, _message):
 
 
 producer = Producer({
+    **json.loads(os.environ.get("COMPAT_CLIENT_SECURITY", "{}")),
     "bootstrap.servers": bootstrap,
     "enable.idempotence": True,
     "message.timeout.ms": 0,

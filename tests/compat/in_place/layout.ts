@@ -7,7 +7,7 @@ import type { Configs } from "../../../server/local_cluster/node_configs.ts";
 import { plainJaas } from "../../support/credentials.ts";
 import { type NodeSite, writeProperties } from "../../support/processes/node_site.ts";
 import { freePort, HOST } from "../../support/processes/ports.ts";
-import { javaProperties } from "../clients/security.ts";
+import { javaProperties, type PasswordSecurity } from "../clients/security.ts";
 import { requireTrue } from "../report.ts";
 
 export interface Layout {
@@ -18,6 +18,8 @@ export interface Layout {
   readonly hasDynamicQuorum: boolean;
   /** Whether nodes and the operator use TLS and SASL, and the load needs ACLs. */
   readonly isSecured: boolean;
+  /** If set, the load also uses TLS and SASL. */
+  readonly loadSecurity?: PasswordSecurity;
 }
 
 const NAME = /^(current|\d+\.\d+\.\d+)-(combined|dedicated)-(static|dynamic)-(plaintext|secured)$/;
@@ -55,6 +57,15 @@ const SCRAM = "SCRAM-SHA-512";
 const scramJaas = (user: string): string =>
   "org.apache.kafka.common.security.scram.ScramLoginModule required " +
   `username="${user}" password="${PASSWORD}";`;
+
+export const LOAD_SECURITY: PasswordSecurity = {
+  protocol: "SASL_SSL",
+  sasl: { mechanism: SCRAM, user: "application", password: PASSWORD },
+};
+
+/** The value of `takhin.initial.users`, for a cluster that Kafka has not formatted. */
+export const INITIAL_USERS: string = ["node", "admin", LOAD_SECURITY.sasl.user]
+  .map((user) => `${user}:${PASSWORD}`).join(";");
 
 const COMMON_CONFIGS: Configs = {
   "controller.listener.names": "CONTROLLER",
@@ -123,13 +134,14 @@ function nodeConfigs(layout: Layout, node: NodeIdentity, voters: readonly NodeId
     ...isController && { CONTROLLER: node.controllerPort },
   };
   const protocol = layout.isSecured ? "SASL_SSL" : "PLAINTEXT";
+  const loadProtocol = layout.loadSecurity?.protocol ?? "PLAINTEXT";
   const quorumKey = layout.hasDynamicQuorum ? "bootstrap.servers" : "voters";
   return {
     "node.id": String(id),
     "process.roles": [isBroker && "broker", isController && "controller"].filter(Boolean).join(),
     "listeners": Object.entries(ports).map(([name, port]) => `${name}://${HOST}:${port}`).join(),
     "listener.security.protocol.map":
-      `CLIENT:PLAINTEXT,ADMIN:${protocol},INTERNAL:${protocol},CONTROLLER:${protocol}`,
+      `CLIENT:${loadProtocol},ADMIN:${protocol},INTERNAL:${protocol},CONTROLLER:${protocol}`,
     [`controller.quorum.${quorumKey}`]: voters.map(({ id, controllerPort }) =>
       `${layout.hasDynamicQuorum ? "" : `${id}@`}${HOST}:${controllerPort}`
     ).join(),

@@ -4,6 +4,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import { committedRecords } from "../../support/client/topic_contents.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
 import { addTopics } from "../../support/topics.ts";
+import { librdkafkaEnvironment } from "../clients/security.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 import { requireSame, requireTrue } from "../report.ts";
 import { PROCESSOR_KINDS } from "../transactions/kinds.ts";
@@ -31,7 +32,13 @@ export class Load implements AsyncDisposable {
     // A static member of librdkafka is fenced permanently if its short session expires during a failover.
     this.pipelines = PROCESSOR_KINDS[version].filter(({ name }) => name !== "kafkajs").map((kind) =>
       new Pipeline(
-        { ...kind, count: 1, hasStatic: false, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
+        {
+          ...kind,
+          count: 1,
+          hasStatic: false,
+          transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+          security: cluster.layout.loadSecurity,
+        },
         version,
         0,
         () => cluster.bootstrap,
@@ -49,15 +56,18 @@ export class Load implements AsyncDisposable {
     await cluster.withAdmin((admin) =>
       addTopics(admin, topics.map((topic) => ({ ...topic, partitions: PARTITIONS })))
     );
-    if (cluster.layout.isSecured) {
+    const { isSecured, loadSecurity } = cluster.layout;
+    if (isSecured) {
+      const principal = `User:${loadSecurity?.sasl.user ?? "ANONYMOUS"}`;
       const resources = ["--topic", "*", "--group", "*", "--transactional-id", "*"];
-      await cluster.command("acl", "add", "User:ANONYMOUS", "read,write", ...resources);
+      await cluster.command("acl", "add", principal, "read,write", ...resources);
     }
     await cluster.waitUntilInSync();
     const args = [cluster.bootstrap, String(PARTITIONS), COMPACTED];
     const inputs = pipelines.map(({ input }) => input);
     const command = [PYTHON, compatFile("in_place/feeder.py"), ...args, ...inputs];
     this.feeder = new RunningProgram("the feeder", command, {
+      env: loadSecurity && librdkafkaEnvironment(loadSecurity),
       stdin: "piped",
       logPath: joinPath(cluster.directory, "feeder.log"),
       onLines: (lines) => this.sent += lines.length,

@@ -1,5 +1,6 @@
 /** Builds the directories of the cache. */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { installJars } from "../../support/processes/kafka.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { cached, compatFile, emptyDirectory } from "../paths.ts";
 
@@ -27,6 +28,20 @@ async function digestOf(paths: readonly string[]): Promise<string> {
   const texts = await Promise.all(paths.map((path) => Deno.readTextFile(path)));
   const bytes = new TextEncoder().encode(texts.join("\0"));
   return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
+}
+
+/** Installs the jars of a POM file in this directory, and compiles `source` next to them. */
+export function installJavaProgram(
+  name: string,
+  pom: string,
+  source: string,
+  log: (line: string) => void,
+): Promise<void> {
+  const path = compatFile(source);
+  return buildIfChanged(name, [compatFile(`install/${pom}`), path], log, async (directory) => {
+    await installJars(pom, directory);
+    await mustRun(["javac", "-proc:none", "-d", directory, "-cp", `${directory}/*`, path]);
+  });
 }
 
 /** Builds a virtual environment from a requirements file in this directory. */

@@ -1,17 +1,11 @@
 /** Installs the catalog and the readers that `tests/support/connect/iceberg/` runs. */
 import { installJars } from "../../support/processes/kafka.ts";
-import { mustRun } from "../../support/processes/run.ts";
 import { compatFile } from "../paths.ts";
-import { buildIfChanged, installPython } from "./build.ts";
+import { buildIfChanged, installJavaProgram, installPython } from "./build.ts";
 
 export function installIcebergCatalog(log: (line: string) => void): Promise<void> {
-  const pom = "iceberg_catalog.xml";
-  const source = compatFile("../support/connect/iceberg/RestCatalog.java");
-  const inputs = [compatFile(`install/${pom}`), source];
-  return buildIfChanged("iceberg-catalog", inputs, log, async (directory) => {
-    await installJars(pom, directory);
-    await mustRun(["javac", "-proc:none", "-d", directory, "-cp", `${directory}/*`, source]);
-  });
+  const source = "../support/connect/iceberg/RestCatalog.java";
+  return installJavaProgram("iceberg-catalog", "iceberg_catalog.xml", source, log);
 }
 
 export function installDuckDb(log: (line: string) => void): Promise<void> {

@@ -27,6 +27,7 @@ public final class CommittedReader {
             "key.deserializer", StringDeserializer.class.getName(),
             "value.deserializer", StringDeserializer.class.getName(),
             "isolation.level", "read_committed"));
+        MatrixClient.addSecurity(config);
         try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(config);
                 PrintStream lines = new PrintStream(args[3], StandardCharsets.UTF_8)) {
             for (int index = 0; index < Integer.parseInt(args[2]); index++) {

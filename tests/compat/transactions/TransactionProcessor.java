@@ -54,7 +54,7 @@ public final class TransactionProcessor {
     private volatile boolean leaving;
     private int count;
 
-    private TransactionProcessor(String[] args) {
+    private TransactionProcessor(String[] args) throws IOException {
         input = args[2];
         output = args[3];
         name = args[4] + "." + ProcessHandle.current().pid();
@@ -85,11 +85,13 @@ public final class TransactionProcessor {
             "reconnect.backoff.max.ms", "500",
             "key.serializer", StringSerializer.class.getName(),
             "value.serializer", StringSerializer.class.getName()));
+        MatrixClient.addSecurity(producerConfig);
+        MatrixClient.addSecurity(consumerConfig);
         producer = new KafkaProducer<>(producerConfig);
         consumer = new KafkaConsumer<>(consumerConfig);
     }
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws IOException {
         OUT.println("started " + ProcessHandle.current().pid());
         TransactionProcessor processor = new TransactionProcessor(args);
         Thread commandReader = new Thread(processor::readCommands);

@@ -6,6 +6,7 @@ librdkafka may rebalance during any call. The group metadata is therefore read b
 records consumed before a rebalance cannot be committed after it.
 """
 
+import json
 import os
 import sys
 import threading
@@ -23,6 +24,7 @@ HANGING_SECONDS = 20
 ABORT_EVERY = 7
 
 bootstrap, group, source, target, transactional_id, instance_id, timeout_ms = sys.argv[1:8]
+security = json.loads(os.environ.get("COMPAT_CLIENT_SECURITY", "{}"))
 leaving = threading.Event()
 stall_ms = 0
 busy_since = None
@@ -122,6 +124,7 @@ def move(messages, metadata, number):
 emit(f"started {os.getpid()}")
 threading.Thread(target=read_commands, daemon=True).start()
 consumer = Consumer({
+    **security,
     "bootstrap.servers": bootstrap,
     "group.id": group,
     "auto.offset.reset": "earliest",
@@ -132,6 +135,7 @@ consumer = Consumer({
     **({} if instance_id == "-" else {"group.instance.id": instance_id}),
 })
 producer = Producer({
+    **security,
     "bootstrap.servers": bootstrap,
     "transactional.id": transactional_id,
     "transaction.timeout.ms": int(timeout_ms),

@@ -1,6 +1,7 @@
 /** The clients that move records, and their settings. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
+import type { PasswordSecurity } from "../clients/security.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 
 export interface ProcessorKind {
@@ -14,6 +15,8 @@ export interface ProcessorKind {
   readonly command: readonly string[];
   /** The default is short enough for `Pipeline.stall` to exceed it. */
   readonly transactionTimeoutMs?: number;
+  /** The default is plaintext. The KafkaJS processor does not support this. */
+  readonly security?: PasswordSecurity;
 }
 
 const JAVA_HEAP_MIB = 64;

@@ -2,12 +2,13 @@
  * The processors of one client between an input and an output topic. Restarts them until
  * all records are moved.
  */
-import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
 import { mustRun } from "../../support/processes/run.ts";
+import { kcatSecurityOptions } from "../clients/kcat.ts";
+import { javaEnvironment, librdkafkaEnvironment, takhinClient } from "../clients/security.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { checkOutput } from "./output_checker.ts";
 import type { ProcessorKind } from "./kinds.ts";
@@ -69,12 +70,16 @@ export class Pipeline implements AsyncDisposable {
     return this.kind.name;
   }
 
+  private get kcatConnection(): string[] {
+    return ["-b", this.bootstrap(), ...kcatSecurityOptions(this.kind.security)];
+  }
+
   /** Produces the input: consecutive numbers in each partition. */
   async fill(): Promise<void> {
     const path = joinPath(this.directory, `${this.input}.txt`);
     for (const [partition, size] of this.sizes.entries()) {
       await Deno.writeTextFile(path, Array.from({ length: size }, (_, i) => `${i}\n`).join(""));
-      const target = ["-b", this.bootstrap(), "-t", this.input, "-p", String(partition)];
+      const target = [...this.kcatConnection, "-t", this.input, "-p", String(partition)];
       await mustRun(["kcat", "-P", ...target, "-X", "enable.idempotence=true", "-l", path]);
     }
     await Deno.remove(path);
@@ -88,14 +93,15 @@ export class Pipeline implements AsyncDisposable {
     const { kind, group, input, output } = this;
     const id = `${group}-${slot}`;
     const instance = kind.hasStatic && slot === 0 ? id : "-";
-    const log = joinPath(this.directory, `${id}.log`);
+    const logPath = joinPath(this.directory, `${id}.log`);
     const target = [this.bootstrap(), group, input, output, id, instance];
     const { transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } = kind;
     const command = [...kind.command, ...target, String(transactionTimeoutMs), kind.protocol];
+    const environmentOf = kind.name === "java" ? javaEnvironment : librdkafkaEnvironment;
     const processor = new Processor(
       `${id}, start ${++this.started}`,
       command,
-      log,
+      { logPath, env: kind.security && environmentOf(kind.security) },
       this.counts,
       () => this.onExit(slot),
     );
@@ -150,7 +156,7 @@ export class Pipeline implements AsyncDisposable {
    * unavailable.
    */
   async progress(): Promise<number | null> {
-    using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "progress" });
+    using client = takhinClient(this.bootstrap(), this.kind.security);
     try {
       const committed = await committedOffsets(client, this.group);
       return [...committed.values()].reduce((sum, { offset }) => sum + offset, 0);
@@ -177,7 +183,8 @@ export class Pipeline implements AsyncDisposable {
   async checkExactlyOnce(): Promise<string> {
     const path = joinPath(this.directory, `${this.output}.txt`);
     const reader = [...javaCommand(HEAP_MIB, "error"), "CommittedReader"];
-    await mustRun([...reader, this.bootstrap(), this.output, String(PARTITIONS), path]);
+    const env = this.kind.security && javaEnvironment(this.kind.security);
+    await mustRun([...reader, this.bootstrap(), this.output, String(PARTITIONS), path], { env });
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
     const { records, transactions } = checkOutput(lines, this.sizes);
     const kcat = await this.readWithKcat("read_committed");
@@ -189,7 +196,7 @@ export class Pipeline implements AsyncDisposable {
   }
 
   private async readWithKcat(isolation: string): Promise<string[]> {
-    const from = ["-b", this.bootstrap(), "-t", this.output, "-o", "beginning"];
+    const from = [...this.kcatConnection, "-t", this.output, "-o", "beginning"];
     const options = ["-X", `isolation.level=${isolation}`, "-f", "%p %s\n"];
     const output = await mustRun(["kcat", "-C", "-q", "-e", ...from, ...options]);
     return new TextDecoder().decode(output).split("\n").slice(0, -1);
@@ -197,7 +204,7 @@ export class Pipeline implements AsyncDisposable {
 
   /** Checks that the committed offsets equal the input's end offsets. */
   private async requireOffsets(): Promise<void> {
-    using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "verifier" });
+    using client = takhinClient(this.bootstrap(), this.kind.security);
     const committed = await committedOffsets(client, this.group);
     for (const [partition, size] of this.sizes.entries()) {
       const found = committed.get(partitionName(this.input, partition))?.offset;

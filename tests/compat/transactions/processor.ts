@@ -17,7 +17,7 @@
  *
  * The input line `stall MS` makes it stall in its next transaction. Any other line makes it leave.
  */
-import { RunningProgram } from "../../support/processes/running_program.ts";
+import { type LaunchOptions, RunningProgram } from "../../support/processes/running_program.ts";
 
 const LEAVE_MS_MAX = 60_000;
 
@@ -49,12 +49,12 @@ export class Processor {
   constructor(
     name: string,
     command: readonly string[],
-    logPath: string,
+    options: Pick<LaunchOptions, "logPath" | "env">,
     private readonly counts: ProcessorCounts,
     onExit: () => void,
   ) {
     const onLines = (lines: readonly string[]) => lines.forEach((line) => this.handleLine(line));
-    this.program = new RunningProgram(name, command, { stdin: "piped", logPath, onLines });
+    this.program = new RunningProgram(name, command, { ...options, stdin: "piped", onLines });
     this.program.exited.then(() => {
       if (!this.isStopping && !this.hasFailed) this.problem = this.program.error("exited");
       onExit();
