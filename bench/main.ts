@@ -179,7 +179,7 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
   if (writes) {
     const machine = await describeMachine(kafka.version);
     [report, environment] = withEnvironment(
-      planned.full ? forFullRun(report, machine) : report,
+      planned.full ? forFullRun(report, machine, VERSION) : report,
       machine,
     );
   }

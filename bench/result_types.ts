@@ -41,7 +41,7 @@ export type Environment = readonly (readonly string[])[];
 
 /** How a section was measured. */
 export interface Run {
-  readonly version?: string;
+  readonly version: string;
   readonly commit: string;
   readonly rounds: number;
   readonly date?: string;

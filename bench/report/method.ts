@@ -19,14 +19,20 @@ const METHOD = `
   per GiB says more about a broker than MB/s. Kafka spreads requests over many threads and gains more from additional cores than
   Takhin does, so the throughput ratios do not carry over to large servers. Background work competes with the event loop for a
   core, which raises tail latencies. Differences within the range of the rounds are noise.
+- **Overload.** At a fixed rate, a p99 above 100 ms indicates a saturated broker or machine. It measures a backlog,
+  so do not derive a ratio from it.
 `;
 
 export function describeRun(run: Run | undefined): string {
   if (run === undefined) return "an unknown commit";
-  const { commit, rounds, date, environment = [] } = run;
-  const details = [rounds === 1 ? "1 round" : `${rounds} rounds`, ...date ? [date] : []];
+  const { version, commit, rounds, date, environment = [] } = run;
+  const details = [
+    `commit ${commit}`,
+    rounds === 1 ? "1 round" : `${rounds} rounds`,
+    ...date ? [date] : [],
+  ];
   const differences = environment.map(([name, value]) => `; ${name}: ${value}`).join("");
-  return `commit ${commit} (${details.join(", ")}${differences})`;
+  return `Takhin ${version} (${details.join(", ")}${differences})`;
 }
 
 /** States the commit once if all sections share it, and otherwise lists the sections of each. */
@@ -50,7 +56,7 @@ export function methodMarkdown(report: Report): string {
     provenance(report),
     ...missing.length === 0 ? [] : [`**Parts without results:** ${missing.join(", ")}.\n`],
     table(["", ""], report.environment) + METHOD,
-    "[Additional benchmarks](EXTRAS.md) cover the services and libraries. " +
+    "[Additional benchmarks](EXTRAS.md) cover availability, connectors and libraries. " +
     "To repeat the measurements, see [Benchmarks](../docs/internals/benchmarks.md).\n",
   ].join("\n");
 }

@@ -5,7 +5,6 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
-import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
 import { describeRun, methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
@@ -46,12 +45,12 @@ export function withEnvironment(
   return [report, differences.length === 0 ? undefined : differences];
 }
 
-/** Returns the report that a full run in `current` starts from. It keeps only the extra parts. */
-export function forFullRun(report: Report, current: Environment): Report {
+/** Returns the report that a full run starts from. It keeps only the extra parts of that version. */
+export function forFullRun(report: Report, current: Environment, version: string): Report {
   const values = new Map(current.map(([name, value]) => [name, value]));
   const sections = report.sections.flatMap((section) => {
     const { run } = section;
-    if (!run?.extra) return [];
+    if (!run?.extra || run.version !== version) return [];
     const rows = [...report.environment, ...run.environment ?? []];
     const environment = [...new Map(rows.map(([name, value]) => [name, value]))]
       .filter(([name, value]) => values.get(name) !== value);
@@ -84,10 +83,10 @@ function extrasMarkdown({ sections }: Report): string {
     "# Additional benchmarks\n",
     "These parts run separately from the [main comparison](RESULTS.md), which describes the method " +
     "and the machine.\n",
-    "## Results\n",
+    "## Measurements\n",
     ...sections.filter(({ run }) => run?.extra).flatMap((section) => [
-      sectionMarkdown(section, { targets: false }),
-      `Measured at ${describeRun(section.run)}.\n`,
+      sectionMarkdown(section, { isPublished: true }),
+      `Measured with ${describeRun(section.run)}.\n`,
     ]),
   ].join("\n");
 }
@@ -105,16 +104,12 @@ export function render(
   }
   const overviewSvg = overview(sections);
   if (overviewSvg !== null) plots.set(OVERVIEW, overviewSvg);
-  const comparisons = sections.filter((each) => !isText(each) && each.brokers.includes(KAFKA));
-  const standalone = sections.filter((each) => !comparisons.includes(each));
   const page = [
-    "# Takhin vs. Apache Kafka\n",
+    "# Benchmark results\n",
     methodMarkdown({ ...report, sections }),
     summaryMarkdown(sections, explanations),
     "## Details\n",
-    ...[...comparisons, ...standalone].map((section) =>
-      sectionMarkdown(section, { targets: false })
-    ),
+    ...sections.map((section) => sectionMarkdown(section, { isPublished: true })),
   ].join("\n");
   const chart = overviewSvg === null ? "" : `\n![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`;
   return {

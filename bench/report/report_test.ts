@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import type { Section, TextSection } from "../result_types.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
-import { HEADLINES, headlineTable } from "./headline.ts";
+import { HEADLINES, headlineTables } from "./headline.ts";
 import {
   forFullRun,
   readExplanations,
@@ -28,13 +28,14 @@ function produce(takhin: number, title = "Produce") {
 }
 
 const MICRO = { title: "Micro", text: "" };
+const version = "1.0.0";
 const ORDER = ["micro", "produce"];
 
 const add = (report: Report, section: Section | TextSection, commit = "abc1234") =>
   withSection(
     report,
     section.title.toLowerCase(),
-    { ...section, run: { commit, rounds: 3 } },
+    { ...section, run: { version, commit, rounds: 3 } },
     ORDER,
   );
 
@@ -59,12 +60,13 @@ Deno.test("report: a missed target is listed with its explanation, separately fr
   );
 });
 
-Deno.test("report: the method is first, and comparisons with Kafka precede the other sections", () => {
+Deno.test("report: the method is first, and no table has a ratio", () => {
   const { page } = render(add(add(EMPTY, MICRO), produce(90)), {});
   assertEquals(
     [...page.matchAll(/^###? (.*)$/gm)].map(([, title]) => title),
-    ["Method", "Summary", "Where Kafka wins", "Details", "Produce", "Micro"],
+    ["Method", "Summary", "Where Kafka wins", "Details", "Micro", "Produce"],
   );
+  assertEquals(page.includes("0.90"), false);
 });
 
 Deno.test("report: the commit is stated once, unless the sections come from different commits", () => {
@@ -80,19 +82,20 @@ Deno.test("report: a run in another environment records its differences, and oth
   assertEquals(withEnvironment(first, original), [first, undefined]);
   const [report, environment] = withEnvironment(first, [original[0], ["Kafka", "4.4.0"]]);
   assertEquals(report.environment, original);
-  const run = { commit: "abc1234", rounds: 3, environment };
+  const run = { version, commit: "abc1234", rounds: 3, environment };
   const { page } = render(withSection(report, "micro", { ...MICRO, run }, ORDER), {});
-  assertMatch(page, /\(3 rounds; Kafka: 4\.4\.0\): Micro\n.*\(3 rounds\): Produce\n/);
+  assertMatch(page, /3 rounds; Kafka: 4\.4\.0\): Micro\n.*3 rounds\): Produce\n/);
 });
 
-Deno.test("report: a full run keeps only the extra parts, on their own page and with their machine", () => {
-  const run = { commit: "def5678", rounds: 3, extra: true } as const;
+Deno.test("report: a full run keeps only its version's extra parts, on their own page and with their machine", () => {
+  const run = { version, commit: "def5678", rounds: 3, extra: true } as const;
   const old = withSection(add(EMPTY, produce(90)), "micro", { ...MICRO, run }, ORDER);
-  const kept = forFullRun(old, [["machine", "8 cores"]]);
+  const kept = forFullRun(old, [["machine", "8 cores"]], version);
+  assertEquals(forFullRun(old, [], "2.0.0").sections, []);
   assertEquals(kept.sections.map(({ title }) => title), ["Micro"]);
   const { page, extras } = render(add(kept, produce(150)), {});
-  assertMatch(page, /All figures come from commit abc1234[^]*8 cores/);
-  assertMatch(extras, /### Micro[^]*def5678 \(3 rounds; machine: 2 cores\)/);
+  assertMatch(page, /All figures come from Takhin 1\.0\.0 \(commit abc1234[^]*8 cores/);
+  assertMatch(extras, /### Micro[^]*def5678, 3 rounds; machine: 2 cores\)/);
 });
 
 Deno.test("report: a failed part is named until it has been run again", () => {
@@ -123,8 +126,8 @@ Deno.test("report: the summary lists exactly the figures in which Kafka is bette
 
 Deno.test("report: every row of the summary table exists in the stored results", async () => {
   const { sections } = await readReport();
-  const lines = headlineTable(sections).split("\n");
-  for (const { label } of HEADLINES.filter(({ isOptional }) => !isOptional)) {
+  const lines = headlineTables(sections).join("").split("\n");
+  for (const [label] of Object.values(HEADLINES).flat()) {
     assertEquals(lines.filter((line) => line.startsWith(`| ${label} `)).length, 1, label);
   }
 });

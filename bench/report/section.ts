@@ -5,15 +5,18 @@ import type { Row, Section, TextSection } from "../result_types.ts";
 export const isText = (section: Section | TextSection): section is TextSection => "text" in section;
 
 /**
- * Renders a section with one row per metric, showing the median, minimum and maximum. With
- * `targets`, each row also shows whether it meets its target.
+ * Renders a section with one row per metric, showing the median, minimum and maximum. A
+ * published section omits the targets and the ratios, which mislead if a broker was overloaded.
  */
-export function sectionMarkdown(section: Section | TextSection, { targets = true } = {}): string {
+export function sectionMarkdown(
+  section: Section | TextSection,
+  { isPublished = false } = {},
+): string {
   const head = `### ${section.title}\n\n`;
   if (isText(section)) return head + section.text;
   const { note, plots } = section;
   return [
-    `${head}${note}\n\n${tableOf(section, targets)}`,
+    `${head}${note}\n\n${tableOf(section, isPublished)}`,
     ...plots.map(({ name, title }) => `\n![${title}](plots/${name}.svg)\n`),
   ].join("");
 }
@@ -25,9 +28,9 @@ export function ratioOf({ values }: Row, reference: string): number | null {
   return Number.isFinite(ratio) ? ratio : null;
 }
 
-function tableOf({ reference, brokers, rows }: Section, targets: boolean): string {
-  const compared = brokers.includes(TAKHIN) && brokers.includes(reference);
-  const showsTargets = targets && rows.some(({ target }) => target !== undefined);
+function tableOf({ reference, brokers, rows }: Section, isPublished: boolean): string {
+  const compared = !isPublished && brokers.includes(TAKHIN) && brokers.includes(reference);
+  const showsTargets = !isPublished && rows.some(({ target }) => target !== undefined);
   const head = [
     "metric",
     "unit",

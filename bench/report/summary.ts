@@ -1,7 +1,7 @@
 /** The report's summary: the headline figures, and every figure in which Kafka is better. */
 import type { Row, Section, TextSection } from "../result_types.ts";
 import { KAFKA, median, TAKHIN } from "../results.ts";
-import { headlineTable } from "./headline.ts";
+import { headlineTables } from "./headline.ts";
 import { isText } from "./section.ts";
 import { targetOutcomes } from "./outcomes.ts";
 import type { Explanations } from "./targets.ts";
@@ -49,7 +49,7 @@ function whereKafkaWins(
   );
   return [
     "### Where Kafka wins\n",
-    `Kafka has the better median in ${wins.length} of the ${all.length} figures that compare the two.\n`,
+    `Kafka has the better median in ${wins.length} of the ${all.length} figures on this page that compare the two. [Streams and Connect](EXTRAS.md) are compared separately.\n`,
     ...wins.length === 0 ? [] : [wins.map(line).join("")],
     ...causes.length === 0 ? [] : ["Causes, if the rounds do not overlap:\n", causes.join("")],
   ];
@@ -63,7 +63,7 @@ export function summaryMarkdown(
   const met = targets.filter(({ verdict }) => verdict === "met");
   return [
     "## Summary\n",
-    headlineTable(sections),
+    ...headlineTables(sections),
     `Takhin meets ${met.length} of the ${targets.length} [published targets](TARGETS.md).\n`,
     ...whereKafkaWins(sections, explanations),
   ].filter((text) => text !== "").join("\n");
