@@ -1,7 +1,9 @@
-/** `site`: builds the documentation site, and runs a new user's searches in Chromium. */
+/** `site`: builds the documentation site, and checks its layout and searches in Chromium. */
+import { VERSION } from "../../../lib/version.ts";
 import { mustRun, succeeds } from "../../support/processes/run.ts";
 import { compatFile } from "../paths.ts";
-import { type Report, requireTrue } from "../report.ts";
+import { type Report, requireSame, requireTrue } from "../report.ts";
+import type { Observed } from "../site/browse.ts";
 
 /** GitHub Pages serves a project below its name. */
 const BASE = "/takhin/";
@@ -20,6 +22,10 @@ const SEARCHES: Readonly<Record<string, string>> = {
   "acl": "security/authorization",
   "log.retention.hours": "reference/configuration",
   "NOT_ENOUGH_REPLICAS": "operate/troubleshooting",
+  "changelog": "project/CHANGELOG",
+  "report a vulnerability": "project/SECURITY",
+  "architecture": "project/ARCHITECTURE",
+  "benchmark results": "project/bench/RESULTS",
 };
 
 async function runDeno(...args: string[]): Promise<string> {
@@ -35,15 +41,23 @@ export async function site(report: Report): Promise<void> {
   if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
     return report.skip("searches", "Chromium is not installed; set CHROMIUM to its path");
   }
-  const program = compatFile("site/search.ts");
-  const found: Record<string, string[]> = JSON.parse(
+  const program = compatFile("site/browse.ts");
+  const { title, found, cutOff }: Observed = JSON.parse(
     await runDeno("run", "--allow-all", program, BASE, ...Object.keys(SEARCHES)),
+  );
+  await report.check(
+    "it shows the version",
+    () => requireSame(title, `Takhin ${VERSION}`, "title"),
+  );
+  await report.check(
+    "no table is cut off",
+    () => requireTrue(cutOff.length === 0, cutOff.join("; ")),
   );
   for (const [query, page] of Object.entries(SEARCHES)) {
     await report.check(`a search for "${query}" finds ${page}`, () => {
       const first = found[query].slice(0, RANK_MAX);
       requireTrue(
-        first.some((link) => link.startsWith(`${BASE}${page}.html`)),
+        first.some((link) => link?.startsWith(`${BASE}${page}.html`)),
         `the first results are: ${first.join(", ")}`,
       );
     });

@@ -10,6 +10,7 @@ import { searchOptions } from "./search.ts";
 export interface Settings {
   /** The path at which the site is served. It starts and ends with a slash. */
   readonly base: string;
+  readonly version: string;
   /** The URL at which the repository's files can be browsed. */
   readonly sourceUrl?: string;
   readonly chapters: readonly Chapter[];
@@ -56,20 +57,19 @@ function rewriteLinks({ renderer: { rules } }: MarkdownIt, sourceUrl?: string): 
 /** Lets long config keys and metric names wrap, so that a table has space for its descriptions. */
 function wrapLongNames({ renderer: { rules }, utils }: MarkdownIt): void {
   rules.code_inline = (tokens, index) => {
-    const parts = tokens[index].content.split(/(?<=\S{12}[._,/])(?=\w{3})/);
+    const parts = tokens[index].content.split(
+      /(?<=\S{5}[._,/=$])(?=\S{3})|(?<=[A-Za-z]{7}[a-z])(?=[A-Z])/,
+    );
     return `<code>${parts.map(utils.escapeHtml).join("<wbr>")}</code>`;
   };
 }
 
-export function createConfig({ base, sourceUrl, chapters }: Settings): object {
+export function createConfig({ base, version, sourceUrl, chapters }: Settings): object {
+  const item = (text: string, path: string) => ({ text, link: siteLink("README.md", path) });
   const sidebar = chapters.map(({ title, entries }, index) => ({
     text: title,
     collapsed: index > 0,
-    items: entries.map(({ title, path }) => {
-      const link = siteLink("README.md", path, sourceUrl);
-      // The theme adds the base only to the links of pages.
-      return { text: title, link: link.endsWith(".txt") ? base + link.slice(1) : link };
-    }),
+    items: entries.map(({ title, path }) => item(title, path)),
   }));
   return {
     title: "Takhin",
@@ -95,6 +95,8 @@ export function createConfig({ base, sourceUrl, chapters }: Settings): object {
     },
     themeConfig: {
       logo: "/icon.svg",
+      siteTitle: `Takhin ${version}`,
+      nav: [item("Changelog", "../CHANGELOG.md"), item("Security policy", "../SECURITY.md")],
       sidebar,
       outline: [2, 3],
       search: { provider: "local", options: searchOptions(chapters, base) },

@@ -5,12 +5,13 @@
 import { cpSync, existsSync, readdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
+import { VERSION } from "../../../lib/version.ts";
 import { ROOT, start } from "../../staging.ts";
 import { extractRelativeLinks } from "../links.ts";
 import { findBrokenLinks } from "./broken_links.ts";
 import type { Settings } from "./config.ts";
 import { parseContents } from "./contents.ts";
-import { copyRoute, isInManual, linkedPath } from "./routes.ts";
+import { copyRoute, isInManual, linkedPath, PROJECT_FILES, sitePath } from "./routes.ts";
 
 const SITE = `${ROOT}.cache/site/`;
 const PAGES = `${SITE}pages/`;
@@ -53,7 +54,9 @@ function copyLinkedFiles(): void {
 /** Vite resolves packages from a page's directory, so the pages are copied next to VitePress. */
 function stagePages(settings: Settings): void {
   rmSync(PAGES, { recursive: true, force: true });
-  cpSync(`${ROOT}docs`, PAGES, { recursive: true });
+  for (const path of ["docs/", ...PROJECT_FILES]) {
+    cpSync(ROOT + path, PAGES + sitePath(path), { recursive: true });
+  }
   cpSync(`${ROOT}services/console/web/icon.svg`, `${PAGES}public/icon.svg`);
   if (!settings.sourceUrl) copyLinkedFiles();
   Deno.writeTextFileSync(`${SITE}.vitepress/settings.json`, JSON.stringify(settings));
@@ -80,6 +83,7 @@ const base = `/${values.base}/`.replace(/\/+/g, "/");
 await install();
 stagePages({
   base,
+  version: VERSION,
   sourceUrl: values["source-url"]?.replace(/\/$/, ""),
   chapters: parseContents(Deno.readTextFileSync(`${ROOT}docs/README.md`)),
 });

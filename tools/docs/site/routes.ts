@@ -1,14 +1,35 @@
 /** Maps the links of the manual, which are written for the repository, to those of the site. */
 import { posix } from "node:path";
 
-/** Returns the path in the repository that a link names. `page` is relative to `docs/`. */
+/** The files outside `docs/` that are part of the site, in its directory `project/`. */
+export const PROJECT_FILES: readonly string[] = [
+  "ARCHITECTURE.md",
+  "CHANGELOG.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
+  "bench/EXTRAS.md",
+  "bench/RESULTS.md",
+  "bench/TARGETS.md",
+  "bench/plots/",
+];
+
+const DOCS = "docs/";
+const PROJECT = "project/";
+
+/** Returns the path in the repository that a link names. `page` is relative to the site's root. */
 export function linkedPath(page: string, link: string): string {
   const [path] = link.split("#");
-  return posix.join("docs", posix.dirname(page), path || posix.basename(page));
+  const source = page.startsWith(PROJECT) ? page.slice(PROJECT.length) : DOCS + page;
+  return posix.join(posix.dirname(source), path || posix.basename(source));
 }
 
 export function isInManual(path: string): boolean {
-  return path.startsWith("docs/");
+  return [DOCS, ...PROJECT_FILES].some((prefix) => path.startsWith(prefix));
+}
+
+/** Returns the path of a file of the manual relative to the site's root. */
+export function sitePath(path: string): string {
+  return path.startsWith(DOCS) ? path.slice(DOCS.length) : PROJECT + path;
 }
 
 /** Returns where the site has the text copy of a file outside the manual. */
@@ -26,5 +47,5 @@ export function siteLink(page: string, link: string, sourceUrl?: string): string
   const path = linkedPath(page, link);
   const hash = link.replace(/^[^#]*/, "");
   if (!isInManual(path)) return sourceUrl ? `${sourceUrl}/${path}${hash}` : copyRoute(path);
-  return path.slice("docs".length).replace(/\/README\.md$/, "/").replace(/\.md$/, ".html") + hash;
+  return `/${sitePath(path)}`.replace(/\/README\.md$/, "/").replace(/\.md$/, ".html") + hash;
 }

@@ -34,7 +34,9 @@ export function boostDocument(id: string, term: string, section: { titles: strin
   const isIntroduction = section.titles.length === 0;
   const boost = isIntroduction ? 2 : 1;
   if (/\/(adr|internals)\/[^/]+\.html/.test(id)) return boost * 0.15;
-  if (/\/reference\/[^/]+\.html/.test(id) && !term.startsWith(".")) return boost * 0.5;
+  if (/\/(reference|project|bench)\/[^/]+\.html/.test(id) && !term.startsWith(".")) {
+    return boost * 0.5;
+  }
   return boost;
 }
 

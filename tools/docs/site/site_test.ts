@@ -20,11 +20,13 @@ Deno.test("siteLink: maps pages, index pages and files outside the manual", () =
     "#x": "#x",
     "https://example.org/README.md": "https://example.org/README.md",
     "../../README.md#x": "/source/README.md.txt",
+    "../../CHANGELOG.md#x": "/project/CHANGELOG.html#x",
     "../../.github/": "/source/github.txt",
   };
   for (const [link, route] of Object.entries(cases)) {
     assertEquals(siteLink("start/a.md", link), route);
   }
+  assertEquals(siteLink("project/bench/RESULTS.md", "../docs/README.md"), "/");
   const source = "https://example.org/blob/main";
   assertEquals(siteLink("start/a.md", "../../README.md#x", source), `${source}/README.md#x`);
 });
