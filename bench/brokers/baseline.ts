@@ -5,7 +5,7 @@ import {
   extractPreviousRelease,
   hasPreviousRelease,
   PREVIOUS_RELEASE,
-} from "../../tests/support/previous_release.ts";
+} from "../../tests/support/processes/previous_release.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { UnsupportedError } from "../programs.ts";
 import type { BrokerKind } from "./broker.ts";

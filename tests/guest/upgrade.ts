@@ -1,7 +1,7 @@
 /** Upgrades an installation of 0.2.0, whose unit has a dynamic user, and rolls it back. */
 import { assertEquals, assertNotEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
 import type { Check } from "../compat/report.ts";
-import { extractPreviousRelease, PREVIOUS_RELEASE } from "../support/previous_release.ts";
+import { extractPreviousRelease, PREVIOUS_RELEASE } from "../support/processes/previous_release.ts";
 import { mustRun } from "../support/processes/run.ts";
 import type { Guest } from "./guest.ts";
 import { KCAT, numbers, Operator } from "./operator.ts";

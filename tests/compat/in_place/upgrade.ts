@@ -3,7 +3,10 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { committedValues } from "../../support/client/topic_contents.ts";
-import { extractPreviousRelease, PREVIOUS_RELEASE } from "../../support/previous_release.ts";
+import {
+  extractPreviousRelease,
+  PREVIOUS_RELEASE,
+} from "../../support/processes/previous_release.ts";
 import { addTopic } from "../../support/topics.ts";
 import { takhinClient } from "../clients/security.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";

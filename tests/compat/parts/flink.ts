@@ -17,7 +17,7 @@ import { RunningProgram } from "../../support/processes/running_program.ts";
 import { addTopic } from "../../support/topics.ts";
 import { installJavaProgram } from "../install/build.ts";
 import { cached, dataDirectory, emptyDirectory } from "../paths.ts";
-import { type Report, requireSame, requireTrue } from "../report.ts";
+import { type Report, requireSame } from "../report.ts";
 import { BrokerUnderTest } from "../tested_broker.ts";
 
 const NAMING_STRATEGIES = ["INCREMENTING", "POOLING"];
@@ -68,8 +68,15 @@ async function crashAndRestore(strategy: string): Promise<string> {
   const [, checkpoint] = (await crashed.waitForLine(/^halted /)).split(" ");
   await crashed.waitForExit();
   await broker.killAndStart();
-  const open = await countOpenTransactions(client);
-  requireTrue(open > 0, "the crash left no transaction open");
+  // The restore must abort the transaction of the first subtask, and commit those of the others.
+  await eventually(
+    "the broker has loaded an open transaction for each subtask",
+    async (observe) => {
+      const open = await countOpenTransactions(client);
+      observe(`${open} open transactions`);
+      return open === PARTITIONS || undefined;
+    },
+  );
 
   await using restored = startJob(PARTITIONS - 1, checkpoint);
   await eventually("the job has copied all records and ended its transactions", async (observe) => {
@@ -81,7 +88,7 @@ async function crashAndRestore(strategy: string): Promise<string> {
   });
   const found = await committedValues(client, "output");
   requireSame(found.sort().join("\n"), expected.sort().join("\n"), "the sorted output");
-  return `${found.length} records, ${open} transactions open at the crash`;
+  return `${found.length} records`;
 }
 
 export async function flink(report: Report): Promise<void> {

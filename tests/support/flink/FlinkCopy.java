@@ -1,5 +1,6 @@
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.RichMapFunction;
@@ -73,13 +74,16 @@ public final class FlinkCopy {
         private static final int RECORDS_BEFORE_CRASH = 200;
         private static final long RECORD_DELAY_MS = 5;
         /** Lets the records after the checkpoint reach the broker, so that the restore must abort them. */
-        private static final long HALT_DELAY_MS = 500;
+        private static final long HALT_DELAY_MS = 3000;
 
         private static final AtomicInteger READY_SUBTASKS = new AtomicInteger();
         /** The first subtask that reaches a checkpoint decides for all whether it is the last. */
         private static final Map<Long, Boolean> IS_LAST = new ConcurrentHashMap<>();
+        /** The last checkpoint completes only once the first subtask has a record in its next transaction. */
+        private static final CountDownLatch NEXT_RECORD = new CountDownLatch(1);
 
         private boolean isRestored;
+        private boolean isPastLast;
         private boolean isBlocked;
         private int records;
 
@@ -92,6 +96,9 @@ public final class FlinkCopy {
         public String map(String value) throws InterruptedException {
             if (!isRestored) {
                 Thread.sleep(isBlocked ? Long.MAX_VALUE : RECORD_DELAY_MS);
+                if (isPastLast) {
+                    NEXT_RECORD.countDown();
+                }
                 if (++records == RECORDS_BEFORE_CRASH) {
                     READY_SUBTASKS.incrementAndGet();
                 }
@@ -100,11 +107,14 @@ public final class FlinkCopy {
         }
 
         @Override
-        public void snapshotState(FunctionSnapshotContext context) {
+        public void snapshotState(FunctionSnapshotContext context) throws InterruptedException {
             var task = getRuntimeContext().getTaskInfo();
-            boolean isLast = IS_LAST.computeIfAbsent(
+            isPastLast = IS_LAST.computeIfAbsent(
                 context.getCheckpointId(), id -> READY_SUBTASKS.get() == task.getNumberOfParallelSubtasks());
-            isBlocked = isLast && task.getIndexOfThisSubtask() > 0;
+            isBlocked = isPastLast && task.getIndexOfThisSubtask() > 0;
+            if (isBlocked) {
+                NEXT_RECORD.await();
+            }
         }
 
         @Override

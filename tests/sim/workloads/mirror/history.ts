@@ -37,7 +37,11 @@ const HISTORY_MS_MAX = 400_000;
 /** This is close to the load, so the mirror catches up in many small fetches. */
 const THROTTLE_BYTES_PER_SECOND = 1500;
 
-/** See docs/internals/mirror-simulation.md. */
+/**
+ * `outage` separates the clusters while the source deletes records. `disaster` forces a promotion
+ * under load, and `lateDisaster` loses the source at the seal of a planned one. In `hiddenLoss`, the
+ * source diverges at an equal length.
+ */
 export type MirrorScenario =
   | "migration"
   | "outage"

@@ -1,6 +1,6 @@
 /** The release that upgrade tests start from, and that benchmarks compare with. */
-import { mustRun, succeeds } from "./processes/run.ts";
-import { PROJECT } from "./processes/spawn.ts";
+import { mustRun, succeeds } from "./run.ts";
+import { PROJECT } from "./spawn.ts";
 
 export const PREVIOUS_RELEASE = {
   version: "0.2.0",
