@@ -12,6 +12,7 @@ import {
   retypeStatement,
 } from "./schema/definitions.ts";
 import type { Evolution } from "./schema/evolution.ts";
+import { checkGeneratedColumns } from "./schema/generated.ts";
 import { checkKey, needsRekey, rekeyStatements } from "./schema/primary_key.ts";
 import type { SinkSession } from "./session.ts";
 import { isDataError, isForeignKeyViolation, isTransient } from "./sql_errors.ts";
@@ -82,6 +83,8 @@ export class Destinations {
     }
     await evolution.storeFields(change, table);
     if (await evolution.generateColumns(change, table)) table = await this.read(change) ?? table;
+    // This check comes last, so that a restart does not report a column that the sink will create.
+    await checkGeneratedColumns(change, table, this.session);
     checkKey(change, table, this.session.settings);
     this.prepared.set(change.tableName, change);
     return table;

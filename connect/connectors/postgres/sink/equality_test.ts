@@ -8,6 +8,12 @@ import {
 import { seeds } from "../../../../lib/testing/runs.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import {
+  change,
+  EVOLVE,
+  inSnapshot,
+  writeFollowed,
+} from "../../../../tests/support/connect/captured_changes.ts";
+import {
   PgBouncer,
   pgBouncerTest,
   RESET_EACH_TRANSACTION,
@@ -46,14 +52,12 @@ import type { Value } from "../../../data/value.ts";
 import { convertToString } from "../../../data/value_text.ts";
 import { extractNewRecordState } from "../../../transforms/debezium/new_record_state.ts";
 import { generatedColumnHeader } from "../generated_columns.ts";
-import { FOLLOWS_HEADER, SNAPSHOT_HEADER, snapshotId } from "../snapshot_marker.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 import { readTable } from "./table.ts";
 
 type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
 type Field = [Schema, Value];
 
-const EVOLVE = { ...UPSERT, "schema.evolution": "basic" };
 const plain = (type: PrimitiveType, name?: string): Schema => ({ type, optional: false, name });
 const INT = plain("int32");
 const ZONED = plain("string", "io.debezium.time.ZonedTimestamp");
@@ -72,33 +76,6 @@ function decimal(precision: number, text: string): Field {
 
 /** The role that runs remedies. It inherits the ownership of the tables, but is not a superuser. */
 const CREATE_OPERATOR = "CREATE ROLE operator IN ROLE postgres";
-
-let lsn = 0n;
-
-/** Returns a change event with schemas, whose LSN is higher than that of all earlier ones. */
-function change(op: string, id: number | Fields, fields: Fields = {}, table = "t"): RecordParts {
-  const key: Fields = typeof id === "number" ? { id: [INT, id] } : id;
-  const after = struct({ ...key, ...fields });
-  const source = struct({ table: [STRING, table], lsn: [plain("int64"), lsn++] });
-  const value = struct({
-    op: [STRING, op],
-    after: [after.schema!, after.value],
-    source: [source.schema!, source.value],
-  }, "t.Envelope");
-  return { topic: table, key: struct(key), value };
-}
-
-function inSnapshot(id: number, ...records: RecordParts[]): RecordParts[] {
-  const headers = [{ key: SNAPSHOT_HEADER, schema: STRING, value: snapshotId(id) }];
-  return records.map((record) => ({ ...record, headers }));
-}
-
-/** Writes records of a source with `follow.migrations` in a new task. */
-function writeFollowed(db: SinkDatabase, ...records: RecordParts[]): Promise<TestSinkContext> {
-  const header = { key: FOLLOWS_HEADER, schema: STRING, value: "true" };
-  const batch = records.map((each) => ({ ...each, headers: [...each.headers ?? [], header] }));
-  return db.write({ ...EVOLVE, "create.generated.columns": "true" }, [batch]);
-}
 
 async function failure(write: Promise<unknown>): Promise<TaskProblem> {
   return (await assertRejects(() => write, TaskProblemError)).problem;

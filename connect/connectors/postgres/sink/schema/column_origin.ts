@@ -4,6 +4,8 @@
  */
 import type { SinkRecord } from "../../../../data/record.ts";
 import { quoteLiteral } from "../../connection.ts";
+import type { Change } from "../changes.ts";
+import type { SinkSettings } from "../config/settings.ts";
 import { sourceField } from "../problems.ts";
 
 export interface ColumnOrigin {
@@ -15,6 +17,11 @@ export interface ColumnOrigin {
 export function lsnOf(record: SinkRecord): bigint | null {
   const lsn = sourceField(record, "lsn");
   return lsn !== null && /^\d+$/.test(lsn) ? BigInt(lsn) : null;
+}
+
+/** Returns null unless the change shows which columns the source keeps up to date. */
+export function trackedLsn({ record, kind }: Change, { insertMode }: SinkSettings): bigint | null {
+  return kind === "write" && insertMode !== "insert" ? lsnOf(record) : null;
 }
 
 export function parseOrigin(comment: string | null): ColumnOrigin | null {

@@ -9,7 +9,7 @@ import type { SinkSession } from "../session.ts";
 import { type Column, findColumn, hasRows, storedName, type Table } from "../table.ts";
 import { withLock } from "../transaction.ts";
 import { GEOMETRY, typeSql } from "../values/column_types.ts";
-import { lsnOf, originStatement } from "./column_origin.ts";
+import { lsnOf, originStatement, trackedLsn } from "./column_origin.ts";
 import {
   addClause,
   columnName,
@@ -18,7 +18,7 @@ import {
   originStatements,
   retypeStatement,
 } from "./definitions.ts";
-import { checkGeneratedColumns, hasOtherExpression } from "./generated.ts";
+import { hasOtherExpression, missingExpressions } from "./generated.ts";
 import { keyProblem, renamedKeyProblem } from "./primary_key.ts";
 import { commonType } from "./widening.ts";
 
@@ -131,16 +131,16 @@ export class Evolution {
   async checkStaleColumns(change: Change, table: Table): Promise<void> {
     const { record } = change;
     const { differences, settings } = this.session;
-    const lsn = lsnOf(record);
-    if (lsn === null || change.kind !== "write" || settings.insertMode === "insert") return;
+    const lsn = trackedLsn(change, settings);
+    if (lsn === null) return;
     const { present, missing } = this.match(change, table);
     const key = `${table.oid} ${record.origin.topic}`;
     if (change.snapshotId !== null || !this.written.has(key)) this.written.set(key, new Map());
     const written = this.written.get(key)!;
-    const generated = await checkGeneratedColumns(change, table, this.session);
+    const generated = missingExpressions(change, table, settings);
     const stale: Column[] = [];
     for (const column of table.columns) {
-      if (generated.includes(column.name)) continue;
+      if (generated.has(column.name)) continue;
       const since = written.get(column.name) ?? column.origin?.lsn;
       if (present.has(column)) {
         if (since === undefined || lsn > since) written.set(column.name, lsn);

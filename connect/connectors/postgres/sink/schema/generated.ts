@@ -3,10 +3,11 @@ import { memberOf } from "../../../../data/members.ts";
 import { quoteIdentifier } from "../../connection.ts";
 import { generatedColumnsIn } from "../../generated_columns.ts";
 import type { Change } from "../changes.ts";
+import type { SinkSettings } from "../config/settings.ts";
 import { problemOf, snapshotAdvice } from "../problems.ts";
 import type { SinkSession } from "../session.ts";
 import { type Column, findColumn, storedName, type Table } from "../table.ts";
-import { lsnOf } from "./column_origin.ts";
+import { lsnOf, trackedLsn } from "./column_origin.ts";
 
 const NAME = String.raw`(?:"[^"]*"|[a-z_]\w*)`;
 const CAST = String.raw`::${NAME}(?:\.${NAME}| [a-z]+|\([\d,-]+\)|\[\])*`;
@@ -66,27 +67,36 @@ export async function checkExpression(
   await differences.add(table, problem, { ...column, wrongExpression: column.expression! });
 }
 
-/** Returns the names of the reported columns. */
-export async function checkGeneratedColumns(
+/** Returns the definition of each column that the change omits and the table does not generate, by name. */
+export function missingExpressions(
   { record, fields }: Change,
   table: Table,
-  { differences, settings }: SinkSession,
-): Promise<string[]> {
-  const reported: string[] = [];
+  settings: SinkSettings,
+): Map<string, string> {
+  const missing = new Map<string, string>();
   for (const [field, definition] of generatedColumnsIn(record.headers)) {
     const column = findColumn(table, field, settings);
     if (column?.isGenerated || !settings.includesField(record.topic, field)) continue;
     if (fields.some(({ name }) => name === field)) continue;
-    const name = column?.name ?? storedName(field, settings);
+    missing.set(column?.name ?? storedName(field, settings), definition);
+  }
+  return missing;
+}
+
+export async function checkGeneratedColumns(
+  change: Change,
+  table: Table,
+  { differences, settings }: SinkSession,
+): Promise<void> {
+  if (trackedLsn(change, settings) === null) return;
+  for (const [name, definition] of missingExpressions(change, table, settings)) {
     const sql = quoteIdentifier(name);
-    const problem = problemOf(record, {
+    const problem = problemOf(change.record, {
       code: "generated_column",
       cause:
         `The source generates the column ${sql} and sends no changes of it, but ${table.sql} does not generate it`,
       remedy: redefinition(table, sql, definition),
     });
     await differences.add(table, problem, { name, sql, mustBeGenerated: true });
-    reported.push(name);
   }
-  return reported;
 }
