@@ -203,9 +203,13 @@ export class ScriptedCluster {
       timeoutMs: ELECTION_TIMEOUT_MS,
       topics: [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }],
     });
-    await client.request(ElectLeaders, 2, {
-      timeoutMs: ELECTION_TIMEOUT_MS,
-      topicPartitions: [{ topic, partitions: [0] }],
+    // After a restart, a follower's report that the node is unreachable must expire first (ADR 70).
+    await this.until(`node ${replicas[0]} is available to lead ${topic}`, async () => {
+      const { replicaElectionResults: [result] } = await client.request(ElectLeaders, 2, {
+        timeoutMs: ELECTION_TIMEOUT_MS,
+        topicPartitions: [{ topic, partitions: [0] }],
+      });
+      return result?.partitionResult[0].errorCode !== ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE;
     });
     const isLeader = () => this.replicaOn(replicas[0], topic)!.isLeader;
     await this.until(`node ${replicas[0]} leads ${topic}`, isLeader);
