@@ -1,7 +1,11 @@
 /** The clients that move records, and their settings. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
-import type { PasswordSecurity } from "../clients/security.ts";
+import {
+  javaEnvironment,
+  librdkafkaEnvironment,
+  type PasswordSecurity,
+} from "../clients/security.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 
 export interface ProcessorKind {
@@ -15,42 +19,49 @@ export interface ProcessorKind {
   readonly command: readonly string[];
   /** The default is short enough for `Pipeline.stall` to exceed it. */
   readonly transactionTimeoutMs?: number;
-  /** The default is plaintext. The KafkaJS processor does not support this. */
+  /** The default is plaintext. */
   readonly security?: PasswordSecurity;
+  /** Passes `security` to the program. It is absent if the program supports only plaintext. */
+  readonly environmentOf?: (security: PasswordSecurity) => Readonly<Record<string, string>>;
 }
 
 const JAVA_HEAP_MIB = 64;
 
 const program = (name: string) => compatFile(joinPath("transactions", name));
 
-const java = [...javaCommand(JAVA_HEAP_MIB, "error"), "TransactionProcessor"];
-const confluent = [PYTHON, program("confluent_processor.py")];
-const kafkajs = [
-  Deno.execPath(),
-  "run",
-  "--no-check",
-  "--allow-net",
-  "--allow-env",
-  "--allow-sys",
-  program("kafkajs_processor.ts"),
-];
+const java = {
+  name: "java",
+  command: [...javaCommand(JAVA_HEAP_MIB, "error"), "TransactionProcessor"],
+  environmentOf: javaEnvironment,
+};
+const confluent = {
+  name: "confluent-kafka",
+  command: [PYTHON, program("confluent_processor.py")],
+  environmentOf: librdkafkaEnvironment,
+};
+const kafkajs = {
+  name: "kafkajs",
+  command: [
+    Deno.execPath(),
+    "run",
+    "--no-check",
+    "--allow-net",
+    "--allow-env",
+    "--allow-sys",
+    program("kafkajs_processor.ts"),
+  ],
+};
 
 /** The clients that run concurrently, by transaction version. */
 export const PROCESSOR_KINDS: Readonly<Record<number, readonly ProcessorKind[]>> = {
   2: [
-    { name: "java", count: 2, protocol: "consumer", hasStatic: true, command: java },
-    { name: "confluent-kafka", count: 2, protocol: "classic", hasStatic: true, command: confluent },
-    { name: "kafkajs", count: 1, protocol: "classic", hasStatic: false, command: kafkajs },
+    { ...java, count: 2, protocol: "consumer", hasStatic: true },
+    { ...confluent, count: 2, protocol: "classic", hasStatic: true },
+    { ...kafkajs, count: 1, protocol: "classic", hasStatic: false },
   ],
   1: [
-    { name: "java", count: 2, protocol: "classic", hasStatic: true, command: java },
-    {
-      name: "confluent-kafka",
-      count: 2,
-      protocol: "classic",
-      hasStatic: false,
-      command: confluent,
-    },
-    { name: "kafkajs", count: 1, protocol: "classic", hasStatic: false, command: kafkajs },
+    { ...java, count: 2, protocol: "classic", hasStatic: true },
+    { ...confluent, count: 2, protocol: "classic", hasStatic: false },
+    { ...kafkajs, count: 1, protocol: "classic", hasStatic: false },
   ],
 };

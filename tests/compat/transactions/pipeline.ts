@@ -8,7 +8,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
 import { mustRun } from "../../support/processes/run.ts";
 import { kcatSecurityOptions } from "../clients/kcat.ts";
-import { javaEnvironment, librdkafkaEnvironment, takhinClient } from "../clients/security.ts";
+import { javaEnvironment, takhinClient } from "../clients/security.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { checkOutput } from "./output_checker.ts";
 import type { ProcessorKind } from "./kinds.ts";
@@ -97,11 +97,10 @@ export class Pipeline implements AsyncDisposable {
     const target = [this.bootstrap(), group, input, output, id, instance];
     const { transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } = kind;
     const command = [...kind.command, ...target, String(transactionTimeoutMs), kind.protocol];
-    const environmentOf = kind.name === "java" ? javaEnvironment : librdkafkaEnvironment;
     const processor = new Processor(
       `${id}, start ${++this.started}`,
       command,
-      { logPath, env: kind.security && environmentOf(kind.security) },
+      { logPath, env: kind.security && kind.environmentOf?.(kind.security) },
       this.counts,
       () => this.onExit(slot),
     );
