@@ -4,6 +4,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import type { NodeSite } from "../../support/processes/node_site.ts";
 import { HOST } from "../../support/processes/ports.ts";
 import type { RunningNode } from "../../support/processes/running_node.ts";
+import { sleep } from "../../support/sleep.ts";
 import type { KafkaTool, KafkaTools, ToolResult } from "../kafka_tools.ts";
 import type { Pair } from "../pair.ts";
 import { dataDirectory, filesBelow } from "../paths.ts";
@@ -52,6 +53,14 @@ const NAMES = /(?<=\()'[^')]*'(?:, '[^')]*')+(?=\))/g;
 /** Stack traces, which depend on when the response arrived. */
 const STACK = /^\s+(at |\.\.\. \d+ more).*\n/gm;
 
+/**
+ * Kafka's broker applies a metadata change some time after the controller has acknowledged it, so a
+ * query that differs is repeated there. The first output of the broker under test must be correct.
+ */
+const QUERY = / --(?:describe|list)(?: |$)/;
+const QUERY_REPEATS_MAX = 5;
+const QUERY_BACKOFF_MS = 1000;
+
 export class ToolPair {
   constructor(
     private readonly pair: Pair,
@@ -76,20 +85,15 @@ export class ToolPair {
     if (isFailure && failureOf(theirs.stderr) !== failureOf(ours.stderr)) {
       [theirs, ours] = await this.runOnBoth(command);
     }
-    for (const { stdout, stderr } of [theirs, ours]) {
-      const output = stdout + stderr;
-      requireTrue(
-        command.expected.test(output),
-        `${JSON.stringify(output)} does not match ${command.expected}`,
-      );
+    for (let repeats = QUERY.test(command.line) ? QUERY_REPEATS_MAX : 0;; repeats--) {
+      try {
+        return requireSameResult(command, theirs, ours);
+      } catch (error) {
+        if (!(error instanceof CheckError) || repeats === 0) throw error;
+      }
+      await sleep(QUERY_BACKOFF_MS);
+      theirs = await this.runOn(command, this.pair.kafka);
     }
-    if (ours.code !== theirs.code) {
-      throw new CheckError(`exit code ${ours.code} instead of ${theirs.code}: ${ours.stderr}`);
-    }
-    const { normalize = (output: string) => output } = command;
-    const comparable = theirs.code === 0 ? normalize : failureOf;
-    requireSame(comparable(ours.stdout), comparable(theirs.stdout), "standard output");
-    requireSame(comparable(ours.stderr), comparable(theirs.stderr), "standard error");
   }
 
   private runOnBoth(command: ToolCommand): Promise<[theirs: ToolResult, ours: ToolResult]> {
@@ -138,6 +142,23 @@ export class ToolPair {
         .replace(STACK, "");
     return { code, stdout: mask(select(stdout)), stderr: mask(stderr) };
   }
+}
+
+function requireSameResult(command: ToolCommand, theirs: ToolResult, ours: ToolResult): void {
+  for (const [broker, { stdout, stderr }] of Object.entries({ Kafka: theirs, Takhin: ours })) {
+    const output = stdout + stderr;
+    requireTrue(
+      command.expected.test(output),
+      `${broker}'s output ${JSON.stringify(output)} does not match ${command.expected}`,
+    );
+  }
+  if (ours.code !== theirs.code) {
+    throw new CheckError(`exit code ${ours.code} instead of ${theirs.code}: ${ours.stderr}`);
+  }
+  const { normalize = (output: string) => output } = command;
+  const comparable = theirs.code === 0 ? normalize : failureOf;
+  requireSame(comparable(ours.stdout), comparable(theirs.stdout), "standard output");
+  requireSame(comparable(ours.stderr), comparable(theirs.stderr), "standard error");
 }
 
 /** Expands a path placeholder. Paths that match a `*` are joined with commas. */
