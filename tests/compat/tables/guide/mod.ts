@@ -195,6 +195,12 @@ const INCIDENTS: Steps = {
   },
 
   async "Spark's maintenance"(shop) {
+    const { node } = shop;
+    // The guide requires this, because Spark's rewrite fails if the sink merges the same files first.
+    const config = await node.api.call<ConnectorConfig>("GET", `/connectors/${SINK}/config`);
+    await node.shell(`takhin connector stop ${SINK} --wait`);
+    await node.api.put(SINK, { ...config, "iceberg.tables.maintenance": "none" });
+    await node.shell(`takhin connector resume ${SINK}`);
     const spark = await shop.lake.reader("Spark");
     for (const call of SPARK_MAINTENANCE) {
       await shop.write();
