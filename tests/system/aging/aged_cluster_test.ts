@@ -17,6 +17,7 @@ import { fileSink, waitForLines } from "../../support/connect/connect_node.ts";
 import { installTransform } from "../../support/connect/transform_plugin.ts";
 import { launchThreeNodes } from "../../support/processes/node_cluster.ts";
 import type { NodeProcess } from "../../support/processes/node_process.ts";
+import { isPackagedProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const WRAPS = 10;
@@ -25,14 +26,17 @@ const TOPIC = "orders";
 const wrapped = (thread: string) => `${thread} wrapped ${WRAPS} times`;
 const crossed = (counter: string) => `process start crossed the ${counter} limit`;
 
+/** The preloads cannot reach the classes of a packaged build, only its runtime. */
+const inSource = (...counters: string[]) => isPackagedProgram ? [] : counters;
+
 const ON_EACH_NODE = [
   ...["process start", "process --service-process"].map(wrapped),
-  ...["uptime", "timer ID", "correlation ID"].map(crossed),
+  ...["uptime", "timer ID", ...inSource("correlation ID")].map(crossed),
 ];
 
 const ON_ONE_NODE = [
   ...["process --connect-worker", "worker same"].map(wrapped),
-  ...["fetch epoch", "share epoch", "producer ID", "producer epoch"].map(crossed),
+  ...inSource("fetch epoch", "share epoch", "producer ID", "producer epoch").map(crossed),
 ];
 
 /** A path that each HTTP listener serves. */
