@@ -76,9 +76,7 @@ export class ShareMembership {
     if (response.errorCode !== 0) cluster.invalidateCoordinator(groupId);
     requireNoError(response.errorCode, response.errorMessage);
     this.mustSendTopics = false;
-    if (this.assignment.length > 0 && response.memberEpoch !== this.epoch) {
-      this.quickHeartbeats = QUICK_HEARTBEATS;
-    }
+    if (response.memberEpoch !== this.epoch) this.quickHeartbeats = QUICK_HEARTBEATS;
     this.epoch = response.memberEpoch;
     if (!isSubscribed) return response.heartbeatIntervalMs;
     const received = response.assignment?.topicPartitions;
