@@ -57,7 +57,9 @@ const FORMAT_CASES: readonly DebeziumCase[] = [
   types("micros", ["time_microseconds", "binary_base64_url_safe"]),
   types("nanos", ["time_nanoseconds"]),
   types("micro_times", ["time_adaptive_time_microseconds"]),
-  ...["keys", "not_null", "toast"].map(recorded),
+  // Both runtimes omit the generated column from changes.
+  { ...recorded("keys"), problems: ["column_omitted public.computed"] },
+  ...["not_null", "toast"].map(recorded),
   // Avro 1.10 widens the default of a float to a double, so the default must be exact in both.
   {
     ...recorded("defaults"),
