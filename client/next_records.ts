@@ -1,4 +1,5 @@
 /** Requests the next data records at some offsets, for time lag. Only Takhin reports them. */
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { type NextRecord, positionKey, type RecordPosition } from "../protocol/next_record.ts";
 import { NEXT_RECORD_KEY } from "../protocol/node_report.ts";
@@ -19,7 +20,9 @@ export async function requestNextRecords(
   });
   const found = new Map<string, NextRecord>();
   for (const { resourceName, configs } of results) {
-    for (const { name, value } of configs) found.set(`${resourceName} ${name}`, JSON.parse(value!));
+    for (const { name, value } of configs) {
+      found.set(`${resourceName} ${name}`, parsePlainJson(value!));
+    }
   }
   return positions.map((each) => found.get(`${each.topic} ${positionKey(each)}`) ?? null);
 }

@@ -3,6 +3,7 @@
  * immediately. The config name ends with the key's name, and the value holds its role and the hash
  * of its secret.
  */
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { type ConfigKey, password } from "./define.ts";
 
 /** Roles in ascending order; each includes the previous ones. ACLs can restrict a role further. */
@@ -49,7 +50,7 @@ const isPrincipal = (value: unknown) => typeof value === "string" && /^[^:]+:./.
 
 /** Parses the value of an API key config. Throws `SyntaxError` if it is invalid. */
 export function parseApiKeyValue(text: string): ApiKeyValue {
-  const value = JSON.parse(text);
+  const value = parsePlainJson(text);
   const isValid = typeof value === "object" && value !== null && ROLES.includes(value.role) &&
     (value.principal === undefined || isPrincipal(value.principal)) && isTime(value.created) &&
     (value.expires === undefined || isTime(value.expires)) &&

@@ -2,6 +2,7 @@
  * The highest schema IDs ever assigned, which the cluster metadata keeps so that they outlive `_schemas` (ADR 22).
  * Registries read and raise them through a config of that topic, which is listed only on request.
  */
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { CLEANUP_POLICY, FIRST_SCHEMA_ID } from "./internal_topics.ts";
 
 export const USED_SCHEMA_IDS = "takhin.schemas.used.ids";
@@ -45,7 +46,7 @@ const isId = (id: unknown): boolean =>
 export function parseUsedIds(text: string): UsedSchemaIds | null {
   if (text.length > JSON_LENGTH_MAX) return null;
   try {
-    const { byContext, all, isUnknown } = JSON.parse(text) ?? {};
+    const { byContext, all, isUnknown } = parsePlainJson(text) ?? {};
     const isValid = isId(all) && byContext instanceof Object &&
       Object.entries(byContext).every(([context, id]) => /^[.*]/.test(context) && isId(id));
     return isValid ? { byContext, all, isUnknown: isUnknown === true } : null;

@@ -5,6 +5,7 @@
 import { systemClock } from "../lib/async/clock.ts";
 import { LineQueue } from "../lib/logging/line_queue.ts";
 import { fitHeapToContainer } from "../lib/os/heap_limit.ts";
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { startBroker, startCluster } from "../mod.ts";
 import type { Failure, Message, NodeRequest, StartRequest } from "./messages.ts";
 
@@ -97,7 +98,7 @@ async function runCluster(
     const error = await cluster[action](nodeId).then(() => null, failureOf);
     send({ kind: "done", id, running: cluster.running, error });
   };
-  for await (const line of lines) void serve(JSON.parse(line));
+  for await (const line of lines) void serve(parsePlainJson(line));
 }
 
 leaveSignalsToParent();
@@ -105,7 +106,7 @@ const lines = readLines();
 const { value: first, done } = await lines.next();
 if (!done) {
   try {
-    const request: StartRequest = JSON.parse(first);
+    const request: StartRequest = parsePlainJson(first);
     await (request.nodes === undefined ? runBroker : runCluster)(request, lines);
     send({ kind: "closed" });
   } catch (error) {

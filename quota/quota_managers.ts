@@ -3,6 +3,7 @@
  * (KIP-599). A connection caches its client's sensors, and looks them up again only after a quota
  * change or an eviction.
  */
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { type EntityQuota, QuotaLimits, type QuotaTags } from "./quota_limits.ts";
 import { RateSensor, type Sensor } from "./rate_sensor.ts";
 import { TokenBucket } from "./token_bucket.ts";
@@ -148,7 +149,7 @@ class ClientQuotas<S extends Sensor> {
   update(quotas: Iterable<EntityQuota>): void {
     this.limits = new QuotaLimits(quotas);
     for (const [key, sensor] of this.sensors.entries()) {
-      const [user, clientId] = JSON.parse(key);
+      const [user, clientId] = parsePlainJson(key);
       sensor.limit = this.limits.limitOf({ user, clientId });
     }
   }

@@ -4,6 +4,7 @@
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { replaceFile } from "../lib/fs/replace_file.ts";
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import { fromJson, type Json, toJson } from "../protocol/codec/json.ts";
 import { QuorumStateData } from "../protocol/data/quorum_state.ts";
 import { isUnreadable } from "../storage/checked_file.ts";
@@ -33,7 +34,7 @@ export function readElectionState(
   const path = joinPath(directory, QUORUM_STATE_FILE);
   if (!files.exists(path)) return null;
   try {
-    const { data_version: dataVersion, ...json } = JSON.parse(
+    const { data_version: dataVersion, ...json } = parsePlainJson(
       new TextDecoder().decode(files.readFile(path)),
     );
     const state = fromJson(QuorumStateData, dataVersion, json) as unknown as QuorumStateData;

@@ -3,6 +3,7 @@
  * checkpoint, `partition.metadata` and `.kafka_cleanshutdown`.
  */
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
+import { parsePlainJson } from "../lib/text/plain_json.ts";
 import type { TopicPartition } from "./topic_partition.ts";
 
 /** A file in a log directory is not in the expected format. */
@@ -193,7 +194,7 @@ export function readCleanShutdown(files: FileSystem, directory: string): CleanSh
   const path = joinPath(directory, CLEAN_SHUTDOWN);
   if (!files.exists(path)) return { clean: false, brokerEpoch: -1 };
   try {
-    const { brokerEpoch } = JSON.parse(decoder.decode(files.readFile(path)));
+    const { brokerEpoch } = parsePlainJson(decoder.decode(files.readFile(path)));
     return { clean: true, brokerEpoch: Number.isSafeInteger(brokerEpoch) ? brokerEpoch : -1 };
   } catch {
     return { clean: true, brokerEpoch: -1 }; // Kafka before 3.7 left the file empty.

@@ -8,6 +8,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 import { createLogOutput, type LogFields, type LogOutput } from "../../lib/logging/log_output.ts";
 import { RotatingFile } from "../../lib/fs/rotating_file.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { AuditDrops } from "./audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
 
@@ -92,7 +93,7 @@ export class AuditLog {
     if (this.file === null || this.file.write(line)) return;
     this.fileDrops.add(this.fileError);
     if (!isChange) return;
-    const { level: _level, time: _time, message: _message, ...fields } = JSON.parse(line);
+    const { level: _level, time: _time, message: _message, ...fields } = parsePlainJson(line);
     this.options.logger.warn("change is missing from the audit file", fields);
   }
 

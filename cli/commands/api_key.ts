@@ -14,6 +14,7 @@ import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { parseDurationMs } from "../../lib/text/units.ts";
 import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { createApiKey, looksLikeApiKey } from "../../security/api_keys.ts";
 import { parsePrincipal, type Principal } from "../../security/principal.ts";
 import { redactSecrets } from "../../security/redact.ts";
@@ -42,7 +43,9 @@ async function describe(cluster: ClusterClient): Promise<NamedKey[]> {
   const configs = await readConfigs(cluster, brokerResource());
   return configs.flatMap(({ name: config, value }) => {
     const name = apiKeyNameOf(config);
-    return name === null || value === null ? [] : [{ name, ...JSON.parse(value) as ApiKeyInfo }];
+    return name === null || value === null
+      ? []
+      : [{ name, ...parsePlainJson(value) as ApiKeyInfo }];
   });
 }
 

@@ -2,6 +2,7 @@
 import type { ClientReport } from "../../services/host.ts";
 import { httpRequest } from "../../lib/net/http_client.ts";
 import type { Arguments } from "../../lib/text/args.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials } from "../connection/http_credentials.ts";
 import { HTTP_OPTION, profileToken, resolveHttpTarget } from "../connection/http_target.ts";
@@ -17,7 +18,7 @@ async function fetchClients(args: Arguments): Promise<ClientReport[]> {
   const credentials = await profileToken(httpCredentials(args, profile), profile, root)();
   try {
     const response = await httpRequest(url, { ...credentials, timeoutMs: RESPONSE_MS_MAX });
-    if (response.ok) return await response.json();
+    if (response.ok) return parsePlainJson(await response.text());
     throw new InputError(
       `${url}${origin} returned HTTP ${response.status}: ${await response.text()}`,
     );

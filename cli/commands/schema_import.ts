@@ -7,6 +7,7 @@ import {
 import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { HttpClient, HttpClientError } from "../../lib/net/http_client.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { importRegistry } from "../../services/registry/migration/import_registry.ts";
 import {
@@ -64,7 +65,7 @@ function jsonGetter(http: HttpClient, baseUrl: string, headers: Record<string, s
       }
       const { status } = response;
       if (absent.includes(status)) return null;
-      if (status === 200) return await response.json();
+      if (status === 200) return parsePlainJson(await response.text());
       const remedy = status === 401 || status === 403
         ? "Pass --user and --password-file for a user who may read all subjects and configs."
         : "Check the URL, and run the import again.";

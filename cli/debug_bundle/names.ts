@@ -3,6 +3,7 @@ import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 
 /** `text` is free text that may contain names of any kind, so it is replaced as a whole. */
 export type NameKind =
@@ -105,7 +106,7 @@ function* namesInValue(field: string, value: unknown, line: Fields): Generator<N
 /** Returns the text itself if it is not a JSON object, array or string. */
 function parsed(text: string): unknown {
   try {
-    return /^["[{]/.test(text) ? JSON.parse(text) : text;
+    return /^["[{]/.test(text) ? parsePlainJson(text) : text;
   } catch (error) {
     if (error instanceof SyntaxError) return text;
     throw error;

@@ -22,6 +22,7 @@ import { ExitCode } from "../command.ts";
 import { ENVIRONMENT_PREFIX } from "../config/keys.ts";
 import { isKafkaVariable } from "../config/kafka_variables.ts";
 import { denoFlags } from "../../lib/os/deno_flags.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { NodeLog } from "./node_log.ts";
 import { splitSecrets } from "./node_secrets.ts";
 import { printNodeError } from "./node_output.ts";
@@ -42,7 +43,7 @@ const rank = (level: LogLevel) => LOG_LEVELS.indexOf(level);
 /** Returns null if the line is not a complete log line, as when a node is killed during a write. */
 function levelOf(line: string): LogLevel | null {
   try {
-    const level = line.startsWith("{") ? JSON.parse(line).level : null;
+    const level = line.startsWith("{") ? parsePlainJson(line).level : null;
     return LOG_LEVELS.includes(level) ? level : null;
   } catch (error) {
     if (error instanceof SyntaxError) return null;

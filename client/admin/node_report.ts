@@ -1,4 +1,5 @@
 /** Requests a node's report with a DescribeConfigs request (ADR 23). */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { reportKey } from "../../protocol/node_report.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
 import { brokerResource, readConfigs } from "./configs.ts";
@@ -15,5 +16,5 @@ export async function readNodeReport<T>(
     keys: [key],
   });
   const parts = configs.filter(({ name }) => name === key);
-  return parts.length === 0 ? null : JSON.parse(parts.map(({ value }) => value).join(""));
+  return parts.length === 0 ? null : parsePlainJson(parts.map(({ value }) => value).join(""));
 }

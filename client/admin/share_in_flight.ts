@@ -1,4 +1,5 @@
 /** Reads a share group's in-flight records from the partition leaders. Only Takhin reports them. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import {
   type InFlightCounts,
   type ReportedRange,
@@ -50,7 +51,7 @@ async function requestReport(
   if (configs?.[0]?.name !== SHARE_REPORT_KEY) return null;
   const report: BrokerReport = new Map();
   for (const { name: topic, value } of configs.slice(1)) {
-    const entry: SharePartitionReport = JSON.parse(value!);
+    const entry: SharePartitionReport = parsePlainJson(value!);
     const name = partitionName(topic, entry.partition);
     report.set(name, [...report.get(name) ?? [], entry]);
   }

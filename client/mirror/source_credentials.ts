@@ -6,6 +6,7 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { TlsClientSettings } from "../../lib/tls/tls_settings.ts";
 import type { SaslCredentials } from "../../security/sasl/client_authentication.ts";
 import type { ClientSecurity } from "../../security/secure_connect.ts";
@@ -41,7 +42,7 @@ export function encodeCredentials(credentials: SourceCredentials): string {
 export function decodeCredentials(text: string): SourceCredentials | null {
   let parsed: SourceCredentials | null;
   try {
-    parsed = JSON.parse(text);
+    parsed = parsePlainJson(text);
   } catch {
     return null;
   }

@@ -20,6 +20,7 @@ import {
   joinValue,
   splitValue,
 } from "../../config/mirror/stored_values.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import {
   alterConfigs,
@@ -49,7 +50,7 @@ export async function readMirrorSettings(client: RequestSender): Promise<MirrorS
 /** An older broker reports none, so the source then owns every name. */
 export async function readOwnership(client: RequestSender): Promise<TopicOwnership> {
   const configs = await readConfigs(client, brokerResource(), { keys: [MIRROR_OWNERSHIP] });
-  return JSON.parse(joinValue(MIRROR_OWNERSHIP, valuesOf(configs)) ?? "null") ??
+  return parsePlainJson(joinValue(MIRROR_OWNERSHIP, valuesOf(configs)) ?? "null") ??
     { isCutOver: false, promoted: [], deleted: [] };
 }
 

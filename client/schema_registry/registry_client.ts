@@ -1,4 +1,5 @@
 /** The schema registry's REST API. It caches nothing. The caller supplies the transport and the error classes. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { SchemaId } from "./wire_format.ts";
 
 /** The maximum number of schemas that one schema refers to, directly or not. */
@@ -73,7 +74,7 @@ const schemaPath = (id: SchemaId) => `/schemas/${typeof id === "number" ? "ids" 
 /** Returns null if the body is not JSON, which a proxy or another service may cause. */
 function parseBody(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parsePlainJson(text);
   } catch {
     return null;
   }

@@ -3,6 +3,7 @@ import { MIRROR_OWNERSHIP } from "../../config/mirror/keys.ts";
 import type { MirrorSettings, MirrorTopic, TopicOwnership } from "../../config/mirror/model.ts";
 import { isChunkOf, joinValue, splitValue } from "../../config/mirror/stored_values.ts";
 import { recopySelector } from "../../config/mirror/topic_selection.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TopicNames } from "../../security/mirrored_acls.ts";
 import { deletedMirrorTopicsOf, deletedNamesRecords } from "./deleted_mirror_topics.ts";
@@ -35,7 +36,7 @@ export interface Ownership extends StoredOwnership, TopicOwnership {
 }
 
 const storedIn = cachedByConfigs((configs): StoredOwnership | null =>
-  JSON.parse(joinValue(MIRROR_OWNERSHIP, configs) ?? "null")
+  parsePlainJson(joinValue(MIRROR_OWNERSHIP, configs) ?? "null")
 );
 
 /** Reads only the stored flag, so it takes constant time. */

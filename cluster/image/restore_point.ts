@@ -3,6 +3,7 @@
  * matters to connectors, because their external systems were not restored with the cluster.
  * It is stored as JSON in the hidden configs that also hold the incarnation.
  */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { storeStateOf, storeStateRecord } from "./incarnation.ts";
 import type { MetadataImage } from "./metadata_image.ts";
@@ -36,7 +37,7 @@ export function restorePointOf(image: MetadataImage): RestorePoint | null {
   const values = storeStateOf(image);
   const length = Number(values.get(CHUNK_COUNT) ?? 0);
   if (length === 0) return null;
-  return JSON.parse(Array.from({ length }, (_, i) => values.get(CHUNK_PREFIX + i)).join(""));
+  return parsePlainJson(Array.from({ length }, (_, i) => values.get(CHUNK_PREFIX + i)).join(""));
 }
 
 /** `image` is the metadata of the backup. The records must follow those that restore its configs. */

@@ -2,6 +2,7 @@
  * A timeline is the part of the metadata log that one active controller wrote. Its ID is random, so two
  * copies of a data directory differ from their first start, even if their epochs and offsets are equal.
  */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { MetadataHistory } from "../../storage/remote/store_owner.ts";
 import { incarnationOf, storeStateRecord, storeStateWithPrefix } from "./incarnation.ts";
@@ -24,7 +25,7 @@ export interface Timeline {
 
 function allTimelines(image: MetadataImage): Timeline[] {
   return storeStateWithPrefix(image, PREFIX)
-    .map(([id, value]): Timeline => ({ ...JSON.parse(value), id }))
+    .map(([id, value]): Timeline => ({ ...parsePlainJson(value), id }))
     .sort((a, b) => a.startOffset - b.startOffset);
 }
 

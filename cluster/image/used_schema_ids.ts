@@ -9,6 +9,7 @@ import {
   USED_SCHEMA_IDS,
   type UsedSchemaIds,
 } from "../../config/used_schema_ids.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
 
@@ -22,7 +23,7 @@ export function usedSchemaIdsOf(image: MetadataImage): UsedSchemaIds {
   const json = configsOf(image, ConfigResourceType.BROKER, SCHEMA_IDS_RESOURCE).get(
     USED_SCHEMA_IDS,
   );
-  return json === undefined ? NO_USED_IDS : JSON.parse(json);
+  return json === undefined ? NO_USED_IDS : parsePlainJson(json);
 }
 
 export function usedSchemaIdsRecord(used: UsedSchemaIds): MetadataRecord {

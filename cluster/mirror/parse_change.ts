@@ -2,6 +2,7 @@
 import { MIRROR_CHANGE } from "../../config/mirror/keys.ts";
 import type { MirrorAction, MirrorChange } from "../../config/mirror/model.ts";
 import { chunksOf } from "../../config/mirror/stored_values.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && value as number >= 0;
@@ -39,7 +40,7 @@ export function parseMirrorChange(
   const values = new Map([...edits].map(([name, value]) => [name, value ?? ""]));
   const chunks = chunksOf(MIRROR_CHANGE, values);
   try {
-    const { revision, action } = JSON.parse(chunks.join("")) ?? {};
+    const { revision, action } = parsePlainJson(chunks.join("")) ?? {};
     if (chunks.length === edits.size && Number.isSafeInteger(revision) && isValid(action)) {
       return { topic, revision, action };
     }

@@ -1,4 +1,5 @@
 /** Stores the problems of the controller's metadata copy, because a dedicated controller has no node report. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, type MetadataImage } from "../image/metadata_image.ts";
 import { MIRROR_RESOURCE, mirrorConfigsOf } from "../image/mirror_topics.ts";
@@ -17,7 +18,7 @@ export interface MirrorProblem {
 }
 
 export function mirrorProblemsOf(image: MetadataImage): MirrorProblem[] {
-  return JSON.parse(mirrorConfigsOf(image).get(MIRROR_PROBLEMS) ?? "[]");
+  return parsePlainJson(mirrorConfigsOf(image).get(MIRROR_PROBLEMS) ?? "[]");
 }
 
 /** Returns no record if the problems have not changed. */

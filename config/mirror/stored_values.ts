@@ -2,6 +2,7 @@
  * Converts a mirror's state to and from config values. A value has at most 32,767 bytes, so a longer
  * string continues in the keys KEY.1, KEY.2 and so on.
  */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import {
   MIRROR_ACLS,
   MIRROR_EXCLUDE,
@@ -43,7 +44,7 @@ export function joinValue(key: string, values: Values): string | null {
 }
 
 export function decodeMirrorTopic(values: Values): MirrorTopic | null {
-  return JSON.parse(joinValue(MIRROR_STATE, values) ?? "null");
+  return parsePlainJson(joinValue(MIRROR_STATE, values) ?? "null");
 }
 
 export function encodeMirrorTopic(topic: MirrorTopic): [name: string, value: string][] {

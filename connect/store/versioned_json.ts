@@ -1,4 +1,5 @@
 /** The encoding of values in the config and status topics: a JSON object with a `version` field. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 
 /** A new optional field needs no new version, because readers ignore unknown fields. */
 const VERSION = 1;
@@ -13,7 +14,10 @@ export function encodeVersioned(value: object): string {
 }
 
 /** Throws `UnreadableRecordError`. */
-export function parseStored(text: string, parse: (text: string) => unknown = JSON.parse): unknown {
+export function parseStored(
+  text: string,
+  parse: (text: string) => unknown = parsePlainJson,
+): unknown {
   try {
     return parse(text);
   } catch (error) {

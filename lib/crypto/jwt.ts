@@ -1,5 +1,6 @@
 /** Verifies signed JSON Web Tokens. Only this file imports `jose`, and it does so lazily. */
 import type { JWK, JWTVerifyGetKey } from "jose";
+import { parsePlainJson } from "../text/plain_json.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;
 
@@ -68,7 +69,7 @@ function canVerify({ kty, alg, key_ops: operations, crv, n, e, x, y, d }: JWK): 
 export function parseJwks(text: string, keyUse: KeyUse): VerificationKey[] {
   let keys: unknown;
   try {
-    keys = JSON.parse(text)?.keys;
+    keys = parsePlainJson(text)?.keys;
   } catch {
     throw new SyntaxError("the JWKS is not valid JSON");
   }

@@ -4,6 +4,7 @@
  * `node:v8` would support these types, but it creates native objects for each message, and collecting
  * thousands of them pauses the event loop for tens of milliseconds.
  */
+import { parsePlainJson } from "../text/plain_json.ts";
 
 const TAG = "$";
 
@@ -51,5 +52,5 @@ export function serialize(value: unknown): Uint8Array {
 
 export function deserialize(bytes: Uint8Array): unknown {
   const text = decoder.decode(bytes);
-  return JSON.parse(text, text.includes(`"${TAG}":`) ? revive : undefined);
+  return parsePlainJson(text, text.includes(`"${TAG}":`) ? revive : undefined);
 }

@@ -1,6 +1,7 @@
 /**
  * Structured log output: a message and fields, as text on a terminal and as JSON lines elsewhere.
  */
+import { parsePlainJson } from "../text/plain_json.ts";
 import { limitFields, truncate } from "./log_limits.ts";
 import { printable } from "../text/printable.ts";
 
@@ -102,7 +103,7 @@ function takeFrames(fields: Record<string, unknown>): string {
 
 /** Formats a JSON log line as text: time, level, message, then `key=value` pairs. */
 export function textLine(line: string): string {
-  const { level, time, message, ...fields } = JSON.parse(line);
+  const { level, time, message, ...fields } = parsePlainJson(line);
   const frames = level === "error" ? takeFrames(fields) : "";
   const rest = Object.entries(fields).map(([key, value]) =>
     ` ${textValue(key)}=${textValue(value)}`

@@ -2,17 +2,14 @@
  * Parses JSON so that `JSON.stringify` reproduces its numbers exactly. Otherwise 64-bit IDs would
  * be rounded to 53 bits. TypeScript has no declarations yet for the V8 API that this uses.
  */
+import { parsePlainJson } from "./plain_json.ts";
 
 interface ExactJson {
-  parse(
-    text: string,
-    reviver: (key: string, value: unknown, context: { readonly source: string }) => unknown,
-  ): unknown;
   rawJSON(text: string): unknown;
   isRawJSON(value: unknown): value is { readonly rawJSON: string };
 }
 
-const { parse, rawJSON, isRawJSON } = JSON as unknown as ExactJson;
+const { rawJSON, isRawJSON } = JSON as unknown as ExactJson;
 
 /**
  * Matches at least every number that may not round-trip: long numbers, exponents, and fractions
@@ -22,9 +19,10 @@ const INEXACT = /[\d.]{16}|\d[eE]|\.\d*0(?!\d)|\.0{6}|-0(?![\d.])/;
 
 /** Throws `SyntaxError`. */
 export function parseExactJson(text: string): unknown {
-  if (!INEXACT.test(text)) return JSON.parse(text);
+  if (!INEXACT.test(text)) return parsePlainJson(text);
   try {
-    return parse(text, (_, value, { source }) => {
+    return parsePlainJson(text, (_, value, context) => {
+      const { source } = context!;
       return typeof value === "number" && String(value) !== source ? rawJSON(source) : value;
     });
   } catch (error) {

@@ -2,6 +2,7 @@
  * Navigates JSON text without converting it to JavaScript values, which would round large numbers, reorder
  * integer-like member names and drop duplicate members.
  */
+import { parsePlainJson } from "./plain_json.ts";
 import { TextBuffer } from "./text_buffer.ts";
 
 const DEPTH_MAX = 10_000;
@@ -149,7 +150,7 @@ function endOfValue(text: string, start: number): number {
 
 function stringAt(text: string, start: number, end: number): string {
   const inner = text.slice(start + 1, end - 1);
-  return inner.includes("\\") ? JSON.parse(text.slice(start, end)) : inner;
+  return inner.includes("\\") ? parsePlainJson(text.slice(start, end)) : inner;
 }
 
 /** A value within valid JSON text. */
@@ -214,7 +215,7 @@ export class JsonSource {
         const stringEnd = endOfString(text, at);
         const literal = text.slice(at, stringEnd);
         if (literal.includes("\\u") || literal.includes("\\/")) {
-          result.add(text.slice(copied, at) + JSON.stringify(JSON.parse(literal)));
+          result.add(text.slice(copied, at) + JSON.stringify(parsePlainJson(literal)));
           copied = stringEnd;
         }
         at = stringEnd;

@@ -1,4 +1,5 @@
 /** A JSON tree that keeps the text of numbers and the order of members. `JSON.parse` keeps neither. */
+import { parsePlainJson } from "./plain_json.ts";
 
 /** This is Jackson's limit. */
 export const DEPTH_MAX = 1000;
@@ -99,7 +100,7 @@ export class JsonTreeParser {
     }
     let value: string;
     try {
-      value = isEscaped ? JSON.parse(text.slice(start, end + 1)) : text.slice(start + 1, end);
+      value = isEscaped ? parsePlainJson(text.slice(start, end + 1)) : text.slice(start + 1, end);
     } catch {
       throw this.invalid("a string with valid escape sequences");
     }

@@ -2,6 +2,7 @@
  * The metadata of the offsets that a task of `takhin/streams` commits. It specifies what the task had
  * written, so that a restore can find a commit that the restored logs cover (ADR 43).
  */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 
 /** The default of `offset.metadata.max.bytes`. */
 const METADATA_CHARACTERS_MAX = 4096;
@@ -77,7 +78,7 @@ export function encodeStreamsCommit(
 export function decodeStreamsCommit(metadata: string): StreamsCommit | null {
   if (!/^\{"streamTime":(-1|\d{1,16})[,}]/.test(metadata)) return null;
   try {
-    const commit: StreamsCommit = JSON.parse(metadata);
+    const commit: StreamsCommit = parsePlainJson(metadata);
     const areOffsets = (ends: unknown) => Array.isArray(ends) && ends.every(Number.isSafeInteger);
     const lists = [Object.values(commit.changelogs ?? {}), ...Object.values(commit.outputs ?? {})];
     const { time = 0, ahead = [], windows } = commit.order ?? {};

@@ -1,4 +1,5 @@
 /** Finds the schema IDs in the records of `_schemas`. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { BatchView } from "./batch.ts";
 import { readRecords } from "./read.ts";
 
@@ -19,7 +20,7 @@ export function highestSchemaIdIn(batches: Iterable<BatchView>): number {
 /** The ID is 0 unless the value is a schema. */
 export function schemaFieldsOf(value: Uint8Array | null): { subject: string; id: number } {
   try {
-    const { subject, id } = (value && JSON.parse(decoder.decode(value))) ?? {};
+    const { subject, id } = (value && parsePlainJson(decoder.decode(value))) ?? {};
     return {
       subject: typeof subject === "string" ? subject : "",
       id: Number.isInteger(id) ? id : 0,

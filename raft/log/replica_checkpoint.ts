@@ -14,6 +14,7 @@ import {
   parentPath,
 } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import {
   decodeChecked,
   encodeChecked,
@@ -59,7 +60,7 @@ export function readReplicaState(
   { files, directory, directoryId }: ReplicaLocation,
 ): ReplicaState | null {
   const line = decodeChecked(tryReadFile(files, pathOf(directory)));
-  const state: ReplicaState | null = line === null ? null : JSON.parse(line);
+  const state: ReplicaState | null = line === null ? null : parsePlainJson(line);
   return state?.directoryId === directoryId ? state : null;
 }
 

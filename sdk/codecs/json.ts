@@ -1,4 +1,5 @@
 /** The JSON codec. Whatever it encodes, it decodes to an equal value, because stores rely on that. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type { Codec, JsonOptions, StandardSchema } from "../codecs.d.ts";
 import { poolable } from "./pooled_encoders.ts";
@@ -39,7 +40,7 @@ function requireSupported<T>(value: T, allowsToJson: boolean): T {
 function readBack<T>(value: T, validate: (value: unknown) => T): T {
   const isPlain = findUnsupported(value, false) === undefined;
   if (!isPlain) requireSupported(value, true);
-  const read = validate(isPlain ? value : JSON.parse(JSON.stringify(value)));
+  const read = validate(isPlain ? value : parsePlainJson(JSON.stringify(value)));
   const changed = findChange(value, read);
   // The schema's defaults have not been checked yet.
   if (changed === undefined) return requireSupported(read, true);

@@ -1,5 +1,6 @@
 /** JSON that never changes data silently, as `JSON.stringify` and `JSON.parse` do for some values. */
 import { isDeepStrictEqual } from "node:util";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { describe, formatPath } from "./describe.ts";
 import { decodeUtf8 } from "./utf8.ts";
 
@@ -110,7 +111,7 @@ function quoteLarge(token: string): string {
 
 function resultsIn<T>(expected: T, validate: (value: unknown) => T, text: string): boolean {
   try {
-    return isDeepStrictEqual(validate(JSON.parse(text)), expected);
+    return isDeepStrictEqual(validate(parsePlainJson(text)), expected);
   } catch {
     return false;
   }
@@ -124,10 +125,10 @@ export function parseJson<T>(
 ): T {
   const text = textOf(input);
   // Parsing comes first, because the pattern takes linear time only on valid JSON.
-  const parsed = JSON.parse(text);
+  const parsed = parsePlainJson(text);
   if (countLargeNumbers(parsed) === 0) return validate(parsed);
   if (largeNumbers === "string") {
-    return validate(JSON.parse(text.replace(STRING_OR_NUMBER, quoteLarge)));
+    return validate(parsePlainJson(text.replace(STRING_OR_NUMBER, quoteLarge)));
   }
 
   const value = validate(parsed);

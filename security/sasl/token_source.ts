@@ -1,5 +1,6 @@
 /** Obtains the tokens with which a client authenticates over OAUTHBEARER. */
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { SaslCredentials } from "./client_authentication.ts";
 import { basicAuthorization, type Endpoint } from "./oauth/endpoint.ts";
 import { REFRESH_WAIT_MS_MAX } from "./oauth/jwks_cache.ts";
@@ -35,7 +36,7 @@ export async function fetchToken(
   if (endpoint.isFile) return text.trim();
   let token: unknown;
   try {
-    token = JSON.parse(text)?.access_token;
+    token = parsePlainJson(text)?.access_token;
   } catch {
     // The parser's message would quote the response, which may contain a token.
     throw new Error(`the response of ${endpoint.location} is not valid JSON`);

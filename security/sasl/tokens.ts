@@ -1,6 +1,7 @@
 /** Validates OAUTHBEARER tokens and their claims. */
 import type { Clock } from "../../lib/async/clock.ts";
 import { claimAt, type Claims, readJwtHeader, verifyJwt } from "../../lib/crypto/jwt.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { userNamed } from "../principal.ts";
 import type { AuthenticatedIdentity } from "./exchange.ts";
 import type { JwksCache } from "./oauth/jwks_cache.ts";
@@ -85,7 +86,7 @@ export interface UnsecuredTokenRules {
 export function decodePart(text: string): Claims {
   try {
     const bytes = Uint8Array.fromBase64(text, { alphabet: "base64url" });
-    const value = JSON.parse(new TextDecoder().decode(bytes));
+    const value = parsePlainJson(new TextDecoder().decode(bytes));
     if (typeof value === "object" && value !== null) return value;
   } catch {
     // Reported as an invalid token below.

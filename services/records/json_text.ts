@@ -1,5 +1,6 @@
 /** Helpers for record data that may be JSON. */
 import { parseExactJson } from "../../lib/text/exact_json.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 
 /** Longer text is not parsed, because parsing blocks the event loop. */
 const JSON_BYTES_MAX = 1024 * 1024;
@@ -26,7 +27,7 @@ export function tryParseJson(text: string): unknown {
 
 export function isValidJson(text: string): boolean {
   try {
-    JSON.parse(text);
+    parsePlainJson(text);
     return true;
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RangeError) return false;

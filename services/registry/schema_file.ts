@@ -1,4 +1,5 @@
 /** Interprets the name and bytes of a schema file. */
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { decodeText } from "../../lib/text/text_encoding.ts";
 import type { SchemaType } from "./schemas/parsed_schema.ts";
 
@@ -32,7 +33,7 @@ export function typeByExtension(name: string): SchemaType | undefined {
 export function typeByContent(text: string): SchemaType | undefined {
   let json;
   try {
-    json = JSON.parse(text);
+    json = parsePlainJson(text);
   } catch {
     return PROTOBUF_STATEMENT.test(text) ? "PROTOBUF" : undefined;
   }

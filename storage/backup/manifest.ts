@@ -6,6 +6,7 @@
  * indexes (`.txnindex`). All other log files are rebuilt from these.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { topicNameProblem } from "../topic_partition.ts";
 
@@ -112,7 +113,7 @@ export function readManifest(files: FileSystem, directory: string): SnapshotMani
     throw new MalformedFileError(`${directory} is not a snapshot: ${MANIFEST_FILE} not found`);
   }
   try {
-    const json = JSON.parse(new TextDecoder().decode(files.readFile(path)));
+    const json = parsePlainJson(new TextDecoder().decode(files.readFile(path)));
     return parseManifest(new Field(json, "the manifest"));
   } catch (error) {
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);

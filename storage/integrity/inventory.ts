@@ -8,6 +8,7 @@
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { type FileSystem, isOutOfResources, joinPath } from "../../lib/fs/files.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
 import type { IndexSummary } from "../segment/index_entries.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
@@ -115,7 +116,7 @@ function readIntact(files: FileSystem, directory: string, name: string): Invento
   try {
     const bytes = files.readFile(joinPath(directory, name));
     if (bytes.length === 0 || inventoryName(bytes) !== name) return null;
-    const { version, ...inventory } = JSON.parse(new TextDecoder().decode(bytes));
+    const { version, ...inventory } = parsePlainJson(new TextDecoder().decode(bytes));
     return version === versionOf(inventory) ? inventory : null;
   } catch (error) {
     if (!isBadSector(error)) throw error;

@@ -1,6 +1,7 @@
 /** The envelope of the JSON objects in a store: a format version and a checksum of the content. */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
+import { parsePlainJson } from "../../lib/text/plain_json.ts";
 
 const FORMAT = 1;
 const HEAD = /^\{"format":(\d+),"crc32c":(\d+),"content":/;
@@ -25,5 +26,5 @@ export function decodeDocument<Content>(key: string, bytes: Uint8Array): Content
   if (crc32c(content) !== Number(head[2])) {
     throw new StoreError("corrupt", `${key} is corrupt: its checksum does not match`);
   }
-  return JSON.parse(decoder.decode(content));
+  return parsePlainJson(decoder.decode(content));
 }

@@ -178,6 +178,12 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
 export const IMPURE_GLOBALS =
   /\b(Date\.now|Math\.random|performance\.now|setTimeout|setInterval|randomUUID)\b/;
 
+/** The product code that may call `JSON.parse`. The web app runs in the browser's runtime. */
+export const JSON_PARSE_USERS: readonly string[] = [
+  "lib/text/plain_json.ts",
+  "services/console/web",
+];
+
 /** The maximum number of source files directly in one directory, not counting `*_test.ts` files. */
 export const DIRECTORY_FILES_MAX = 30;
 

@@ -7,6 +7,7 @@ import {
   CLIENT_USERS,
   DIRECTORY_FILES_MAX,
   IMPURE_GLOBALS,
+  JSON_PARSE_USERS,
   type Layer,
   LAYERS,
   MANIFESTS,
@@ -22,6 +23,7 @@ export function findViolations(files: readonly SourceFile[]): string[] {
   return [
     ...files.flatMap(checkFile),
     ...files.flatMap(checkReExports),
+    ...files.flatMap(checkJsonParse),
     ...checkDirectorySizes(files),
     ...checkCycles(files),
   ];
@@ -104,14 +106,24 @@ function checkReExports(file: SourceFile): string[] {
   );
 }
 
-function checkPurity({ path, text }: SourceFile): string[] {
+/** Returns "PATH:LINE: uses MATCH" for each line of code that matches. */
+function findUses({ path, text }: SourceFile, pattern: RegExp): string[] {
   return text.split("\n").flatMap((line, i) => {
-    const name = COMMENT_LINE.test(line) ? undefined : IMPURE_GLOBALS.exec(line)?.[0];
-    if (name === undefined) return [];
-    return [
-      `${path}:${i + 1}: uses ${name} in a pure layer; take a Clock or Random as a parameter`,
-    ];
+    const name = COMMENT_LINE.test(line) ? undefined : pattern.exec(line)?.[0];
+    return name === undefined ? [] : [`${path}:${i + 1}: uses ${name}`];
   });
+}
+
+function checkPurity(file: SourceFile): string[] {
+  return findUses(file, IMPURE_GLOBALS)
+    .map((use) => `${use} in a pure layer; take a Clock or Random as a parameter`);
+}
+
+function checkJsonParse(file: SourceFile): string[] {
+  const { path } = file;
+  if (!isProductCode(path) || JSON_PARSE_USERS.some((user) => isWithin(path, user))) return [];
+  return findUses(file, /\bJSON\.parse\b/)
+    .map((use) => `${use}, which can misread names; use parsePlainJson`);
 }
 
 function checkDirectorySizes(files: readonly SourceFile[]): string[] {

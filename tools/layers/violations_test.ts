@@ -71,6 +71,12 @@ Deno.test("layer check: a pure layer reads no global clock, except in tests and 
   assertAllowed(file("raft/a_test.ts"), file("server/a.ts"));
 });
 
+Deno.test("layer check: product code must not call JSON.parse, except in its wrapper", () => {
+  const file = (path: string) => ({ path, text: "// JSON.parse\nJSON.parse(a);\n", imports: [] });
+  assertRejected("sdk/a.ts:2: uses JSON.parse", file("sdk/a.ts"));
+  assertAllowed(file("sdk/a_test.ts"), file("tools/a.ts"), file("lib/text/plain_json.ts"));
+});
+
 Deno.test("layer check: the directory size limit exempts tests and catalogs", () => {
   const files = (directory: string, count: number, suffix = ".ts") =>
     Array.from({ length: count }, (_, i) => importing(`${directory}/${i}${suffix}`, "zod"));

@@ -5,6 +5,7 @@
  */
 import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../../config/reassignment_keys.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { ifAvailable } from "../../availability.ts";
 import type { ClusterClient, Node } from "../../cluster.ts";
@@ -37,7 +38,7 @@ const isCount = (value: unknown): value is number =>
 /** Returns null for an invalid value, which any client with AlterConfigs can write. */
 function parseOperation(text: string): RecordedOperation | null {
   try {
-    const { kind, broker, startedAt, partitions, bytes } = JSON.parse(text) ?? {};
+    const { kind, broker, startedAt, partitions, bytes } = parsePlainJson(text) ?? {};
     const isValid = (kind === "drain" || kind === "rebalance") &&
       [startedAt, partitions].every(isCount) &&
       [broker, bytes].every((value) => value === null || isCount(value));

@@ -1,4 +1,5 @@
 /** Finds the internal topics of a streams application. Names can collide, so a name alone proves nothing. */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { RESTORED_STATE_PREFIX, topicKey } from "../../../protocol/data/streams_commit.ts";
 import type { RestoredLog, RestoredLogs } from "./restored_log.ts";
 import type { StreamsHistory } from "./streams_history.ts";
@@ -37,7 +38,7 @@ function readTopologyRecord(log: RestoredLog): TopologyRecord | null {
     json = decoder.decode(value);
   }
   try {
-    const record = JSON.parse(json);
+    const record = parsePlainJson(json);
     return record?.topics?.[log.topic.name] === undefined ? null : record;
   } catch (error) {
     // Any client can create a topic with such a name.

@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { SinkPartition, SinkPosition } from "../../plugins/plugin.ts";
 import type { Snapshot } from "./catalog.ts";
 
@@ -52,7 +53,7 @@ export const nameOf = ({ topic, partition }: SinkPartition): string =>
 
 export function parseProperty<T>(schema: z.ZodType<T>, text = ""): T | null {
   try {
-    return schema.parse(JSON.parse(text));
+    return schema.parse(parsePlainJson(text));
   } catch {
     return null;
   }

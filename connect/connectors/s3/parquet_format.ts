@@ -1,4 +1,5 @@
 /** Encodes records and objects as Parquet. */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { ConfigError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
@@ -42,7 +43,7 @@ export function parquetFormat(codecName: string): Format {
     },
     async finish({ schemaText, bytes }, signal) {
       const options = { codec, signal, omitsFieldIds: true };
-      return (await writeParquet(JSON.parse(schemaText!), bytes, options)).bytes;
+      return (await writeParquet(parsePlainJson(schemaText!), bytes, options)).bytes;
     },
   };
 }

@@ -5,6 +5,7 @@
  */
 import { z } from "zod";
 import { crc32c } from "../../../lib/crypto/crc32c.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { ObjectBuffer } from "../../bucket/object_buffer.ts";
 
 /** Keeps the plan within the default of `offset.metadata.max.bytes`, 4096. */
@@ -46,7 +47,7 @@ export function formatPlan(
 export function parsePlan(metadata: string | undefined): UploadPlan | null {
   if (!metadata?.startsWith('{"s3Upload":')) return null;
   try {
-    return METADATA.parse(JSON.parse(metadata)).s3Upload;
+    return METADATA.parse(parsePlainJson(metadata)).s3Upload;
   } catch {
     return null;
   }

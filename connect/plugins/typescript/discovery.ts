@@ -1,6 +1,7 @@
 /** Finds the plugins in `takhin.connect.plugin.dirs`. It reads only manifests, and runs no plugin code. */
 import { readdir, readFile, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 
 const MANIFEST_FILE = "plugin.json";
 const BUNDLE_FILE = "plugin.js";
@@ -95,7 +96,7 @@ async function readPlugin(parent: string, name: string): Promise<InstalledPlugin
       throw new Error(`move it to a subdirectory that has ${MANIFEST_FILE} and ${BUNDLE_FILE}`);
     }
     await checkFile(join(directory, MANIFEST_FILE), MANIFEST_BYTES_MAX);
-    const json = JSON.parse(await readFile(join(directory, MANIFEST_FILE), "utf8"));
+    const json = parsePlainJson(await readFile(join(directory, MANIFEST_FILE), "utf8"));
     if (typeof json?.name === "string") name = json.name;
     const plugin = { ...parseManifest(json), bundlePath: join(directory, BUNDLE_FILE) };
     await checkFile(plugin.bundlePath, BUNDLE_BYTES_MAX);

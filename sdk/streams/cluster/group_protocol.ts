@@ -10,6 +10,7 @@ import {
   type MemberSubscription,
   PROTOCOL_TYPE,
 } from "../../../client/consumer/classic_member.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import { TopologyError } from "../model/errors.ts";
 import { type AssignorMember, assignTasks, NO_OWNER } from "./assignor.ts";
@@ -60,7 +61,7 @@ function encodeUserData(data: SubscriptionData | AssignmentData): Uint8Array {
 }
 
 function decodeUserData<T>(bytes: Uint8Array): T {
-  return JSON.parse(new TextDecoder().decode(bytes));
+  return parsePlainJson(new TextDecoder().decode(bytes));
 }
 
 export function taskAssignor(layout: Layout): ClassicAssignor {

@@ -3,6 +3,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { fetchBatches } from "../../../client/consumer/fetch.ts";
 import { decodeRecords, EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { Producer } from "../../../client/producer/producer.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { Record as KafkaRecord } from "../../../protocol/records/read.ts";
 import { TopologyError } from "../model/errors.ts";
@@ -61,7 +62,7 @@ function parseRecord({ key, value }: KafkaRecord): TopologyRecord | null {
   const decoder = new TextDecoder();
   if (key === null || value === null || decoder.decode(key) !== RECORD_KEY) return null;
   try {
-    const { version, ...record } = JSON.parse(decoder.decode(value));
+    const { version, ...record } = parsePlainJson(decoder.decode(value));
     return version === RECORD_VERSION ? record : null;
   } catch {
     // The caller reports the record as invalid.

@@ -5,6 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { asBuffer, copyRange } from "../../../lib/bytes.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { allocate, copyOf, NO_BYTES } from "../../runtime/bytes.ts";
 import type {
   Change,
@@ -35,7 +36,7 @@ export interface Metadata {
 /** Undefined before the first commit. */
 export function readMetadata(database: Database): Metadata | undefined {
   const bytes = database.get(METADATA_KEY);
-  return bytes === undefined ? undefined : JSON.parse(asBuffer(bytes).toString());
+  return bytes === undefined ? undefined : parsePlainJson(asBuffer(bytes).toString());
 }
 
 class LmdbEntries implements Entries {

@@ -9,6 +9,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import process from "node:process";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { filesOf } from "./lmdb.ts";
 
 /** State in any other format is discarded and restored from the changelogs. */
@@ -132,7 +133,7 @@ function nameOf(taskId: string): string {
 async function readMarker(path: string): Promise<Partial<Marker> | undefined> {
   const text = await orMissing(readFile(path, "utf8"));
   try {
-    return text === undefined ? undefined : JSON.parse(text) ?? undefined;
+    return text === undefined ? undefined : parsePlainJson(text) ?? undefined;
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 /** Server-streaming calls: tailing a topic, searching it, and watching metrics. */
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { ServiceHost } from "../../host.ts";
 import type { LiveMessage, LiveRecords } from "../api/live.ts";
 import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
@@ -185,7 +186,7 @@ export async function* search(
         searchedBytes,
         searchedRecords,
       };
-      const items = step.found.map(({ text }) => JSON.parse(text));
+      const items = step.found.map(({ text }) => parsePlainJson(text));
       yield fromJson(SearchResponseSchema, { items, ...progress }, { ignoreUnknownFields: true });
     }
   } finally {

@@ -1,4 +1,5 @@
 /** Parses a request's query string and JSON body. */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { readBody } from "../../http/body.ts";
 import { ConsoleError } from "./console_error.ts";
 
@@ -34,7 +35,7 @@ export async function readJsonBody(request: Request): Promise<unknown> {
   }
   const text = await readTextBody(request);
   try {
-    return JSON.parse(text);
+    return parsePlainJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new ConsoleError(400, "INVALID_REQUEST", `The body is not valid JSON: ${error.message}.`);

@@ -2,6 +2,7 @@
 import type { Caller, ExchangeContext, ServiceHost, ServiceSocket } from "../../host.ts";
 import { explainInvalid } from "../../http/invalid_input.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
 import { type Channel, type ChannelContext, withReadAccessCheck } from "./channel.ts";
@@ -197,7 +198,7 @@ function parseRequest(data: unknown) {
   }
   let json: unknown;
   try {
-    json = JSON.parse(data);
+    json = parsePlainJson(data);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new RequestError(`The request is not valid JSON: ${error.message}.`);

@@ -1,5 +1,6 @@
 /** Converts the text of a produce request to bytes, for the encodings that need no schema. */
 import { encodeNumber } from "../../../lib/text/binary_numbers.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { Encoding } from "../api/records.ts";
 
 /** The text is not valid in its encoding. */
@@ -45,7 +46,7 @@ export function contentBytes(data: string, encoding: Exclude<Encoding, "schema">
 
 function requireJson(text: string): void {
   try {
-    JSON.parse(text);
+    parsePlainJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new ContentError(`Invalid JSON: ${error.message}`);

@@ -1,5 +1,6 @@
 /** Selects one page of a long list without sorting the whole list. */
 import type { Steps } from "../../../lib/async/steps.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { SortOrder } from "../api/common.ts";
 import { ConsoleError } from "../http/console_error.ts";
 
@@ -49,7 +50,7 @@ function encodeCursor({ value, name }: SortKey): string {
 function parseCursor(cursor: string): SortKey {
   try {
     const bytes = Uint8Array.fromBase64(cursor, { alphabet: "base64url" });
-    const [value, name] = JSON.parse(new TextDecoder().decode(bytes));
+    const [value, name] = parsePlainJson(new TextDecoder().decode(bytes));
     if (typeof name === "string" && (value === null || /string|number/.test(typeof value))) {
       return { value, name };
     }

@@ -3,6 +3,7 @@ import { LRUCache } from "lru-cache";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Record as KafkaRecord } from "../../../protocol/records/read.ts";
 import type {
@@ -294,7 +295,7 @@ export async function decodeData(
 
 function parseNamedSchema(text: string): Named {
   try {
-    return JSON.parse(text) ?? {};
+    return parsePlainJson(text) ?? {};
   } catch {
     return {}; // The registry reports the syntax error.
   }

@@ -3,6 +3,7 @@
  * registry can take over the other's topic. Compaction compares keys byte by byte, so the order of
  * their properties matters.
  */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { SCHEMA_TYPES, type SchemaType } from "../schemas/parsed_schema.ts";
 import type { Reference } from "./guid.ts";
 import { type Metadata, normalizeMetadata, normalizeRuleSet, type RuleSet } from "./metadata.ts";
@@ -129,7 +130,7 @@ class MalformedRecordError extends Error {
 function parseFields(json: string, part: string): Fields {
   let value: unknown;
   try {
-    value = JSON.parse(json);
+    value = parsePlainJson(json);
   } catch (error) {
     throw new MalformedRecordError(`its ${part} is not valid JSON: ${(error as Error).message}`);
   }

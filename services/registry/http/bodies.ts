@@ -2,6 +2,7 @@
  * Parses and validates request bodies. Unknown fields are ignored, and null is treated as absent.
  */
 import { z } from "zod";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { explainInvalid } from "../../http/invalid_input.ts";
 import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { readBody } from "../../http/body.ts";
@@ -139,7 +140,7 @@ async function read<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
   if (body === "" || body === "null") throw new RegistryError(422, "The request has no body");
   let json: unknown;
   try {
-    json = JSON.parse(body);
+    json = parsePlainJson(body);
   } catch (error) {
     throw new RegistryError(400, `The request body is not valid JSON: ${(error as Error).message}`);
   }

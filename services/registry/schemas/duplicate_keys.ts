@@ -1,4 +1,5 @@
 /** Rejects duplicate keys in JSON text, of which parsers silently keep only the last. */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { SchemaDataError } from "./parsed_schema.ts";
 
 /** `json` must be valid JSON, but may have comments, as Avro allows. Throws `SchemaDataError`. */
@@ -27,7 +28,7 @@ export function rejectDuplicateKeys(json: string): void {
 }
 
 function addKey(keys: Set<string>, literal: string): void {
-  const key: string = literal.includes("\\") ? JSON.parse(literal) : literal.slice(1, -1);
+  const key: string = literal.includes("\\") ? parsePlainJson(literal) : literal.slice(1, -1);
   if (keys.has(key)) {
     throw new SchemaDataError(`The data has the duplicate key ${JSON.stringify(key)}. Remove one`);
   }

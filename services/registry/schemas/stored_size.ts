@@ -4,6 +4,7 @@
  * definitions and more. Only the parts that survive, even with `normalize`, are counted.
  */
 import { withoutComments } from "../../../lib/text/json_tree.ts";
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { isObject, type Json, type JsonObject } from "./avro/json.ts";
 import type { SchemaSource } from "./parsed_schema.ts";
 
@@ -24,7 +25,7 @@ export function storedBytesMin(type: string, { text, references }: SchemaSource)
 
 function parseOrNull(text: string): Json {
   try {
-    return JSON.parse(text);
+    return parsePlainJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     return null; // The schema's parser reports the error.

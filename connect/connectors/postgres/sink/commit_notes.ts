@@ -6,6 +6,7 @@
  */
 import { z } from "zod";
 import { sleep } from "../../../../lib/async/clock.ts";
+import { parsePlainJson } from "../../../../lib/text/plain_json.ts";
 import { RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import { survivingEnd } from "../../../data/restore.ts";
@@ -53,7 +54,7 @@ const nameOf = ({ topic, partition }: SinkPartition): string => `${topic}:${part
 function parseNote(metadata: string | undefined): Note | null {
   if (!metadata?.startsWith('{"postgresCommit":')) return null;
   try {
-    return NOTE.parse(JSON.parse(metadata)).postgresCommit;
+    return NOTE.parse(parsePlainJson(metadata)).postgresCommit;
   } catch {
     return null;
   }

@@ -1,4 +1,5 @@
 /** Resolves table and column names, and reads a table's definition from the system catalogs. */
+import { parsePlainJson } from "../../../../lib/text/plain_json.ts";
 import { FatalError } from "../../../data/errors.ts";
 import { type PostgresConnection, quoteIdentifier, quoteLiteral } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
@@ -184,7 +185,7 @@ function toColumn(row: TextRow, index: number): Column {
     hasDefault: row.has_default === "t",
     needsValue: row.attgenerated === "" && (row.constraints.includes("c") ||
       (row.has_default === "f" && (row.attnotnull === "t" || row.is_domain === "t"))),
-    labels: JSON.parse(row.labels ?? "null"),
+    labels: parsePlainJson(row.labels ?? "null"),
     origin: parseOrigin(row.comment),
   };
 }

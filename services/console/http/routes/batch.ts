@@ -1,4 +1,5 @@
 /** The route that runs several operations in one request. */
+import { parsePlainJson } from "../../../../lib/text/plain_json.ts";
 import type { ServiceHost } from "../../../host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
@@ -22,7 +23,7 @@ async function runStep(
   const { status = 200 } = operation;
   if (!(result instanceof Response)) return { status, body: result };
   if (result.headers.get("content-type")?.startsWith("application/json") === true) {
-    return { status: result.status, body: await result.json() };
+    return { status: result.status, body: parsePlainJson(await result.text()) };
   }
   await result.body?.cancel();
   const message =

@@ -1,4 +1,5 @@
 /** Reports what registering a schema would do. */
+import { parsePlainJson } from "../../../../lib/text/plain_json.ts";
 import type { Conflicts, Finding } from "../../../registry/core/compatibility.ts";
 import {
   INCOMPATIBLE,
@@ -18,7 +19,7 @@ const LISTED_MAX = 50;
 /** Avro accepts comments, which `JSON.parse` does not. */
 function parseOrNull(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parsePlainJson(text);
   } catch {
     return null;
   }

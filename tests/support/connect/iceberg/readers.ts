@@ -1,5 +1,6 @@
 /** One API for three independent readers of Iceberg tables and Parquet files. */
 import { fileURLToPath } from "node:url";
+import { parsePlainJson } from "../../../../lib/text/plain_json.ts";
 import { RunningProgram } from "../../processes/running_program.ts";
 import { ProgramError, PROJECT, QUOTED_CHARS } from "../../processes/spawn.ts";
 
@@ -39,7 +40,8 @@ const SCRIPT = fileURLToPath(new URL("reader.py", import.meta.url));
 const RESPONSE = /^response /;
 const RESPONSE_TIMEOUT_MS = 900_000;
 
-function revive(_key: string, value: { $integer?: string; $float?: string } | null): unknown {
+function revive(_key: string, parsed: unknown): unknown {
+  const value = parsed as { $integer?: string; $float?: string } | null;
   if (value?.$integer !== undefined) return BigInt(value.$integer);
   return value?.$float === undefined ? value : Number(value.$float);
 }
@@ -94,7 +96,7 @@ export class TableReader implements AsyncDisposable {
     const { program } = this;
     await program.write(`${JSON.stringify(request)}\n`);
     const line = await program.killOnFailure(program.waitForLine(RESPONSE, RESPONSE_TIMEOUT_MS));
-    const { result, error } = JSON.parse(line.replace(RESPONSE, ""), revive);
+    const { result, error } = parsePlainJson(line.replace(RESPONSE, ""), revive);
     if (error === undefined) return result;
     throw new ProgramError(`${this.name}: ${error.slice(0, QUOTED_CHARS)}`);
   }

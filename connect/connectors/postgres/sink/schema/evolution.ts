@@ -1,4 +1,5 @@
 /** Compares a change with its table, and plans the DDL that lets the table follow the source. */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import { DataError } from "../../../../data/errors.ts";
 import { PostgresError, quoteIdentifier } from "../../connection.ts";
 import { generatedColumnsIn } from "../../generated_columns.ts";
@@ -201,7 +202,7 @@ export class Evolution {
   /** Reports the columns that only the target has dropped. It needs the lock, as other tasks add columns. */
   async checkDroppedColumns(change: Change, table: Table): Promise<void> {
     const { database, differences, settings, state } = this.session;
-    const stored: string[] = JSON.parse(state.get(table.target, fieldsEntry(change)) ?? "[]");
+    const stored: string[] = parsePlainJson(state.get(table.target, fieldsEntry(change)) ?? "[]");
     for (const field of this.match(change, table).missing) {
       if (!stored.includes(field.name) || !await hasRows(database, table)) continue;
       const column = { name: storedName(field.name, settings), sql: columnName(field, settings) };

@@ -1,5 +1,6 @@
 /** Reports the known differences between a table and its source, until a snapshot replaces its rows. */
 import { z } from "zod";
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import { dismissCommand, type TaskProblem } from "../../../../data/task_problem.ts";
 import type { SinkTaskContext } from "../../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../../connection.ts";
@@ -71,7 +72,7 @@ export class Differences {
 
   async remove(matches: (difference: Difference, target: string) => boolean): Promise<void> {
     for (const entry of this.entries()) {
-      if (!matches(DIFFERENCE.parse(JSON.parse(entry.value)), entry.target)) continue;
+      if (!matches(DIFFERENCE.parse(parsePlainJson(entry.value)), entry.target)) continue;
       this.unstored = this.unstored.filter((each) => each !== entry);
       if (this.state.exists) await this.state.delete(entry);
     }
@@ -83,7 +84,7 @@ export class Differences {
     const problems: TaskProblem[] = [];
     for (const { target, value } of this.entries()) {
       const { problem, taskId, column, mustBeGenerated, wrongExpression } = DIFFERENCE.parse(
-        JSON.parse(value),
+        parsePlainJson(value),
       );
       if (taskId % context.taskCount !== context.taskId) continue;
       if (column !== undefined) {

@@ -4,6 +4,7 @@
  * records before the other markers are superseded.
  */
 import { z } from "zod";
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import type { SinkRecord } from "../../../../data/record.ts";
 import { hasSnapshotStart, retainsRows } from "../../../../data/snapshot_start.ts";
 import { quoteIdentifier } from "../../connection.ts";
@@ -144,7 +145,7 @@ export class Snapshots {
 
   private stored(tableName: string): Snapshot | null {
     const value = this.session.state.get(tableSql(tableName, this.session.settings), ENTRY);
-    return value === undefined ? null : SNAPSHOT.parse(JSON.parse(value));
+    return value === undefined ? null : SNAPSHOT.parse(parsePlainJson(value));
   }
 
   private async hasState({ record }: Change): Promise<boolean> {

@@ -1,4 +1,5 @@
 /** Converts Connect values to the text that PostgreSQL parses for a column. */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import { Decimal } from "../../../../data/decimal.ts";
 import { DataError } from "../../../../data/errors.ts";
 import { floatToString } from "../../../../data/java_numbers.ts";
@@ -105,7 +106,7 @@ function hstoreText(map: ReadonlyMap<Value, Value>): string {
 function hstoreFromText(text: string): string {
   if (!text.startsWith("{")) return text;
   try {
-    return hstoreText(new Map(Object.entries<Value>(JSON.parse(text))));
+    return hstoreText(new Map(Object.entries<Value>(parsePlainJson(text))));
   } catch {
     throw new DataError("expected a JSON object for the hstore column");
   }

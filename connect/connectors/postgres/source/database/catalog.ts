@@ -1,4 +1,5 @@
 /** Reads tables, columns and types from PostgreSQL's catalog. */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import type { PostgresConnection } from "../../connection.ts";
 import type { TableName } from "../config/source_config.ts";
 
@@ -145,7 +146,7 @@ export async function queryJson<T>(
 ): Promise<T[]> {
   const query = `SELECT row_to_json(q) AS json FROM (${sql}) q`;
   const { rows } = await connection.query<{ json: string }>(query, parameters);
-  return rows.map(({ json }) => JSON.parse(json));
+  return rows.map(({ json }) => parsePlainJson(json));
 }
 
 /** Lists all tables except those of the system. */

@@ -1,4 +1,5 @@
 /** Opens the source's connections. */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import type { PluginContext } from "../../../../plugins/plugin.ts";
 import {
   type ConnectionContext,
@@ -113,5 +114,5 @@ export async function readServerInfo(connection: PostgresConnection): Promise<Se
       'standbySlots', current_setting('synchronized_standby_slots', true),
       'moneyScale', scale(0::money::numeric), 'isSuperuser', current_setting('is_superuser')::bool,
       'canCreateInDatabase', has_database_privilege(current_database(), 'CREATE')) AS json`);
-  return JSON.parse(rows[0].json!);
+  return parsePlainJson(rows[0].json!);
 }

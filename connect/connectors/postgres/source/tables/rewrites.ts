@@ -2,6 +2,7 @@
  * Distinguishes maintenance from rewrites that can change rows. `VACUUM FULL` and `CLUSTER` preserve
  * each row's `xmin` and the TOAST table's OID. `ALTER TABLE` replaces both, and `TRUNCATE` leaves no row.
  */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import { RetriableError } from "../../../../data/errors.ts";
 import { type PostgresConnection, PostgresError, quoteIdentifier } from "../../connection.ts";
 import type { Storage, TableShape } from "./table_shape.ts";
@@ -70,7 +71,7 @@ export async function findRewrites(
   try {
     const query = sampleQuery(before, after, rewritten, horizon);
     const { rows } = await connection.query(`${TIMEOUTS}; ${query}`);
-    for (const { oid, json } of rows) samples.set(Number(oid), JSON.parse(json!));
+    for (const { oid, json } of rows) samples.set(Number(oid), parsePlainJson(json!));
   } catch (error) {
     const cause = error instanceof RetriableError ? error.cause : error;
     if (!(cause instanceof PostgresError)) throw error;

@@ -2,6 +2,7 @@
  * Records each captured table's last known shape, and whether its topic has a gap (ADR 50). Only a
  * snapshot or a dismissal clears a gap. Tables are identified by name, as their topics are.
  */
+import { parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import type { JsonObject, SourceOffset } from "../../../../data/record.ts";
 import {
   dismissCommand,
@@ -134,7 +135,7 @@ export class TableLedger {
 
   constructor(private readonly session: LedgerSession) {
     this.store = new LedgerStore(session.config["topic.prefix"], session.context);
-    const stored: StoredLedger | null = JSON.parse(this.store.read() ?? "null");
+    const stored: StoredLedger | null = parsePlainJson(this.store.read() ?? "null");
     this.hasBaseline = stored !== null;
     this.entries = new Map(stored?.entries.map((entry) => [qualifiedName(entry.shape), entry]));
     this.formerTables = new Set(stored?.formerTables);

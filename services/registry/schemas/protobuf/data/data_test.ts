@@ -24,6 +24,14 @@ Deno.test("Protobuf: fromJson() encodes the selected message with its message in
   assertEquals(compiled.messageNames!(), schema.messageNames!());
 });
 
+Deno.test("Protobuf: fromJson() does not replace an escaped map key with an earlier one", () => {
+  const schema = parse(`syntax = "proto3"; message A { map<string, int32> counts = 1; }`);
+  for (const key of ["\\", "\n", '"']) {
+    const json = JSON.stringify({ counts: { first: 1, [key]: 2 } });
+    assertEquals(schema.toJson(schema.fromJson(json)), json);
+  }
+});
+
 Deno.test("Protobuf: edition features determine the encoding", () => {
   const cases = [
     ["", "int32 a = 1;", '{"a":0}', "0800"],

@@ -2,6 +2,7 @@
  * Reads a message from JSON without losing anything. The library rounds 64-bit integers that are written as numbers,
  * and silently ignores or alters some invalid input. This module corrects the former and rejects the latter.
  */
+import { mayHaveEscapedName, parsePlainJson } from "../../../../../lib/text/plain_json.ts";
 import { integerText } from "../../integer_text.ts";
 import { SchemaDataError } from "../../parsed_schema.ts";
 import {
@@ -75,10 +76,10 @@ class JsonInspector {
 
   /** Returns a holder with the value under the empty key, because the value itself may be a number to replace. */
   parse(json: string): Holder {
-    if (!MAYBE_INEXACT.test(json)) return { "": JSON.parse(json) };
+    if (!MAYBE_INEXACT.test(json)) return { "": parsePlainJson(json) };
     const sources = this.#sources;
     const holders: Holder[] = [];
-    JSON.parse(json, function (this: Holder, key, value, context?: { source: string }) {
+    parsePlainJson(json, function (this: Holder, key, value, context?: { source: string }) {
       if (typeof value === "number" && MAYBE_INEXACT.test(context!.source)) {
         sources.set(this, (sources.get(this) ?? new Map()).set(key, context!.source));
       }
@@ -188,8 +189,12 @@ export function readJsonMessage(type: DescMessage, json: string, registry: Regis
   const inspector = new JsonInspector(registry);
   const root = inspector.parse(json);
   inspector.message(type, root, "", type.typeName, 0);
-  if (!inspector.isChanged) return fromJsonString(type, json, { registry });
   // Duplicate keys are only detected in the text.
-  fromJsonString(ValueSchema, json);
+  if (inspector.isChanged) fromJsonString(ValueSchema, json);
+  else {
+    const message = fromJsonString(type, json, { registry });
+    // The library calls `JSON.parse`, which can misread such a name.
+    if (!mayHaveEscapedName(json)) return message;
+  }
   return fromJson(type, root[""] as JsonValue, { registry });
 }
