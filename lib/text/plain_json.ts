@@ -3,6 +3,7 @@
  * V8 compares the source of a name with the names of earlier objects before it resolves escape
  * sequences. After `{"a":1,"\\":2}`, it therefore reads `{"a":1,"\n":2}` as the same object.
  */
+import { setOwnProperty } from "../collections/own_property.ts";
 
 type Holder = Record<string, unknown>;
 type Parsed = ReturnType<typeof JSON.parse>;
@@ -46,8 +47,8 @@ function isContainer(value: unknown): value is Holder {
   return typeof value === "object" && value !== null;
 }
 
-function hasNameWithBackslash(root: Holder): boolean {
-  const pending = [root];
+function hasNameWithBackslash(root: unknown): boolean {
+  const pending = isContainer(root) ? [root] : [];
   for (let holder; (holder = pending.pop()) !== undefined;) {
     if (!Array.isArray(holder) && Object.keys(holder).some((name) => name.includes("\\"))) {
       return true;
@@ -72,9 +73,5 @@ function decodeNames(holder: Holder): void {
   if (Array.isArray(holder) || !Object.keys(holder).some((name) => name.includes("%"))) return;
   const members = Object.entries(holder);
   for (const [name] of members) delete holder[name];
-  for (const [name, value] of members) {
-    // An assignment to `__proto__` would set the prototype.
-    const property = { value, writable: true, enumerable: true, configurable: true };
-    Object.defineProperty(holder, decodeURIComponent(name), property);
-  }
+  for (const [name, value] of members) setOwnProperty(holder, decodeURIComponent(name), value);
 }

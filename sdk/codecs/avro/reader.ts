@@ -11,6 +11,7 @@ import {
   simpleName,
   type UnionType,
 } from "../../../lib/avro/types.ts";
+import { setOwnProperty } from "../../../lib/collections/own_property.ts";
 import { decodeUtf8 } from "../utf8.ts";
 import { defaultOf, DEPTH_MAX, isWrappedUnion, unitOf } from "./schema.ts";
 import { compileWriter } from "./writer.ts";
@@ -41,8 +42,6 @@ const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
   bytes: ["string"],
 };
 
-const ORDINARY_PROPERTY = { enumerable: true, writable: true, configurable: true };
-
 /** Only values that take the failing path are undecodable, as in Java. */
 function failing(reason: string): Read {
   return () => {
@@ -61,12 +60,6 @@ function isSameType(writer: AvroType, reader: AvroType): boolean {
 
 const isPromoted = (writer: AvroType, reader: AvroType) =>
   PROMOTIONS[writer.kind]?.includes(reader.kind) === true;
-
-/** An assignment to `__proto__` would replace the prototype. */
-function set(object: Record<string, unknown>, key: string, value: unknown): void {
-  if (key !== "__proto__") object[key] = value;
-  else Object.defineProperty(object, key, { ...ORDINARY_PROPERTY, value });
-}
 
 function readSafeLong(input: Input): number {
   const value = input.long();
@@ -185,7 +178,7 @@ class Resolver {
       const record = { ...template };
       for (const { name, read } of steps) {
         const value = read(input);
-        if (name !== undefined) set(record, name, value);
+        if (name !== undefined) setOwnProperty(record, name, value);
       }
       input.depth--;
       return record;
@@ -234,7 +227,7 @@ function readMap(read: Read): Read {
   return (input) => {
     const map: Record<string, unknown> = {};
     for (let count = input.block(); count > 0; count = input.block()) {
-      while (count-- > 0) set(map, input.string(), read(input));
+      while (count-- > 0) setOwnProperty(map, input.string(), read(input));
     }
     return map;
   };
