@@ -265,9 +265,15 @@ export class PostgresServer implements AsyncDisposable {
     await this.waitUntilReady();
   }
 
-  /** Waits for the next time that the server becomes ready, such as after crash recovery. */
+  /**
+   * Waits for the next time that the server becomes ready, such as after crash recovery. A primary
+   * in archive recovery first accepts read-only connections, and is not ready then.
+   */
   async waitUntilReady(): Promise<void> {
-    await this.program!.waitForLine(/ready to accept (?:read-only )?connections/);
+    const isStandby = existsSync(this.directory.join("standby.signal"));
+    await this.program!.waitForLine(
+      isStandby ? /ready to accept read-only connections/ : /ready to accept connections/,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
