@@ -8,7 +8,10 @@ import { setOwnProperty } from "../collections/own_property.ts";
 type Holder = Record<string, unknown>;
 type Parsed = ReturnType<typeof JSON.parse>;
 
-/** `source` is the text of a number. Older runtimes pass no context. */
+/**
+ * Use `this` only for its identity, because its names may be encoded until it is complete. `source`
+ * is the text of a number. Older runtimes pass no context.
+ */
 type Reviver = (
   this: Holder,
   name: string,
@@ -18,8 +21,10 @@ type Reviver = (
 
 /** Matches at least the last escape sequence of each name. */
 const ESCAPED_NAME = /\\.[^"\\]*"\s*:/;
+/** It cannot start at a closing quote, because only strings contain these two characters. */
+const NAME_TO_ENCODE = /"[^"\\%]*[\\%][^"]*"(?=\s*:)/g;
 // deno-lint-ignore no-control-regex
-const PERCENT_ENCODED = /[\0-\x1f"\\%]/g;
+const PERCENT_ENCODED = /[\0-\x1f"\\%]+/g;
 
 export function mayHaveEscapedName(text: string): boolean {
   return text.includes("\\") && ESCAPED_NAME.test(text);
@@ -30,48 +35,50 @@ export function parsePlainJson(text: string, reviver?: Reviver): Parsed {
   if (!mayHaveEscapedName(String(text))) return JSON.parse(text, reviver);
   // The message of a syntax error must refer to the original text.
   const value = JSON.parse(text);
-  // A wrong name is a prefix of the right name's source, up to at least its first backslash.
-  if (reviver === undefined && !hasNameWithBackslash(value)) return value;
-  try {
+  if (reviver !== undefined) {
     return JSON.parse(encodeNames(text), function (name, member, ...context: []) {
-      if (isContainer(member)) decodeNames(member);
-      return reviver ? reviver.call(this, decodeURIComponent(name), member, ...context) : member;
+      if (isContainer(member) && !Array.isArray(member)) decodeNames(member);
+      return reviver.call(this, decodeURIComponent(name), member, ...context);
     });
-  } catch (error) {
-    // With a reviver, the runtime's parser recurses.
-    throw error instanceof RangeError ? new SyntaxError("The JSON is nested too deeply") : error;
   }
+  // A wrong name is a prefix of the right name's source, up to at least its first backslash.
+  if (!objectsIn(value).some((object) => hasNameWith("\\", object))) return value;
+  // A reviver would be many times slower, and would limit the nesting.
+  const root = JSON.parse(encodeNames(text));
+  objectsIn(root).forEach(decodeNames);
+  return root;
 }
 
 function isContainer(value: unknown): value is Holder {
   return typeof value === "object" && value !== null;
 }
 
-function hasNameWithBackslash(root: unknown): boolean {
+function objectsIn(root: unknown): Holder[] {
+  const objects: Holder[] = [];
   const pending = isContainer(root) ? [root] : [];
   for (let holder; (holder = pending.pop()) !== undefined;) {
-    if (!Array.isArray(holder) && Object.keys(holder).some((name) => name.includes("\\"))) {
-      return true;
-    }
+    if (!Array.isArray(holder)) objects.push(holder);
     for (const member of Object.values(holder)) if (isContainer(member)) pending.push(member);
   }
-  return false;
+  return objects;
+}
+
+function hasNameWith(character: string, object: Holder): boolean {
+  return Object.keys(object).some((name) => name.includes(character));
 }
 
 /** Returns JSON whose names need no escape sequences. The text must be valid. */
 function encodeNames(text: string): string {
-  return text
-    .replace(/\\["\\]/g, (escape) => escape === '\\"' ? "\\u0022" : "\\u005c")
-    .replace(/("[^"]*")(\s*:)?/g, (found, literal, colon) => {
-      if (colon === undefined) return found;
-      return `"${JSON.parse(literal).replace(PERCENT_ENCODED, encodeURIComponent)}":`;
-    });
+  return text.replaceAll("\\\\", "\\u005c").replaceAll('\\"', "\\u0022").replace(
+    NAME_TO_ENCODE,
+    (literal) => `"${JSON.parse(literal).replace(PERCENT_ENCODED, encodeURIComponent)}"`,
+  );
 }
 
 /** Keeps the order of the members, and the identity of the object, which a reviver has seen. */
-function decodeNames(holder: Holder): void {
-  if (Array.isArray(holder) || !Object.keys(holder).some((name) => name.includes("%"))) return;
-  const members = Object.entries(holder);
-  for (const [name] of members) delete holder[name];
-  for (const [name, value] of members) setOwnProperty(holder, decodeURIComponent(name), value);
+function decodeNames(object: Holder): void {
+  if (!hasNameWith("%", object)) return;
+  const members = Object.entries(object);
+  for (const [name] of members) delete object[name];
+  for (const [name, value] of members) setOwnProperty(object, decodeURIComponent(name), value);
 }

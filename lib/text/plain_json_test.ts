@@ -68,10 +68,17 @@ Deno.test("parsePlainJson() reads a null column or config value as null", () => 
   assertEquals(parsePlainJson(null!), null);
 });
 
-Deno.test("parsePlainJson() reports invalid and deeply nested text as a SyntaxError", () => {
+Deno.test("parsePlainJson() reports a syntax error as it is in the original text", () => {
   const invalid = String.raw`{"\\\"":1,}`;
   const { message } = assertThrows(() => JSON.parse(invalid), SyntaxError);
   assertThrows(() => parsePlainJson(invalid), SyntaxError, message);
-  const deep = `${"[".repeat(100_000)}{"\\\\":1}${"]".repeat(100_000)}`;
-  assertThrows(() => parsePlainJson(deep), SyntaxError, "nested too deeply");
+});
+
+Deno.test("parsePlainJson() has no nesting limit, unlike parsing with a reviver", () => {
+  const depth = 100_000;
+  const deep = `${"[".repeat(depth)}{"\\\\":1.0}${"]".repeat(depth)}`;
+  let value = parsePlainJson(deep);
+  for (let i = 0; i < depth; i++) value = value[0];
+  assertEquals(value, { "\\": 1 });
+  assertThrows(() => parseExactJson(deep), SyntaxError, "nested too deeply");
 });
