@@ -32,6 +32,24 @@ Deno.test("Protobuf: fromJson() does not replace an escaped map key with an earl
   }
 });
 
+Deno.test("Protobuf: fromJson() reads an escaped field name after rejecting a similar one", () => {
+  const schema = parse(`syntax = "proto3"; message A { int32 id = 1; int32 x = 2; }`);
+  // V8 confuses names only while an object with the earlier name is alive.
+  const earlier = JSON.parse(String.raw`{"id":1,"\\":2}`);
+  assertThrows(() => schema.fromJson(JSON.stringify(earlier)), SchemaDataError, "is unknown");
+  assertEquals(schema.toJson(schema.fromJson(String.raw`{"id":1,"\u0078":2}`)), '{"id":1,"x":2}');
+  assertEquals(earlier.id, 1);
+});
+
+Deno.test("Protobuf: fromJson() accepts deep messages with exact numbers or escaped names", () => {
+  const schema = parse(`syntax = "proto3"; message A { repeated A a = 1; int64 i = 2; }`);
+  const nested = (leaf: string) => `${'{"a":['.repeat(90)}${leaf}${"]}".repeat(90)}`;
+  const expected = schema.fromJson(nested('{"i":"9007199254740993"}'));
+  for (const leaf of ['{"i":9007199254740993}', String.raw`{"\u0069":"9007199254740993"}`]) {
+    assertEquals(schema.fromJson(nested(leaf)), expected);
+  }
+});
+
 Deno.test("Protobuf: edition features determine the encoding", () => {
   const cases = [
     ["", "int32 a = 1;", '{"a":0}', "0800"],
@@ -109,6 +127,7 @@ Deno.test("Protobuf: fromJson() rejects input that it cannot encode in full", ()
     ['{"i":1.0000000000000000001}', "is not an integer"],
     ['{"i":9223372036854775808}', "out of range"],
     ['{"i":9007199254740993,"s":"a","s":"b"}', "duplicate"],
+    ['{"s":"a","\\u0073":"b"}', "duplicate"],
     ['{"s":9007199254740993}', "expected string"],
     ['{"s":"\\ud800"}', "UTF8"],
     ['{"free":{"a":"\\ud800"}}', "unpaired surrogate"],

@@ -21,6 +21,8 @@ import { FREE_FORM, WRAPPED_IN_ANY } from "./shape.ts";
 
 /** The library rejects deeper messages. */
 const DEPTH_MAX = 100;
+/** Each message is an object with lists or maps, and the innermost values are one more level. */
+const JSON_DEPTH_MAX = 2 * DEPTH_MAX + 1;
 /** Text without a match has no number that a double could turn into another integer. */
 const MAYBE_INEXACT = /[\d.]{16}|\d[eE][-+]?\d/;
 const WRAPPER = /^google\.protobuf\.(?:U?Int(?:32|64)|Float|Double|Bool|String|Bytes)Value$/;
@@ -189,12 +191,11 @@ export function readJsonMessage(type: DescMessage, json: string, registry: Regis
   const inspector = new JsonInspector(registry);
   const root = inspector.parse(json);
   inspector.message(type, root, "", type.typeName, 0);
-  // Duplicate keys are only detected in the text.
-  if (inspector.isChanged) fromJsonString(ValueSchema, json);
-  else {
-    const message = fromJsonString(type, json, { registry });
-    // The library calls `JSON.parse`, which can misread such a name.
-    if (!mayHaveEscapedName(json)) return message;
+  // The library calls `JSON.parse`, which can misread an escaped name.
+  if (!inspector.isChanged && !mayHaveEscapedName(json)) {
+    return fromJsonString(type, json, { registry });
   }
+  // Duplicate keys are only detected in the text.
+  fromJsonString(ValueSchema, json, { recursionLimit: JSON_DEPTH_MAX });
   return fromJson(type, root[""] as JsonValue, { registry });
 }
