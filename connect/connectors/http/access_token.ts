@@ -1,4 +1,5 @@
 /** Requests and caches the access token of OAuth 2.0's client credentials grant (RFC 6749, 4.4). */
+import { parsePlainJson } from "../../../lib/text/plain_json.ts";
 import { HEADER_VALUE, type HttpConfig } from "./config.ts";
 import type { Endpoint } from "./endpoint.ts";
 
@@ -34,9 +35,14 @@ export class AccessToken {
 }
 
 /** Returns null unless the body is a JSON object with a token in `property`. */
-export async function parseToken(body: Uint8Array, property: string): Promise<Token | null> {
-  // The parser's message could quote the token.
-  const fields = await new Response(body.slice()).json().catch(() => null);
+export function parseToken(body: Uint8Array, property: string): Token | null {
+  let fields;
+  try {
+    fields = parsePlainJson(new TextDecoder().decode(body));
+  } catch {
+    // The parser's message could quote the token.
+    return null;
+  }
   const header = `${fields?.token_type ?? "Bearer"} ${fields?.[property]}`;
   if (typeof fields?.[property] !== "string" || !HEADER_VALUE.test(header)) return null;
   const lifetimeMs = Number(fields.expires_in) > 0 ? Number(fields.expires_in) * 1000 : Infinity;
@@ -63,7 +69,7 @@ export async function requestToken(endpoint: Endpoint, config: HttpConfig): Prom
     throw new Error(`${failure}; check oauth2.access.token.url and the oauth2.client settings`);
   }
   const property = config["oauth2.response.token.property"];
-  const token = await parseToken(response.body, property);
+  const token = parseToken(response.body, property);
   if (token !== null) return token;
   throw new Error(
     `${failure}, but without a JSON object that has a token in "${property}"; ` +

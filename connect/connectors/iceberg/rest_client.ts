@@ -169,7 +169,7 @@ export class RestClient {
     const reply = await this.exchange(url, { method: "POST", headers, body });
     const failure = "Failed to get an access token for the catalog";
     if (typeof reply === "string") throw new RetriableError(`${failure}: ${reply}`);
-    const token = reply.status < 300 ? await parseToken(reply.body, "access_token") : null;
+    const token = reply.status < 300 ? parseToken(reply.body, "access_token") : null;
     // Catalogs issue the type `bearer`, but some accept only `Bearer`.
     if (token !== null) return { ...token, header: token.header.replace(/^\S+/, "Bearer") };
     throw new RetriableError(
