@@ -85,6 +85,16 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "a member that reports other tasks than its assignment receives the assignment again",
   },
   {
+    label: /^StreamsGroupHeartbeat .* streams failed creation: a joins$/,
+    path: /^status\[0\]\.statusDetail$/,
+    values: {
+      kafka: "Internal topics are missing: changelog; " +
+        "Creation failed: changelog (Unknown topic config name: no.such.key).",
+      ours: "Internal topics are missing: changelog",
+    },
+    reason: "a failed creation is reported in the next heartbeat; Kafka is sometimes one earlier",
+  },
+  {
     label: /^ListGroups .* streams failed creation: NotReady$/,
     path: /^groups/,
     reason: "the state filter accepts NotReady as well as not_ready",
