@@ -7,6 +7,7 @@ import { convertLegacyMessages } from "../../protocol/records/legacy.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import { checkForNewLeader } from "./deposed_leader.ts";
 import type { EpochRanges } from "./epoch_ranges.ts";
 
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
@@ -169,6 +170,9 @@ export async function fetchBatches(
       const [again] = await sendFetch(cluster, [fenced], topics, { ...options, maxWaitMs: 0 });
       const code = again?.partitions[0]?.errorCode ?? errorCode;
       if (code !== errorCode) requireNoError(code);
+      if (await checkForNewLeader(cluster, topics.get(topic)!, [partition])) {
+        throw new KafkaError("NOT_LEADER_OR_FOLLOWER", `${topic}-${partition} has a new leader`);
+      }
       throw offsetOutOfRangeError(position);
     }
     if (errorCode === ErrorCode.CORRUPT_MESSAGE) {

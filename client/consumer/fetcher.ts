@@ -7,6 +7,7 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { partitionName } from "../admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError, type TopicMetadata } from "../cluster.ts";
+import { checkForNewLeader } from "./deposed_leader.ts";
 import { EpochRanges } from "./epoch_ranges.ts";
 import {
   corruptRecordsError,
@@ -391,7 +392,10 @@ export class Fetcher implements Disposable {
     const { cluster } = this.options;
     const states = [...results.keys()]
       .filter((state) => results.get(state) === ErrorCode.OFFSET_OUT_OF_RANGE);
-    for (const { topic } of states) cluster.invalidateTopic(topic);
+    for (const [topic, ofTopic] of Map.groupBy(states, ({ topic }) => topic)) {
+      await checkForNewLeader(cluster, topics.get(topic)!, ofTopic.map((each) => each.partition));
+      cluster.invalidateTopic(topic);
+    }
     for (const state of states) {
       const [before, now] = [topics.get(state.topic)!, await cluster.topic(state.topic)]
         .map(({ partitions }) =>
