@@ -5,7 +5,6 @@
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { type ClusterClient, ConnectionError, type Node, type TopicMetadata } from "../cluster.ts";
-import { CONNECT_HEDGE_MS, hedge } from "../hedge.ts";
 
 /** How long the other replicas may take to respond. After that, the leader is trusted, as Kafka's clients do. */
 const CONFIRMATION_TIMEOUT_MS = 3_000;
@@ -25,22 +24,28 @@ export async function checkForNewLeader(
     states.flatMap(({ replicaNodes, leaderId }) => replicaNodes.filter((id) => id !== leaderId)),
   );
   if (followers.size === 0) return false;
-  const nodes = (await cluster.nodes()).filter(({ id }) => followers.has(id));
   const request = { topics: [{ name: known.name }], allowAutoTopicCreation: false };
+  const informed = Promise.withResolvers<Node>();
   const query = async (node: Node) => {
-    const { topics: [topic] } = await cluster.sendToNode(node, Metadata, request);
-    return { node, topic };
+    try {
+      const { topics: [topic] } = await cluster.sendToNode(node, Metadata, request);
+      // The epochs of a re-created topic are not comparable.
+      if (topic?.topicId === known.topicId && hasLaterEpoch(topic, states)) informed.resolve(node);
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error;
+    }
   };
-  const first = hedge(nodes, query, cluster.clock, CONNECT_HEDGE_MS).catch((error) => {
-    if (error instanceof ConnectionError) return null;
-    throw error;
-  });
-  const reply = await awaitWithTimeout(cluster.clock, CONFIRMATION_TIMEOUT_MS, first);
-  // The epochs of a re-created topic are not comparable.
-  if (reply === null || reply.topic.topicId !== known.topicId) return false;
-  const epochs = new Map(reply.topic.partitions.map((it) => [it.partitionIndex, it.leaderEpoch]));
-  if (states.every((it) => (epochs.get(it.partitionIndex) ?? -1) <= it.leaderEpoch)) return false;
-  cluster.prefer(reply.node);
+  // All are queried, because some may be isolated together with the leader.
+  const queries = (await cluster.nodes()).filter(({ id }) => followers.has(id)).map(query);
+  const outcome = Promise.race([informed.promise, Promise.all(queries).then(() => null)]);
+  const node = await awaitWithTimeout(cluster.clock, CONFIRMATION_TIMEOUT_MS, outcome);
+  if (node === null) return false;
+  cluster.prefer(node);
   cluster.invalidateTopic(known.name!);
   return true;
+}
+
+function hasLaterEpoch(topic: TopicMetadata, known: TopicMetadata["partitions"]): boolean {
+  const epochs = new Map(topic.partitions.map((it) => [it.partitionIndex, it.leaderEpoch]));
+  return known.some((it) => (epochs.get(it.partitionIndex) ?? -1) > it.leaderEpoch);
 }
