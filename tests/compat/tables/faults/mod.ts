@@ -120,6 +120,8 @@ const INCIDENTS: Scenarios = {
     const first = await pipeline.hold("catalog commit", () => recreateTopic(pipeline));
     // A config change would stop the task, and interrupt a slow commit of the second table.
     await (await pipeline.hold("catalog commit", () => first.forward())).forward();
+    // Only this run of the task knows the old topic, whose committed offsets were deleted with it.
+    await node.waitForProblem(name, "records_skipped");
     await pipeline.configure();
     await pipeline.verify();
     await node.acceptSkipped(name);
