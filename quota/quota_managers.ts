@@ -101,6 +101,12 @@ export class QuotaManagers {
     return { version, user, clientId, produce, fetch, request, controllerMutation };
   }
 
+  /** The time after which a client's rates no longer include an amount. */
+  get allWindowsMs(): number {
+    const { windows, windowMs } = this.options.windows;
+    return windows * windowMs;
+  }
+
   /**
    * Returns the size above which a fetch is always throttled, regardless of earlier fetches
    * (`maxValueInQuotaWindow`).

@@ -83,6 +83,8 @@ export class Client {
    * request is started. 0 if the client is not throttled.
    */
   mutedUntilMs = 0;
+  /** Since this time on the monotonic clock, quotas have emptied every Fetch response. Null if the last one was sent. */
+  fetchesThrottledSinceMs: number | null = null;
 
   /**
    * Null until the client produces or fetches, because most connections of a large node are idle.

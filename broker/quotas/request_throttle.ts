@@ -130,14 +130,25 @@ export class RequestThrottle {
    * empty response, so the bytes are then unrecorded.
    */
   recordFetch(bytes: number): number {
-    const { fetch } = this.sensors;
-    const { nowMs } = this;
+    const { client, nowMs, sensors: { fetch }, quotas: { allWindowsMs } } = this;
     const requestMs = this.recordRequestTime();
-    const fetchedMs = fetch?.record(bytes, nowMs) ?? 0;
-    const throttleMs = Math.max(requestMs, fetchedMs);
-    if (throttleMs > 0) fetch?.count(-bytes, nowMs);
-    this.fetchThrottleMs = throttleMs;
-    return throttleMs;
+    const sinceMs = client.fetchesThrottledSinceMs ?? nowMs;
+    // Waiting longer than all windows does not help if a batch exceeds their quota, if other connections keep using a
+    // part of it, or if fetching alone exceeds the request quota. In Kafka, such a consumer never receives a record.
+    const isStarved = nowMs - sinceMs >= allWindowsMs;
+    let throttleMs = 0;
+    if (isStarved && (fetch?.mayOverdraw(sinceMs, nowMs) ?? true)) {
+      fetch?.overdraw(bytes, nowMs);
+    } else {
+      const debtMs = fetch?.debtMs(nowMs) ?? 0;
+      throttleMs = Math.max(requestMs, debtMs, fetch?.record(bytes, nowMs) ?? 0);
+    }
+    if (throttleMs > 0) {
+      fetch?.count(-bytes, nowMs);
+      fetch?.noteWait(sinceMs, nowMs, throttleMs + allWindowsMs);
+    }
+    client.fetchesThrottledSinceMs = throttleMs > 0 ? sinceMs : null;
+    return this.fetchThrottleMs = throttleMs;
   }
 
   /** Whether earlier responses have used up the fetch quota. */

@@ -14,7 +14,7 @@ import type { EpochRanges } from "./epoch_ranges.ts";
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
 const FETCH_WAIT_MS = 500;
 
-/** A fetch that a quota rejects for this long fails. A batch that exceeds the quota of all windows never passes. */
+/** A fetch that a quota rejects for this long fails. On Apache Kafka, a batch that exceeds the quota of all windows never passes. */
 const THROTTLED_MS_MAX = 60_000;
 
 /** Each rejection divides the size limit of the next attempt by this. */

@@ -245,13 +245,11 @@ export const QUOTA_CASES: Record<string, Case> = {
     await admin.createTopic(name, { partitions: 1 });
     await using producer = new Producer(options);
     await using transactional = new Producer({ ...options, transactionalId: name });
-    const writes = Promise.all([
+    await Promise.all([
       producer.send(name, { value: "" }),
       transactional.transaction((t) => t.send(name, { value: "" })),
+      consume(options, name, 2),
     ]);
-    // A throttled fetch returns no records, and fetches alone can exceed so small a quota.
-    const raised = writes.then(() => site.connection({ request_percentage: 100 }));
-    await Promise.all([raised, consume(options, name, 2)]);
   },
 
   async "a request quota fails no call of a queue"(site) {
