@@ -25,6 +25,7 @@ import type { LogManager } from "../storage/manager/log_manager.ts";
 import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp, retryRegistration, retryTimeouts, type Startup } from "./catch_up.ts";
+import { MemoryBudget } from "./child_process/memory_budget.ts";
 import { NodeConnect } from "./connect/node_connect.ts";
 import { divideDescriptors } from "./descriptor_budget.ts";
 import { groupHandlers } from "../broker/dispatch/api_table.ts";
@@ -154,15 +155,9 @@ export class Broker {
       listener,
       connect,
     });
-    const serviceRunner = this.serviceRunner = this.createServiceRunner();
-    this.connect = new NodeConnect({
-      services,
-      host,
-      serviceRunner,
-      logger: environment.logger,
-      users: security.httpCredentials,
-      storeDivergence: () => this.tiering?.context.claim.divergence ?? null,
-    });
+    const memoryBudget = new MemoryBudget(environment);
+    const serviceRunner = this.serviceRunner = this.createServiceRunner(memoryBudget);
+    this.connect = this.createConnect(memoryBudget);
     this.mirror = new MirrorHost({ services, environment, serviceHost: host });
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
@@ -175,7 +170,8 @@ export class Broker {
       tiering: () => this.tiering,
       loader: this.metadata.loader,
       serviceHost: this.serviceHost,
-      serviceRunner: this.serviceRunner,
+      serviceRunner,
+      memoryBudget,
       connect: this.connect,
       httpConnections: descriptors.httpConnections,
       advertisedNames: () => this.listeners.map(({ host }) => host),
@@ -322,10 +318,22 @@ export class Broker {
     });
   }
 
-  private createServiceRunner(): ServiceRunner {
+  private createServiceRunner(memoryBudget: MemoryBudget): ServiceRunner {
     const { services, serviceHost: host, metadata: { loader } } = this;
     const { mounts = [], launchers } = this.environment;
-    return new ServiceRunner({ services, host, loader, mounts, launchers });
+    return new ServiceRunner({ services, host, loader, mounts, launchers, memoryBudget });
+  }
+
+  private createConnect(memoryBudget: MemoryBudget): NodeConnect {
+    return new NodeConnect({
+      services: this.services,
+      host: this.serviceHost,
+      serviceRunner: this.serviceRunner,
+      memoryBudget,
+      logger: this.environment.logger,
+      users: this.security.httpCredentials,
+      storeDivergence: () => this.tiering?.context.claim.divergence ?? null,
+    });
   }
 
   private createServer(process: RequestProcessor, descriptors: number): Server {

@@ -4,6 +4,7 @@ import type { FileSystem } from "../lib/fs/files.ts";
 import type { LogAreas } from "../lib/logging/log_areas.ts";
 import type { RootLog } from "../lib/logging/log_output.ts";
 import type { ObjectStore, RequestObserver } from "../lib/object_store/object_store.ts";
+import type { ReadFile } from "../lib/os/proc_file.ts";
 import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
@@ -17,6 +18,8 @@ export interface Environment {
   readonly random: Random;
   /** The kernel's boot ID, which identifies the machine (default: unknown). */
   readonly bootId?: string | null;
+  /** Reads `/proc` and `/sys` for the memory budget (default: the real files). */
+  readonly readProcFile?: ReadFile;
   readonly logger: RootLog;
   /** Per-subsystem loggers that write to `logger`. */
   readonly areas: LogAreas<LogArea>;

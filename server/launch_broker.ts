@@ -66,6 +66,7 @@ export interface StartOptions {
   readonly mounts?: readonly HttpService[];
   /** Where the services run, in order of preference (default: on the node's thread). */
   readonly launchers?: readonly Launcher[];
+  readonly readProcFile?: Environment["readProcFile"];
   /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
@@ -114,6 +115,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     httpAddress: options.httpAddress,
     mounts: options.mounts,
     launchers: options.launchers,
+    readProcFile: options.readProcFile,
     openSchemaValidator: options.openSchemaValidator,
     batchExecutor: options.batchExecutor,
     objectStore: options.objectStore,

@@ -1,10 +1,9 @@
 /** Computes how much unwritten file data Linux allows, as `domain_dirty_limits` in the kernel does. */
-import { cgroupDirectories, readProcFile } from "./proc_file.ts";
+import { cgroupMemoryLimit } from "./cgroup_memory.ts";
+import { type ReadFile, readNumber, readProcFile } from "./proc_file.ts";
 
 /** The assumed limit on other systems, and if `/proc` cannot be read. */
 const DEFAULT_LIMIT_BYTES = 1024 * 1024 * 1024;
-
-type ReadFile = (path: string) => string | null;
 
 /**
  * Returns the kernel's dirty threshold for this process: `vm.dirty_bytes` or `vm.dirty_ratio`,
@@ -22,20 +21,4 @@ export function dirtyLimitBytes(
   const systemLimit = readNumber(read, "/proc/sys/vm/dirty_bytes") || available * percent / 100;
   const cgroupAvailable = Math.max(0, cgroupMemoryLimit(read) - residentBytes);
   return Math.floor(systemLimit * Math.min(1, cgroupAvailable / available));
-}
-
-/** Returns the lowest memory limit of this process's cgroup and its ancestors, or Infinity. */
-export function cgroupMemoryLimit(read: ReadFile = readProcFile): number {
-  const limits = cgroupDirectories("memory", read).flatMap((path) =>
-    ["max", "high", "limit_in_bytes"].flatMap((name) =>
-      readNumber(read, `${path}/memory.${name}`) ?? []
-    )
-  );
-  return Math.min(...limits);
-}
-
-/** Returns null if the file is missing or holds no number, such as the limit `max`. */
-function readNumber(read: ReadFile, path: string): number | null {
-  const value = Number.parseInt(read(path) ?? "");
-  return Number.isNaN(value) ? null : value;
 }

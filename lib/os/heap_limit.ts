@@ -3,7 +3,7 @@
  * the heap for the whole machine, so the kernel would kill the process before it collects garbage.
  */
 import process from "node:process";
-import { cgroupMemoryLimit } from "./dirty_limit.ts";
+import { cgroupMemoryLimit } from "./cgroup_memory.ts";
 import { linuxLibc } from "./libc.ts";
 import { ownExecutable } from "./own_executable.ts";
 import { readProcFile } from "./proc_file.ts";

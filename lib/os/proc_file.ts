@@ -16,6 +16,8 @@ const SIZE_OFFSET = 40;
 
 const encoder = new TextEncoder();
 
+export type ReadFile = (path: string) => string | null;
+
 /** Reads a file, up to the limit. Returns null if it cannot be read or the OS is not Linux. */
 export function readProcFile(path: string): string | null {
   const linux = linuxLibc();
@@ -30,6 +32,12 @@ export function readProcFile(path: string): string | null {
   } while (length > 0 && chunks.length * READ_BYTES < READ_BYTES_MAX);
   libc()!.close(file);
   return length < 0 ? null : new TextDecoder().decode(concatenate(chunks));
+}
+
+/** Returns null if the file is missing or holds no number, such as the limit `max`. */
+export function readNumber(read: ReadFile, path: string): number | null {
+  const value = Number.parseInt(read(path) ?? "");
+  return Number.isNaN(value) ? null : value;
 }
 
 /** Writes a short text to a file. Returns false if that fails or the OS is not Linux. */

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { descriptorLimit } from "./descriptor_limit.ts";
 import { linuxLibc } from "./libc.ts";
-import { procFileSize, readProcFile } from "./proc_file.ts";
+import { procFileSize, type ReadFile, readProcFile } from "./proc_file.ts";
 
 /** The page size, which is the unit of `/proc/self/statm`. */
 const PAGE_BYTES = 4096;
@@ -53,6 +53,16 @@ export function processUsage(): ProcessUsage {
 export function residentBytesOf(pid: number): number | null {
   const kibibytes = parseNumberField(readProcFile(`/proc/${pid}/status`), "VmRSS");
   return kibibytes === null ? null : kibibytes * 1024;
+}
+
+/**
+ * Returns the memory of a process that no file backs, including what is swapped out. Unlike the resident size, it
+ * omits the executable, which processes share. Returns 0 if the OS does not report it.
+ */
+export function anonymousBytesOf(pid: number, read: ReadFile = readProcFile): number {
+  const status = read(`/proc/${pid}/status`);
+  const kibibytes = (name: string) => parseNumberField(status, name) ?? 0;
+  return (kibibytes("RssAnon") + kibibytes("RssShmem") + kibibytes("VmSwap")) * 1024;
 }
 
 /** Returns how long the main thread of a process has waited for a CPU, or null if the OS does not report it. */

@@ -262,6 +262,13 @@ const RESOURCES = {
     runbook: troubleshooting("memory-or-a-budget-is-filling-up"),
     alert: "TakhinHeapAlmostFull",
   },
+  memoryLimitReached: {
+    severity: "warning",
+    summary: "The node killed or did not start a child process, to stay below its memory limit.",
+    remedy: "Raise the memory limit of the container or systemd unit, or run fewer or smaller " +
+      "connectors.",
+    runbook: troubleshooting("memory-or-a-budget-is-filling-up"),
+  },
   budgetFilling: {
     severity: "warning",
     summary: "A budget is more than two thirds full.",
@@ -429,7 +436,8 @@ const CONNECT = {
   connectTaskUnassigned: {
     ...TASK,
     summary: "A connector task has no worker process.",
-    remedy: "Increase takhin.connect.workers.max, add a broker, or stop a connector.",
+    remedy: "Increase takhin.connect.workers.max or the memory limit, as the task's status " +
+      "specifies, add a broker, or stop a connector.",
   },
   connectTaskProblem: {
     ...TASK,

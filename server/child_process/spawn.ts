@@ -7,14 +7,12 @@ import { denoFlags } from "../../lib/os/deno_flags.ts";
 import { ownExecutable, spawnOwnExecutable } from "../../lib/os/own_executable.ts";
 import { writeProcFile } from "../../lib/os/proc_file.ts";
 import { scheduleAsBatch } from "../../lib/os/thread_priority.ts";
+import { CHILD_OOM_SCORE_ADJUSTMENT } from "./memory_budget.ts";
 import { readLines } from "./read_lines.ts";
 
 /** Added to the node's `nice` value. If both are runnable, the node gets three quarters of a core. */
 const NICENESS_INCREMENT = 5;
 const NICENESS_MAX = 19;
-
-/** Makes Linux kill the child rather than the node if memory runs out, whichever is larger. */
-const OOM_SCORE_ADJUSTMENT = "1000";
 
 /** What the runtime needs to find modules and to size its heap. Other variables may hold secrets. */
 const INHERITED_VARIABLES = new RegExp(
@@ -89,7 +87,7 @@ function lowerPriority(pid: number, { name, logger }: ChildOptions): void {
 
 function raiseOomScore(pid: number, { name, logger }: ChildOptions): void {
   if (Deno.build.os !== "linux") return;
-  if (writeProcFile(`/proc/${pid}/oom_score_adj`, OOM_SCORE_ADJUSTMENT)) return;
+  if (writeProcFile(`/proc/${pid}/oom_score_adj`, String(CHILD_OOM_SCORE_ADJUSTMENT))) return;
   logger.warn(`failed to raise the OOM score of ${name}`, { pid });
 }
 

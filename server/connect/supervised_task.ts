@@ -5,6 +5,7 @@ import { maskExemptionHint } from "../../connect/config/mask_exemption.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
+import { TaskProblemError } from "../../connect/data/task_problem.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
 import type { Ledger } from "../../connect/store/offset_records.ts";
 import { replicationSlotOf } from "../../connect/store/replication_slot.ts";
@@ -15,13 +16,14 @@ import { principalText } from "../../security/principal.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
 import { fenceTasks } from "./cluster_operations.ts";
+import { hasFailed, overBudgetError, recentKills, workerGroup } from "./memory_kills.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
 import { ownerRevocation } from "./owner_credentials.ts";
 import type { StatusTopic } from "./status_topic.ts";
 import { TaskPublisher } from "./task_publisher.ts";
 import { LocalTaskState } from "./task_state.ts";
 import type { WorkerLease, WorkerPool } from "./worker_pool.ts";
-import type { RunHandler, TaskRun } from "./worker_process.ts";
+import type { RunHandler, TaskRun, WorkerProcess } from "./worker_process.ts";
 
 const WAIT_MS_MAX = 30_000;
 const METADATA_WAIT_MS_MAX = 10_000;
@@ -190,6 +192,7 @@ export class SupervisedTask {
   /** Returns null if the task was stopped. */
   private async attempt(): Promise<TaskFailure | null> {
     await this.unlessStopped(this.claim());
+    if (this.state.inheritedFailure) throw new TaskProblemError(this.state.inheritedFailure);
     if (this.revocation !== null) {
       const { name, type } = this.connector;
       // The killed worker's open transaction would block consumers until it timed out.
@@ -231,12 +234,28 @@ export class SupervisedTask {
       const explained = failure && withHints(failure, this.connector);
       return worker.secrets.redactValue(explained, TEXTS);
     } catch (error) {
-      return worker.secrets.redactValue(classifyFailure(error), TEXTS);
+      return worker.secrets.redactValue(
+        classifyFailure(this.countMemoryKill(worker) ?? error),
+        TEXTS,
+      );
     } finally {
       this.current = null;
       this.state.onRunEnded();
       lease.release();
     }
+  }
+
+  private get memoryKillsMs(): number[] {
+    return recentKills(this.state.memoryKillsMs ?? [], this.runtime.node.services.clock.now());
+  }
+
+  /** Returns an error if the task's worker has exceeded the memory budget too often. */
+  private countMemoryKill({ memoryKill }: WorkerProcess): Error | null {
+    if (!memoryKill?.isOversized || this.current === null) return null;
+    const nowMs = this.runtime.node.services.clock.now();
+    const { length: kills } = this.state.memoryKillsMs = [...this.memoryKillsMs, nowMs];
+    if (!hasFailed(kills, memoryKill.tasks)) return null;
+    return overBudgetError(this.connector.name, kills, memoryKill.cause);
   }
 
   /** A node that has lost the task fails here, before its producer would fence the new owner's. */
@@ -265,7 +284,8 @@ export class SupervisedTask {
   private async leaseWorker(): Promise<WorkerLease> {
     for (;;) {
       this.stopping.signal.throwIfAborted();
-      const lease = this.runtime.workers.lease(this.connector);
+      const group = workerGroup(this.task, this.memoryKillsMs.length);
+      const lease = this.runtime.workers.lease(this.connector, group);
       if (typeof lease !== "string") return lease;
       if (this.state.trace !== lease) {
         this.state.enter("UNASSIGNED", lease);

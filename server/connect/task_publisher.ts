@@ -30,6 +30,7 @@ export class TaskPublisher {
     const { statuses, connector, task, state } = this.options;
     if (state.problems === undefined) {
       const stored = await statuses.read(connector().tasks[task].partition);
+      if (state.problems === undefined) state.inherit(stored.taskStatus(connector(), task));
       state.problems ??= stored.problems(connector(), task);
     }
     let topics: string[] = [];
@@ -85,11 +86,12 @@ export class TaskPublisher {
       this.options.state;
     const { name, id, tasks } = this.options.connector();
     const [{ host, port }] = image.brokers.get(nodeId)!.endpoints;
+    const { memoryKillsMs } = this.options.state;
     return taskStatusRecord({
       ...{ connector: name, connectorId: id, task, generation: tasks[task].generation },
       ...{ state, nodeId, workerId: hostPort(host, port), trace, restarts, retryAtMs },
       ...state === "FAILED" && { failureKind },
-      ...{ problems, failureProblem, progress },
+      ...{ problems, failureProblem, progress, memoryKillsMs },
     });
   }
 }

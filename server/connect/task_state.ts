@@ -4,11 +4,12 @@ import {
   type StoredProblem,
   type TaskProblem,
 } from "../../connect/data/task_problem.ts";
-import type { TaskState } from "../../connect/store/status_records.ts";
+import type { TaskState, TaskStatus } from "../../connect/store/status_records.ts";
 import { newCounters, type TaskCounters } from "../../connect/tasks/counters.ts";
 import type { FailureKind, TaskFailure } from "../../connect/tasks/failure.ts";
 import type { TaskSample } from "../../connect/worker/protocol.ts";
 import type { TaskReport } from "../../services/host.ts";
+import { OVER_BUDGET } from "./memory_kills.ts";
 
 const ERROR_LENGTH_MAX = 500;
 
@@ -34,6 +35,8 @@ export class LocalTaskState {
   /** Undefined until those of the previous status have been read. */
   problems: readonly StoredProblem[] | undefined;
   failureProblem: TaskProblem | undefined;
+  memoryKillsMs: readonly number[] | undefined;
+  inheritedFailure: TaskProblem | undefined;
   private endedRuns = newCounters();
   private sample: TaskSample | null = null;
 
@@ -45,6 +48,15 @@ export class LocalTaskState {
     this.failureProblem = undefined;
     this.retryAtMs = undefined;
     if (trace !== undefined) this.lastError = trace.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX);
+  }
+
+  /** Takes over from the last status of this generation. Another node must not repeat a memory failure. */
+  inherit(status: TaskStatus | null): void {
+    this.memoryKillsMs = status?.memoryKillsMs;
+    if (status?.failureProblem?.code !== OVER_BUDGET) return;
+    this.enter("FAILED", status.trace);
+    this.failureKind = status.failureKind;
+    this.failureProblem = this.inheritedFailure = status.failureProblem;
   }
 
   /** `retryAtMs` is null if the task stays failed. */

@@ -1,4 +1,4 @@
-/** The worker processes of a node's tasks. Tasks with the same config and owner share one, until the last has ended. */
+/** The worker processes of a node's tasks. Tasks with the same config, owner and group share one, until the last has ended. */
 import { isMaskExempt } from "../../connect/config/mask_exemption.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
 import { type BudgetUsage, raiseLimit } from "../../lib/budget_usage.ts";
@@ -46,13 +46,13 @@ export class WorkerPool {
   }
 
   /** Returns the reason if the node starts no process for now. Throws if the process cannot be created. */
-  lease(connector: StoredConnector): WorkerLease | string {
+  lease(connector: StoredConnector, group: string): WorkerLease | string {
     if (!this.node.services.config.boolean("takhin.connect.enable")) return DISABLED;
     const owner = { ...connector.owner, credential: currentCredential(this.node, connector.owner) };
-    const key = JSON.stringify([connector.id, owner, connector.config]);
+    const key = JSON.stringify([connector.id, owner, connector.config, group]);
     const entry = this.entries.values().find((each) => each.key === key && each.worker.isAlive) ??
       this.spawn({ ...connector, owner }, key);
-    if (entry === null) return NO_SLOT;
+    if (typeof entry === "string") return entry;
     const { worker, started } = entry;
     entry.leases++;
     const release = () => {
@@ -61,10 +61,12 @@ export class WorkerPool {
     return { worker, started, release };
   }
 
-  private spawn({ name, owner }: StoredConnector, key: string): Entry | null {
+  private spawn({ name, owner }: StoredConnector, key: string): Entry | string {
     const { logger, services: { config } } = this.node;
     const { used, limit } = this.budget;
-    if (used >= limit) return null;
+    if (used >= limit) return NO_SLOT;
+    const shortage = this.node.memoryBudget.admitWorker();
+    if (shortage !== null) return shortage;
     const { principal, host } = owner;
     const revocation = () => ownerRevocation(this.node, owner);
     const clientId = `connector-${name}`;

@@ -26,6 +26,7 @@ import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { cpuWaitMsOf, residentBytesOf } from "../../lib/os/process_usage.ts";
 import { VERSION } from "../../lib/version.ts";
+import type { MemoryKill } from "../child_process/memory_budget.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
 import { isWithheldFromPlugins, nodeRoleOf } from "./aws_role.ts";
 import type { NodeParts } from "./node_parts.ts";
@@ -89,6 +90,8 @@ export class WorkerProcess {
   readonly exited: Promise<string>;
   /** As of the last heartbeat. */
   usage: Pick<Heartbeat, "cpuSeconds" | "residentBytes"> | null = null;
+  /** Set if the node's memory budget killed it, with the number of tasks that it ran. */
+  memoryKill: (MemoryKill & { readonly tasks: number }) | null = null;
   private readonly child: Child;
   private readonly channel: Channel<WorkerCalls>;
   private readonly requests: WorkerRequests;
@@ -129,9 +132,20 @@ export class WorkerProcess {
     const served = this.channel.serve(this.calls(logger), { isPaced: true })
       .finally(() => this.requests.close());
     this.exited = this.watchdog.untilExit(served, this.child.exited)
-      .then((cause) =>
-        cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause
-      );
+      .then((cause) => {
+        if (cause === this.memoryKill?.cause) return `${cause}; raise the memory limit`;
+        return cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause;
+      });
+    node.memoryBudget.add({
+      name: "a Connect worker",
+      pid: this.pid,
+      logFields,
+      exited: this.child.exited,
+      kill: (reason) => {
+        this.memoryKill = { ...reason, tasks: this.runs.size };
+        this.kill(reason.cause);
+      },
+    });
   }
 
   get pid(): number {

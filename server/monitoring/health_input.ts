@@ -122,6 +122,7 @@ export function* healthInput(view: NodeView) {
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
     memory: view.memory.facts,
+    memoryShortage: view.memoryBudget.shortage,
     budgets,
     opIdGuardFailure: guardOpIds(),
     droppedLogLines: view.logging.droppedLines,

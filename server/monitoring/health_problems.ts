@@ -50,6 +50,7 @@ export function findHealthProblems(facts: NodeHealthInput): Problem[] {
     ...deadLetterProblems(facts),
     ...facts.connect === null ? [] : connectProblems(facts.connect),
     ...memoryProblems(facts.memory),
+    ...shortageProblems(facts),
     ...budgetProblems(facts.budgets),
     ...runtimeProblems(facts.opIdGuardFailure),
     ...loadProblems(facts),
@@ -64,6 +65,10 @@ export function* mirrorProblems(view: NodeView, showsNames: boolean): Steps<Prob
 /** The report `problems`, which `cluster status` and the console read. */
 export function* problemsReport(view: NodeView): Steps<Problem[]> {
   return [...findHealthProblems(yield* healthInput(view)), ...yield* mirrorProblems(view, true)];
+}
+
+function shortageProblems({ memoryShortage: problem }: NodeHealthInput): Occurrence[] {
+  return problem === null ? [] : [{ code: "memoryLimitReached", problem }];
 }
 
 function credentialProblems({ reloadFailures }: NodeHealthInput): Occurrence[] {

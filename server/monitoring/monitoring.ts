@@ -35,6 +35,7 @@ export interface MonitoredComponents {
   readonly loader: MetadataLoader;
   readonly serviceHost: NodeServiceHost;
   readonly serviceRunner: ServiceRunner;
+  readonly memoryBudget: NodeView["memoryBudget"];
   readonly connect: NodeView["connect"];
   /** The number of HTTP connections that the file descriptor budget allows. */
   readonly httpConnections: number;
@@ -95,6 +96,7 @@ export class Monitoring {
         state,
         eventLoop,
         memory,
+        memoryBudget: components.memoryBudget,
         budgets: new BudgetMonitor(services.nodeId),
         httpConnectionBudget: () => http.connectionBudget,
         logging: environment.areas,

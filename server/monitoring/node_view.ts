@@ -60,6 +60,7 @@ export interface NodeView {
   readonly state: NodeState;
   readonly eventLoop: EventLoopMonitor;
   readonly memory: MemoryMonitor;
+  readonly memoryBudget: { readonly shortage: string | null };
   readonly budgets: BudgetMonitor;
   readonly httpConnectionBudget: () => BudgetUsage;
   readonly logging: { readonly droppedLines: number };

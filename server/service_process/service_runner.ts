@@ -17,6 +17,7 @@ import type {
   SchemaSource,
   SchemaVerdict,
 } from "../../services/host.ts";
+import type { MemoryBudget } from "../child_process/memory_budget.ts";
 import { errorResponse } from "../http/responses.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
 import type { NodeServiceHost } from "../service_host.ts";
@@ -40,6 +41,7 @@ export interface ServiceRunnerOptions {
   readonly host: NodeServiceHost;
   readonly loader: Pick<MetadataLoader, "onImage">;
   readonly mounts: readonly HttpService[];
+  readonly memoryBudget?: Pick<MemoryBudget, "add">;
   /** Tried in order at every start. By default, the services run on the node's thread. */
   readonly launchers?: readonly Launcher[];
 }
@@ -198,6 +200,16 @@ export class ServiceRunner implements SchemaSource {
       kill: () => launched.kill(),
     });
     watchdog.check();
+    if (launched.pid !== null) {
+      this.options.memoryBudget?.add({
+        name: "the service process",
+        pid: launched.pid,
+        // Schema validation needs it, and so does an operator who wants to stop a connector.
+        isEssential: true,
+        exited: launched.exited,
+        kill: ({ cause }) => watchdog.kill(cause),
+      });
+    }
     // Nothing would report a deleted schema until the next process has started.
     const served = ended.finally(() => this.onSchemasLost.emit());
     const cause = await watchdog.untilExit(served, launched.exited);

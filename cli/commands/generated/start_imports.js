@@ -102,6 +102,7 @@ import "../../../lib/logging/log_output.ts";
 import "../../../lib/logging/rate_limited_warning.ts";
 import "../../../lib/net/ip_address.ts";
 import "../../../lib/object_store/store_url.ts";
+import "../../../lib/os/cgroup_memory.ts";
 import "../../../lib/os/dirty_limit.ts";
 import "../../../lib/os/huge_pages.ts";
 import "../../../lib/os/launcher.ts";

@@ -591,6 +591,7 @@ import "../../../security/sasl/tokens.ts";
 import "../../../server/audit/http_audit.ts";
 import "../../../server/broker.ts";
 import "../../../server/catch_up.ts";
+import "../../../server/child_process/memory_budget.ts";
 import "../../../server/connect/node_connect.ts";
 import "../../../server/dead_letter_producer.ts";
 import "../../../server/descriptor_budget.ts";

@@ -63,6 +63,7 @@ export const HEALTHY: NodeHealthInput = {
     evictedProducers: 0,
     isEvictingProducers: false,
   },
+  memoryShortage: null,
   budgets: [],
   opIdGuardFailure: null,
   droppedLogLines: 0,

@@ -6,6 +6,7 @@ import { waitFor } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { Record as StoredRecord } from "../../../protocol/records/read.ts";
 import { HTTP_SERVICES } from "../../../server/service_process/services.ts";
+import type { StartOptions } from "../../../server/start_broker.ts";
 import type { AuthHeaders } from "../credentials.ts";
 import { TemporaryDirectory } from "../temporary_directory.ts";
 import { type Configs, TestBroker } from "../test_broker.ts";
@@ -91,14 +92,17 @@ export class ConnectNode implements AsyncDisposable {
   private constructor(readonly node: TestBroker, readonly files: TemporaryDirectory) {}
 
   /** `files` is the node's `takhin.connect.file.dirs`. */
-  static async start(configs: Configs = {}): Promise<ConnectNode> {
+  static async start(
+    configs: Configs = {},
+    options: Pick<StartOptions, "readProcFile"> = {},
+  ): Promise<ConnectNode> {
     const files = await TemporaryDirectory.create();
     const node = await TestBroker.start({
       ...FAST_START,
       "takhin.http.address": "127.0.0.1:0",
       "takhin.connect.file.dirs": files.path,
       ...configs,
-    }, { mounts: HTTP_SERVICES });
+    }, { ...options, mounts: HTTP_SERVICES });
     return new ConnectNode(node, files);
   }
 

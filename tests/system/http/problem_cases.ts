@@ -159,6 +159,7 @@ export const PROBLEM_CASES: Readonly<Record<ProblemCode, readonly Occurrence[]>>
   recordsLost: repairs({ lostStartCount: 1 }),
   metadataDamaged: node({ metadata: { ...HEALTHY.metadata, damage: "invalid checksum" } }),
   heapFull: node({ memory: { ...HEALTHY.memory, isHeapAlmostFull: true } }),
+  memoryLimitReached: node({ memoryShortage: "The node stopped a Connect worker." }),
   budgetFilling: node({ budgets: [{ name: "groups", used: 9, limit: 10, remedy: "Raise it." }] }),
   producersEvicted: node({ memory: { ...HEALTHY.memory, isEvictingProducers: true } }),
   clockStepped: node({ clock: { kind: "stepped", aheadMs: 90_000 } }),
