@@ -13,11 +13,12 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The number of nodes. A node's ID is its pod's ordinal. Drain a broker before you scale it away.
+# The number of nodes. A node's ID is its pod's ordinal. Decommission a broker before you scale it away.
 replicas: 3
 # The first nodes are also controllers. This number cannot change after the installation.
 controllers: 3
-# Default: derived from the namespace and the release name, so that a reinstallation finds its data.
+# It cannot change after the installation. By default, `helm install` generates one. `helm template`
+# derives it from the namespace and the release name, so set it for a new installation with Argo CD.
 clusterId: ""
 clusterDomain: cluster.local
 
@@ -25,6 +26,7 @@ clusterDomain: cluster.local
 # `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}.
 config: {}
 
+# An upgrade cannot change these. The guide shows how to enlarge the volumes.
 storage:
   size: 20Gi
   # Default: the cluster's default storage class.
@@ -91,6 +93,7 @@ rollingUpdate:
 podDisruptionBudget:
   enabled: true
 
+# With limits.memory, a node stops a connector's worker before the pod exceeds it.
 resources:
   requests:
     cpu: 500m

@@ -1,10 +1,9 @@
 #!/bin/sh
-# Completes the chart's configuration with the values of this pod, and starts the node.
+# Completes the chart's configuration with the values of this pod, and starts the node unless the pod is held.
 set -eu
 umask 077
 export LC_ALL=C
 
-chart=/etc/takhin/chart
 users=/etc/takhin/users
 run=/run/takhin
 # The CLI profile of `kubectl exec` and of the preStop hook.
@@ -52,7 +51,8 @@ fi
 # A release can pin an image that is older than the chart, and a node rejects unknown keys.
 protect=takhin.internal.topics.protect
 unsupported=
-keys=$(takhin config list) || keys=
+# The image's own defaults avoid loading the program twice.
+keys=$(grep -sF "$protect" /etc/takhin/container.properties || takhin config list) || keys=
 case $keys in
   *"$protect"*) ;;
   *takhin.http.address*)
@@ -61,7 +61,7 @@ case $keys in
     ;;
 esac
 
-sed "$unsupported" "$chart/server.yaml" >"$run/server.yaml"
+printf '%s\n' "$POD_SERVER_CONFIG" | sed "$unsupported" >"$run/server.yaml"
 cat >>"$run/server.yaml" <<EOF
 node.id: $id
 process.roles: $roles
@@ -69,9 +69,7 @@ listeners: $listeners
 advertised.listeners: $advertised
 EOF
 mkdir -p "${profile%/*}"
-cat "$chart/client.properties" - >"$profile" <<EOF
-bootstrap.servers=$host:9094
-EOF
+printf '%s\n' "$POD_CLIENT_CONFIG" "bootstrap.servers=$host:9094" >"$profile"
 
 if [ -f "$run/rack" ]; then
   echo "broker.rack: \"$(cat "$run/rack")\"" >>"$run/server.yaml"
@@ -92,4 +90,18 @@ if [ -d "$users" ]; then
     org.apache.kafka.common.security.plain.PlainLoginModule "$(cat "$users/node")" >>"$profile"
 fi
 
+rm -f "$run/held"
+case ,$(printf %s "${HELD_PODS:-}" | tr -s '[:space:]' ,), in
+  *,"$POD_NAME",*)
+    touch "$run/held"
+    # Process 1 ignores the signals that it does not handle.
+    trap 'exit 0' TERM
+    echo "takhin: this pod is held; to start its node, delete the ConfigMap ${POD_NAME%-*}-hold and then the pod"
+    sleep infinity &
+    wait
+    exit 1
+    ;;
+esac
+
+unset POD_SERVER_CONFIG POD_CLIENT_CONFIG
 exec takhin start --config "$run/server.yaml"

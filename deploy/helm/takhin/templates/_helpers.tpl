@@ -39,10 +39,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ include "takhin.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The final "A" makes it the canonical base64 encoding of 16 bytes. */}}
-{{- define "takhin.clusterId" -}}
-{{- $derived := printf "%s/%s" .Release.Namespace .Release.Name | sha256sum | trunc 21 | printf "%sA" -}}
-{{- .Values.clusterId | default $derived -}}
+{{/* A string for a container's command or variable, in which Kubernetes would otherwise expand $(NAME) and $$. */}}
+{{- define "takhin.verbatim" -}}
+{{ replace "$" "$$" . | toJson }}
 {{- end }}
 
 {{- define "takhin.protocol" -}}
@@ -57,7 +56,6 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 /etc/takhin/{{ if include "takhin.hasTrustBundle" . }}trust{{ else }}tls{{ end }}/ca.crt
 {{- end }}
 
-{{/* Rejects values that would break a running cluster. `helm template` cannot see the installed values. */}}
 {{- define "takhin.validate" -}}
 {{- if lt (int .Values.replicas) (int .Values.controllers) -}}
 {{- fail (printf "replicas (%d) is less than controllers (%d); for a single node, set both to 1" (int .Values.replicas) (int .Values.controllers)) -}}
@@ -70,26 +68,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if and .Release.IsInstall .Values.auth.existingSecret (not .Values.tls.existingSecret) (not .Values.auth.allowPlaintext) -}}
 {{- fail "auth without tls sends the password of the nodes' super user unencrypted; set tls.existingSecret, or auth.allowPlaintext=true if the pod network is encrypted" -}}
 {{- end -}}
-{{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (include "takhin.name" .)).data | default dict -}}
-{{- if and .Release.IsUpgrade (not $installed) -}}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
-{{- $isOfRelease := deepEqual .spec.selector.matchLabels (include "takhin.selector" $ | fromYaml) -}}
-{{- if and $isOfRelease (ne .metadata.name (include "takhin.name" $)) -}}
-{{- fail (printf "an upgrade cannot change the name, because the nodes would get empty volumes; set fullnameOverride=%s" .metadata.name) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- range $name, $value := include "takhin.fixedValues" . | fromYaml -}}
-{{- if and (hasKey $installed $name) (ne (get $installed $name) $value) -}}
-{{- fail (printf "a rolling update cannot change %s from %s to %s; see \"Change a cluster\" in docs/operate/kubernetes.md" $name (get $installed $name) $value) -}}
-{{- end -}}
-{{- end -}}
-{{- end }}
-
-{{- define "takhin.fixedValues" -}}
-controllers: {{ int .Values.controllers | quote }}
-clusterId: {{ include "takhin.clusterId" . | quote }}
-securityProtocol: {{ include "takhin.protocol" . | quote }}
+{{- if .Release.IsUpgrade }}{{ include "takhin.validateUpgrade" . }}{{ end -}}
 {{- end }}
 
 {{/* Not empty if the chart gives Kafka Connect port 8083. `config` can set another address, or use that port for another service. */}}

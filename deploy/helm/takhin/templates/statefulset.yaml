@@ -17,15 +17,15 @@ spec:
   selector:
     matchLabels:
       {{- include "takhin.selector" . | nindent 6 }}
+  # It contains the scripts and the configuration, so that a pod always starts with those of its own revision.
   template:
     metadata:
       labels:
         {{- merge (include "takhin.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
       annotations:
-        checksum/config: {{ print (include "takhin.config" .) (.Files.Glob "files/*.sh").AsConfig | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- end }}
     spec:
       serviceAccountName: {{ $name }}
       # Service links would add variables such as TAKHIN_PORT, which the node reads as configs.
@@ -62,7 +62,7 @@ spec:
       initContainers:
         - name: rack
           image: {{ $.Values.rack.image | quote }}
-          command: [sh, /etc/takhin/chart/rack.sh]
+          command: [sh, -c, {{ $.Files.Get "files/rack.sh" | include "takhin.verbatim" }}]
           env:
             - { name: RACK_LABEL, value: {{ quote . }} }
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
@@ -71,7 +71,6 @@ spec:
           resources:
             {{- toYaml $.Values.resources | nindent 12 }}
           volumeMounts:
-            - { name: chart, mountPath: /etc/takhin/chart, readOnly: true }
             - { name: kubernetes, mountPath: /etc/takhin/kubernetes, readOnly: true }
             - { name: run, mountPath: /run/takhin }
       {{- end }}
@@ -79,11 +78,15 @@ spec:
         - name: takhin
           image: {{ printf "%s:%s" (required "image.repository is required: build deploy/Containerfile and push it to your registry" .Values.image.repository) (include "takhin.imageTag" .) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [sh, /etc/takhin/chart/start.sh]
+          command: [sh, -c, {{ .Files.Get "files/start.sh" | include "takhin.verbatim" }}]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_DOMAIN, value: {{ include "takhin.podDomain" . | quote }} }
             - { name: CONTROLLERS, value: {{ int .Values.controllers | quote }} }
+            - { name: POD_SERVER_CONFIG, value: {{ include "takhin.config" . | trim | include "takhin.verbatim" }} }
+            - { name: POD_CLIENT_CONFIG, value: {{ include "takhin.clientConfig" . | include "takhin.verbatim" }} }
+            # The operator creates this ConfigMap. It is outside the release, so that it changes no revision.
+            - { name: HELD_PODS, valueFrom: { configMapKeyRef: { name: {{ $name }}-hold, key: pods, optional: true } } }
             - { name: XDG_CONFIG_HOME, value: /run }
             - { name: TAKHIN_PROFILE, value: pod }
             # The default location of the Kerberos replay cache, /var/tmp, is read-only.
@@ -128,11 +131,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           {{- if gt (int $update.preStopTimeoutSeconds) 0 }}
-          # A StatefulSet waits for the pods that it has updated, but not for one that fails meanwhile.
           lifecycle:
             preStop:
               exec:
-                command: [takhin, cluster, wait, --timeout, {{ int $update.preStopTimeoutSeconds | quote }}]
+                # Kubernetes expands nothing in a hook's command.
+                command: [sh, -c, {{ .Files.Get "files/pre-stop.sh" | toJson }}, pre-stop, {{ int $update.preStopTimeoutSeconds | quote }}]
           {{- end }}
           securityContext:
             {{- toYaml .Values.securityContext | nindent 12 }}
@@ -140,7 +143,6 @@ spec:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/takhin/data }
-            - { name: chart, mountPath: /etc/takhin/chart, readOnly: true }
             - { name: run, mountPath: /run/takhin }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.tls.existingSecret }}
@@ -156,7 +158,6 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        - { name: chart, configMap: { name: {{ $name }} } }
         # It is in memory because the generated client configuration contains a password.
         - { name: run, emptyDir: { medium: Memory, sizeLimit: 4Mi } }
         - { name: tmp, emptyDir: {} }
