@@ -26,6 +26,12 @@ export class Guest implements AsyncDisposable {
     await mustRun([VM, "build"], { timeoutMs: GUEST_TIMEOUT_MS });
   }
 
+  /** Extracts the files that stand in for `debian:stable-slim` into a directory of the host. */
+  static async extractBaseImage(directory: string): Promise<void> {
+    const script = '"$0" base | tar -x --numeric-owner -C "$1"';
+    await mustRun(["bash", "-o", "pipefail", "-c", script, VM, directory]);
+  }
+
   /** Returns a guest that is not booted yet. */
   static async create(): Promise<Guest> {
     return new Guest(await TemporaryDirectory.create());
@@ -35,6 +41,12 @@ export class Guest implements AsyncDisposable {
   get loginCommand(): string {
     const { VM_RUN, VM_PORT } = this.options.env;
     return `VM_RUN=${VM_RUN} VM_PORT=${VM_PORT} ${VM} ssh`;
+  }
+
+  /** Gives `/dev/vdb` the files of a directory before the first boot, which is much faster than `copy`. */
+  async fillDisk(directory: string): Promise<void> {
+    const options = ["-q", "-t", "ext4", "-E", "lazy_itable_init=0", "-d", directory];
+    await mustRun(["mke2fs", ...options, this.directory.join("data.img"), "2G"]);
   }
 
   async boot(): Promise<void> {
@@ -78,6 +90,11 @@ export class Guest implements AsyncDisposable {
   /** Forwards a loopback port or a Unix socket of the host to one of the guest. */
   async forward(local: number | string, remote: number | string): Promise<void> {
     await mustRun([VM, "forward", String(local), String(remote)], this.options);
+  }
+
+  /** Forwards a loopback port of the guest to one of the host. */
+  async reverse(remote: number, local: number): Promise<void> {
+    await mustRun([VM, "reverse", String(remote), String(local)], this.options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,23 +1,7 @@
+import { existsSync } from "node:fs";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
-import { parseYaml } from "../../lib/text/yaml.ts";
-import { TemporaryDirectory } from "../support/temporary_directory.ts";
-import { CHART, HELM, run } from "./tools.ts";
-
-type Named = { name: string }[];
-type PodSpec = { volumes: Named; containers: { volumeMounts: Named }[] };
-type StatefulSet = { spec: { template: { spec: PodSpec } } };
-
-async function helm(command: string, values: object): Promise<string> {
-  await HELM.install();
-  const input = JSON.stringify({ image: { repository: "takhin" }, ...values });
-  return await run([HELM.program("helm"), ...command.split(" "), CHART, "--values=-"], input);
-}
-
-async function serverConfig(values: object): Promise<Record<string, unknown>> {
-  const manifest = await helm("template takhin --show-only=templates/configmap.yaml", values);
-  const { data } = parseYaml(manifest) as { data: Record<string, string> };
-  return parseYaml(data["server.yaml"]) as Record<string, unknown>;
-}
+import { Container, helm, podConfig, podTemplate } from "./rendered_chart.ts";
+import { HELM } from "./tools.ts";
 
 HELM.test("Helm chart: passes helm lint with and without the optional features", async () => {
   const secret = { existingSecret: "secret" };
@@ -33,15 +17,75 @@ HELM.test("Helm chart: config values reach the node unchanged, and override the 
     "num.partitions": 0,
     "min.insync.replicas": 1,
     "takhin.mask.fields": 'a: "b" # c\n{{ d }}',
+    "broker.expanded.by.kubernetes": "$(POD_NAME) $$ $$$(POD_NAME) ${env:A} $",
   };
-  const rendered = await serverConfig({ config });
+  const rendered = await podConfig({ config });
   for (const [key, value] of Object.entries(config)) {
     assertEquals(rendered[key], String(value), key);
   }
 });
 
-HELM.test("Helm chart: adding brokers does not change the configuration", async () => {
-  assertEquals(await serverConfig({ replicas: 5 }), await serverConfig({}));
+HELM.test("Helm chart: adding brokers or enlarging volumes restarts no pod", async () => {
+  assertEquals(await podTemplate({ replicas: 5, storage: { size: "1Ti" } }), await podTemplate({}));
+});
+
+HELM.test("Helm chart: a pod mounts no ConfigMap that another revision could change", async () => {
+  const { volumes } = (await podTemplate({ rack: { nodeLabel: "zone" } })).spec;
+  assertEquals(volumes.filter((volume) => volume.configMap !== undefined), []);
+});
+
+HELM.test("Helm chart: helm template is repeatable, and has the cluster ID of earlier charts", async () => {
+  const manifests = await helm("template takhin --namespace streaming", {});
+  assertEquals(await helm("template takhin --namespace streaming", {}), manifests);
+  assertStringIncludes(manifests, 'clusterId: "36c8041dc2a43204217aeA"');
+  const clusterId = "q1Sh-9_ISia_zwGINzRvyQ";
+  assertEquals((await podConfig({ clusterId }))["cluster.id"], clusterId);
+});
+
+/** It records the commands that would have run. */
+const RECORDING_TAKHIN = 'echo "$1" >>commands';
+
+HELM.test("Helm chart: a held pod gets its configuration but no node, and stops without waiting", async () => {
+  for (const heldPods of ["takhin-1", "takhin-0,takhin-1", "takhin-0, takhin-1\n"]) {
+    await using container = await Container.create({}, {
+      takhin: RECORDING_TAKHIN,
+      sleep: "exec tail -f /dev/null --pid=$PPID",
+    });
+    const process = container.start(heldPods);
+    const stdout = process.stdout.getReader();
+    assertStringIncludes(new TextDecoder().decode((await stdout.read()).value), "this pod is held");
+    assertEquals(existsSync(container.root.join("server.yaml")), true);
+    assertEquals(await container.preStop(), 0);
+    process.kill("SIGTERM");
+    assertEquals((await process.status).code, 0);
+    await Promise.all([stdout.cancel(), process.stderr.cancel()]);
+    assertEquals(await Deno.readTextFile(container.root.join("commands")), "config\n");
+  }
+});
+
+HELM.test("Helm chart: a pod that is not listed as held starts, also after it was held", async () => {
+  for (const heldPods of [undefined, "", "takhin-10,other-takhin-1"]) {
+    await using container = await Container.create({}, { takhin: RECORDING_TAKHIN });
+    await Deno.writeTextFile(container.root.join("held"), "");
+    await container.start(heldPods).output();
+    assertEquals(await Deno.readTextFile(container.root.join("commands")), "config\nstart\n");
+    assertEquals(existsSync(container.root.join("held")), false);
+  }
+});
+
+HELM.test("Helm chart: the preStop hook waits for the other nodes, unless the release is uninstalled", async () => {
+  const TIMED_OUT = 7;
+  // The wait ends only after the hook has looked up a name and slept.
+  const takhin = `until [ -e slept ]; do /bin/sleep 0.01; done; exit ${TIMED_OUT}`;
+  const cases = [
+    { label: "installed", getent: "true", code: TIMED_OUT },
+    { label: "DNS outage", getent: "false", code: TIMED_OUT },
+    { label: "uninstalled", getent: '[ "$2" = kubernetes.default.svc.cluster.local. ]', code: 0 },
+  ];
+  for (const { label, getent, code } of cases) {
+    await using container = await Container.create({}, { takhin, getent, sleep: "touch slept" });
+    assertEquals(await container.preStop(), code, label);
+  }
 });
 
 HELM.test("Helm chart: Kafka Connect gets port 8083 unless the config decides otherwise", async () => {
@@ -55,7 +99,7 @@ HELM.test("Helm chart: Kafka Connect gets port 8083 unless the config decides ot
   for (const [values, address, ports] of cases) {
     const manifests = await helm("template takhin", values);
     const count = manifests.match(/name: connect, \w+: 8083/g)?.length ?? 0;
-    assertEquals([(await serverConfig(values))[key], count], [address, ports]);
+    assertEquals([(await podConfig(values))[key], count], [address, ports]);
   }
 });
 
@@ -71,10 +115,9 @@ HELM.test("Helm chart: nodes and commands use the trust bundle instead of the Se
   for (const kind of ["configMap", "secret"]) {
     const tls = { existingSecret: "tls", trustBundle: { [kind]: "cas", key: "bundle.pem" } };
     assertEquals(await locations(tls), Array(2).fill("/etc/takhin/trust/ca.crt"));
-    const manifest = await helm("template takhin --show-only=templates/statefulset.yaml", { tls });
-    const { volumes, containers: [{ volumeMounts }] } = (parseYaml(manifest) as StatefulSet)
-      .spec.template.spec;
-    const named = (all: Named): unknown => all.find(({ name }) => name === "trust-bundle");
+    const { volumes, containers: [{ volumeMounts }] } = (await podTemplate({ tls })).spec;
+    const named = (all: readonly { name: string }[]): unknown =>
+      all.find(({ name }) => name === "trust-bundle");
     const source = { name: "cas", items: [{ key: "bundle.pem", path: "ca.crt" }] };
     assertEquals(named(volumes), {
       name: "trust-bundle",
@@ -125,7 +168,7 @@ HELM.test("Helm chart: a number is rendered exactly or rejected", async () => {
     await assertRejects(() => helm("template takhin", values), Error, "quote it");
   }
   const manifests = await helm(`template takhin --set=config.a=${2n ** 63n - 1n}`, image(20261229));
-  assertStringIncludes(manifests, '"a": 9223372036854775807');
+  assertStringIncludes(manifests, '\\"a\\": 9223372036854775807');
   assertStringIncludes(manifests, 'image: "takhin:20261229"');
 });
 
@@ -173,26 +216,6 @@ HELM.test("Helm chart: external values that cannot work are rejected with the fi
   }
 });
 
-/** Returns the config that start.sh writes in pod 1, with a stand-in for an image that has `keys`. */
-async function podConfig(manifests: string, keys = ""): Promise<Record<string, string>> {
-  await using root = await TemporaryDirectory.create();
-  const configMap = manifests.split("\n---\n").find((each) => each.includes("kind: ConfigMap"))!;
-  const { data } = parseYaml(configMap) as { data: Record<string, string> };
-  await Deno.mkdir(root.join("chart"));
-  for (const [name, text] of Object.entries(data)) {
-    await Deno.writeTextFile(
-      root.join("chart", name),
-      text.replace(/\/(etc|run)\/takhin/g, root.path),
-    );
-  }
-  await Deno.writeTextFile(root.join("takhin"), `#!/bin/sh\necho ${keys}`, { mode: 0o755 });
-  const env = [...manifests.matchAll(/name: (\w+), value: "?([^" ]+)/g)]
-    .map(([, name, value]) => `${name}=${value}`);
-  const path = `PATH=${root.path}:${Deno.env.get("PATH")}`;
-  await run(["env", path, "POD_NAME=takhin-1", ...env, "sh", root.join("chart", "start.sh")]);
-  return parseYaml(await Deno.readTextFile(root.join("server.yaml"))) as Record<string, string>;
-}
-
 HELM.test("Helm chart: a broker advertises the address of its own Service", async () => {
   const annotations = { dns: "{host}" };
   const cases: [external: object, address: string, inService: string][] = [
@@ -205,11 +228,9 @@ HELM.test("Helm chart: a broker advertises the address of its own Service", asyn
     ],
   ];
   for (const [external, address, inService] of cases) {
-    const manifests = await helm("template takhin", {
-      ...SECURED,
-      external: { enabled: true, ...external },
-    });
-    const config = await podConfig(manifests);
+    const values = { ...SECURED, external: { enabled: true, ...external } };
+    const manifests = await helm("template takhin", values);
+    const config = await podConfig(values);
     assertEquals(config["advertised.listeners"].split(",").at(-1), `EXTERNAL://${address}`);
     assertStringIncludes(config["listener.security.protocol.map"], "EXTERNAL:SASL_SSL");
     const service = manifests.split("\n---\n").find((each) => each.includes("pod-name: takhin-1"))!;
@@ -219,8 +240,8 @@ HELM.test("Helm chart: a broker advertises the address of its own Service", asyn
 
 HELM.test("Helm chart: internal topics are protected, unless the image is known to lack the config", async () => {
   const key = "takhin.internal.topics.protect";
-  const manifests = await helm("template takhin", { external: null });
-  assertEquals((await podConfig(manifests, `takhin.http.address ${key}`))[key], "true");
-  assertEquals((await podConfig(manifests, ""))[key], "true");
-  assertEquals((await podConfig(manifests, "takhin.http.address"))[key], undefined);
+  const values = { external: null };
+  assertEquals((await podConfig(values, `takhin.http.address ${key}`))[key], "true");
+  assertEquals((await podConfig(values, ""))[key], "true");
+  assertEquals((await podConfig(values, "takhin.http.address"))[key], undefined);
 });

@@ -1,27 +1,80 @@
 /**
- * `deno task kubernetes`: installs the Helm chart on a real control plane, whose pods run as local
- * processes in network namespaces. It needs Linux, root, micromamba, iproute2, procps, curl, OpenSSL and kcat.
+ * `deno task kubernetes [--keep]`: follows docs/operate/kubernetes.md on a cluster whose only node is an emulated guest.
+ * With `--keep`, the cluster keeps running after a failure, until Ctrl-C. See docs/internals/testing.md.
  */
+import { type Check, Report, Totals } from "../compat/report.ts";
+import { Guest } from "../guest/guest.ts";
+import { extractPreviousRelease } from "../support/processes/previous_release.ts";
+import { PROJECT } from "../support/processes/spawn.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import { ControlPlane } from "./control_plane.ts";
-import { createFixtures } from "./fixtures.ts";
-import { Image } from "./image.ts";
-import { Kubelet } from "./kubelet.ts";
-import { Network } from "./network.ts";
-import { Scenario } from "./scenario.ts";
-import { BUBBLEWRAP, ETCD, HELM, KUBECTL, KUBERNETES } from "./tools.ts";
+import { backupAndRestore, changes } from "./day_two.ts";
+import { buildImages, programOf } from "./images.ts";
+import { startNode } from "./node.ts";
+import { Operator } from "./operator.ts";
+import { Producer } from "./producer.ts";
+import { Certificates } from "./secrets.ts";
+import type { Site } from "./site.ts";
+import { CNI_PLUGINS, COREDNS, ETCD, HELM, KUBECTL, NODE, SERVER } from "./tools.ts";
+import { updates } from "./updates.ts";
 
-async function runScenario(directory: string): Promise<void> {
-  await using network = await Network.create(`${directory}/hosts`);
-  await using api = new ControlPlane(directory);
-  const image = await Image.build(directory, network.hostsFile);
-  await api.start();
-  await createFixtures(api);
-  await using kubelet = new Kubelet({ api, image, network, directory });
-  await Promise.race([kubelet.failure, new Scenario(api, kubelet, image).run()]);
+const DESCRIBE_PODS = `
+  kubectl get pods
+  for pod in $(kubectl get pods --output name); do echo "== $pod"; kubectl logs --tail 20 $pod || true; done`;
+
+/** Each step must leave a cluster that accepts writes. */
+function withProgress({ producer }: Site, steps: Record<string, Check>): Record<string, Check> {
+  return Object.fromEntries(
+    Object.entries(steps).map(([name, step]) => [name, async () => {
+      const detail = await step();
+      await producer.waitForProgress();
+      return detail;
+    }]),
+  );
 }
 
-for (const tool of [HELM, KUBERNETES, KUBECTL, ETCD, BUBBLEWRAP]) await tool.install();
-const directory = await Deno.makeTempDir({ prefix: "takhin_kubernetes_" });
-console.log(`Logs are in ${directory}, which is kept if a step fails.`);
-await runScenario(directory);
-await Deno.remove(directory, { recursive: true });
+async function runSteps(report: Report, resources: AsyncDisposableStack): Promise<void> {
+  for (const tool of [HELM, KUBECTL, SERVER, NODE, ETCD, COREDNS, CNI_PLUGINS]) {
+    await tool.install();
+  }
+  await Guest.build();
+  const directory = resources.use(await TemporaryDirectory.create());
+  const guest = resources.use(await Guest.create());
+  const api = resources.use(new ControlPlane(directory.join("control-plane")));
+  const disk = directory.join("disk");
+  const previousSource = directory.join("previous");
+  await extractPreviousRelease(previousSource);
+  await buildImages(disk, { previous: previousSource, current: PROJECT });
+  const operator = new Operator({
+    directory: directory.path,
+    kubeconfig: api.kubeconfig,
+    program: programOf(disk, "current"),
+  });
+  const producer = new Producer(guest);
+  const site = { guest, operator, producer, certificates: new Certificates(), previousSource };
+  await report.checkInOrder({
+    "the node is ready": () => startNode(guest, api, disk),
+    ...withProgress(site, { ...updates(site), ...changes(site) }),
+    ...backupAndRestore(site),
+  });
+  if (report.passedInFull !== null) return;
+  report.note(await operator.shell(DESCRIBE_PODS).catch(String));
+  if (!Deno.args.includes("--keep")) return;
+  report.note(`use KUBECONFIG=${api.kubeconfig}, or log in with: ${guest.loginCommand}`);
+  // The signal listener ends the process.
+  await new Promise(() => {});
+}
+
+if (Deno.args.some((argument) => argument !== "--keep")) {
+  console.error("Usage: deno task kubernetes [--keep]");
+  Deno.exit(2);
+}
+const resources = new AsyncDisposableStack();
+// QEMU runs as a daemon, so it would outlive this process.
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  Deno.addSignalListener(signal, () => resources.disposeAsync().finally(() => Deno.exit(1)));
+}
+const totals = new Totals();
+await runSteps(new Report("kubernetes", totals), resources).finally(() => resources.disposeAsync());
+console.log(`kubernetes: ${totals.passed} passed, ${totals.failed} failed`);
+Deno.exit(totals.failed === 0 ? 0 : 1);

@@ -41,8 +41,8 @@ export class CondaPackage {
     Deno.test({ name: ignore ? `${name} (skipped: ${this.skipReason})` : name, ignore, fn });
   }
 
-  program(name: string): string {
-    return `${this.prefix}/bin/${name}`;
+  program(name: string, directory = "bin"): string {
+    return `${this.prefix}/${directory}/${name}`;
   }
 
   async install(): Promise<void> {

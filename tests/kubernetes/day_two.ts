@@ -1,0 +1,171 @@
+/** The guide's procedures for a running cluster: scaling, volumes, repair, reinstallation, backup and restore. */
+import {
+  assert,
+  assertEquals,
+  assertNotEquals,
+  assertRejects,
+  assertStringIncludes,
+} from "../../lib/testing/assert.ts";
+import { shellWord } from "../../lib/text/printable.ts";
+import type { Check } from "../compat/report.ts";
+import { runLeakingConnector } from "./leaking_connector.ts";
+import { guide } from "./operator.ts";
+import { kcat, TOPIC } from "./producer.ts";
+import { clusterIdOf, curl, PODS, type Site, values } from "./site.ts";
+
+const HOLD = "Hold a pod";
+const SCALE = "Add or remove brokers";
+const BACKUP = "Back up and restore";
+
+/** The values after the volumes have been enlarged. */
+const enlarged = () => ({ ...values(), storage: { size: "50Gi" } });
+
+interface Partition {
+  readonly partition: number;
+  readonly leader: number;
+  readonly isrs: readonly { id: number }[];
+}
+
+async function partitionsOf({ guest }: Site, topic: string): Promise<Partition[]> {
+  return JSON.parse(await guest.shell(`${kcat("admin")} -LJ -t ${topic}`)).topics[0].partitions;
+}
+
+async function inSyncBrokers(site: Site): Promise<number[]> {
+  const replicas = (await partitionsOf(site, TOPIC)).flatMap(({ isrs }) => isrs);
+  return [...new Set(replicas.map(({ id }) => id))].sort();
+}
+
+function waitUntilHeld({ operator }: Site, pod: string): Promise<void> {
+  return operator.waitFor(`kubectl logs ${pod} | grep 'this pod is held'`);
+}
+
+async function addBroker(site: Site): Promise<void> {
+  await site.operator.apply({ ...values(), replicas: 4 });
+  await site.operator.follow(SCALE, "rebalance");
+  assertEquals(await inSyncBrokers(site), [0, 1, 2, 3]);
+}
+
+async function removeBroker(site: Site): Promise<void> {
+  const { operator } = site;
+  const stopWhenDrained = async () => {
+    await operator.waitFor("grep -i 'stop node 3' decommission.log");
+    await operator.apply(values());
+  };
+  await Promise.all([
+    operator.shell(`{ ${guide(SCALE, "decommission")} } 2>&1 | tee decommission.log`),
+    stopWhenDrained(),
+  ]);
+  assertEquals(await inSyncBrokers(site), [0, 1, 2]);
+}
+
+async function enlargeVolumes({ operator }: Site): Promise<void> {
+  await operator.follow("Enlarge the volumes", "kubectl patch");
+  await operator.apply(enlarged());
+  const sizes = "{.items[*].spec.resources.requests.storage}";
+  assertEquals(await operator.shell(`kubectl get pvc -o jsonpath='${sizes}'`), "50Gi 50Gi 50Gi");
+}
+
+async function assertEvictionIsRefused({ operator }: Site, name: string): Promise<void> {
+  const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };
+  const path = `/api/v1/namespaces/streaming/pods/${name}/eviction`;
+  const evict = `kubectl create --raw ${path} -f - <<<${shellWord(JSON.stringify(eviction))}`;
+  await assertRejects(() => operator.shell(evict), Error, "disruption budget");
+}
+
+/** The topic has one replica, because a replicated partition is repaired automatically. */
+async function repairLog(site: Site): Promise<void> {
+  const { operator, guest, producer } = site;
+  const configs = { "min.insync.replicas": "1" };
+  const topic = JSON.stringify({ name: "ledger", partitions: 3, replicationFactor: 1, configs });
+  await guest.shell(`${curl("/api/v1/topics")} --json ${shellWord(topic)}`);
+  const { partition } = (await partitionsOf(site, "ledger")).find(({ leader }) => leader === 1)!;
+  const client = `${kcat("admin")} -t ledger -p ${partition}`;
+  await guest.shell(`for value in first second third; do echo $value | ${client} -P; done`);
+
+  await operator.follow(HOLD, "create configmap");
+  await waitUntilHeld(site, "takhin-1");
+  await producer.waitForProgress();
+  await assertEvictionIsRefused(site, "takhin-2");
+  const segment = `/var/lib/takhin/data/log/ledger-${partition}/00000000000000000000.log`;
+  await operator.shell(`kubectl exec takhin-1 -- sed -i s/second/broken/ ${segment}`);
+  assertStringIncludes(await operator.follow(HOLD, "log repair"), `ledger-${partition}`);
+  await operator.follow(HOLD, "delete configmap");
+
+  assertEquals(await guest.shell(`${client} -C -eq`), "first\nthird\n");
+  await guest.shell(`${curl("/api/v1/topics/ledger")} -X DELETE`);
+}
+
+async function replaceVolume(site: Site): Promise<void> {
+  const volume = () =>
+    site.operator.shell("kubectl get pvc data-takhin-1 -o jsonpath={.spec.volumeName}");
+  const lost = await volume();
+  await site.operator.follow("Replace a lost volume", "delete pvc");
+  assertNotEquals(await volume(), lost);
+  assertEquals(await inSyncBrokers(site), [0, 1, 2]);
+}
+
+async function reinstall(site: Site): Promise<void> {
+  const { operator } = site;
+  const clusterId = await clusterIdOf(site);
+  await operator.follow("Change a cluster", "helm uninstall");
+  assertEquals(await operator.pods(), []);
+  await operator.apply(enlarged());
+  assertEquals(await clusterIdOf(site), clusterId);
+}
+
+async function assertRecords({ producer }: Site, count: number): Promise<void> {
+  assert(count > 0);
+  assertEquals(await producer.consume(), Array.from({ length: count }, (_, index) => index));
+}
+
+/** The new installation has the name and namespace of the old one. */
+async function restore(site: Site): Promise<void> {
+  const { operator } = site;
+  const clusterId = await clusterIdOf(site);
+  await operator.follow("Change a cluster", "helm uninstall");
+  await operator.shell("kubectl delete pvc --all");
+  const [hold] = guide(HOLD, "create configmap").split("\n");
+  await operator.shell(hold.replace("takhin-1", PODS.join(",")));
+  await operator.applyWithoutWaiting(values());
+  for (const pod of PODS) await waitUntilHeld(site, pod);
+  await operator.follow(BACKUP, "snapshot restore");
+  await operator.shell(guide(HOLD, "delete configmap").replace("takhin-1", PODS.join(" ")));
+  await operator.follow(SCALE, "rebalance");
+  assertNotEquals(await clusterIdOf(site), clusterId);
+  assert((await partitionsOf(site, TOPIC)).every(({ isrs }) => isrs.length === PODS.length));
+}
+
+/** These run while the producer does. */
+export function changes(site: Site): Record<string, Check> {
+  const restarting = (pods: string[], action: (site: Site) => Promise<void>) => () =>
+    site.operator.assertRestarts(pods, () => action(site));
+  return {
+    "a leaking connector fails, and no broker restarts": restarting([], runLeakingConnector),
+    "a fourth broker joins, and gets replicas": restarting([], addBroker),
+    "the fourth broker is decommissioned": restarting(["takhin-3"], removeBroker),
+    "the claims are enlarged without a restart": restarting([], enlargeVolumes),
+    "a held pod's log is repaired": restarting(["takhin-1"], repairLog),
+    "a pod with a lost volume gets its data back": restarting(["takhin-1"], replaceVolume),
+    "a reinstallation finds its volumes": () => reinstall(site),
+  };
+}
+
+/** These stop the producer, and replace the installation. */
+export function backupAndRestore(site: Site): Record<string, Check> {
+  let count = 0;
+  return {
+    "every acknowledged record is stored once": async () => {
+      count = await site.producer.finish();
+      await assertRecords(site, count);
+      return `${count} records`;
+    },
+    "a snapshot of all pods is verified": async () => {
+      await site.operator.follow(BACKUP, "snapshot create");
+    },
+    "a new installation gets its own cluster ID, and the restored records": async () => {
+      await restore(site);
+      await assertRecords(site, count);
+    },
+    "its reinstallation finds the generated cluster ID": () => reinstall(site),
+  };
+}
