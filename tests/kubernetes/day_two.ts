@@ -13,6 +13,8 @@ import { guide } from "./operator.ts";
 import { kcat, TOPIC } from "./producer.ts";
 import { clusterIdOf, curl, PODS, type Site, values } from "./site.ts";
 
+const REPLICATION_FACTOR = 3;
+
 const HOLD = "Hold a pod";
 const SCALE = "Add or remove brokers";
 const BACKUP = "Back up and restore";
@@ -30,9 +32,17 @@ async function partitionsOf({ guest }: Site, topic: string): Promise<Partition[]
   return JSON.parse(await guest.shell(`${kcat("admin")} -LJ -t ${topic}`)).topics[0].partitions;
 }
 
-async function inSyncBrokers(site: Site): Promise<number[]> {
-  const replicas = (await partitionsOf(site, TOPIC)).flatMap(({ isrs }) => isrs);
-  return [...new Set(replicas.map(({ id }) => id))].sort();
+/** Asserts that every partition has a full ISR, and that exactly these brokers have replicas. */
+async function assertInSync(site: Site, brokers: readonly number[]): Promise<void> {
+  const isrs = (await partitionsOf(site, TOPIC)).map(({ isrs }) => isrs.map(({ id }) => id));
+  assertEquals(isrs.filter((isr) => isr.length !== REPLICATION_FACTOR), []);
+  assertEquals([...new Set(isrs.flat())].sort(), brokers);
+}
+
+/** Runs a script that uses the guide's function `hold`. */
+function withHold({ operator }: Site, script: string): Promise<string> {
+  const [definition] = /^hold\(\)[^]*?^}/m.exec(guide(HOLD, "hold()"))!;
+  return operator.shell(`${definition}\n${script}`);
 }
 
 function waitUntilHeld({ operator }: Site, pod: string): Promise<void> {
@@ -42,7 +52,7 @@ function waitUntilHeld({ operator }: Site, pod: string): Promise<void> {
 async function addBroker(site: Site): Promise<void> {
   await site.operator.apply({ ...values(), replicas: 4 });
   await site.operator.follow(SCALE, "rebalance");
-  assertEquals(await inSyncBrokers(site), [0, 1, 2, 3]);
+  await assertInSync(site, [0, 1, 2, 3]);
 }
 
 async function removeBroker(site: Site): Promise<void> {
@@ -55,7 +65,7 @@ async function removeBroker(site: Site): Promise<void> {
     operator.shell(`{ ${guide(SCALE, "decommission")} } 2>&1 | tee decommission.log`),
     stopWhenDrained(),
   ]);
-  assertEquals(await inSyncBrokers(site), [0, 1, 2]);
+  await assertInSync(site, [0, 1, 2]);
 }
 
 async function enlargeVolumes({ operator }: Site): Promise<void> {
@@ -82,14 +92,15 @@ async function repairLog(site: Site): Promise<void> {
   const client = `${kcat("admin")} -t ledger -p ${partition}`;
   await guest.shell(`for value in first second third; do echo $value | ${client} -P; done`);
 
-  await operator.follow(HOLD, "create configmap");
+  await operator.follow(HOLD, "hold()");
   await waitUntilHeld(site, "takhin-1");
   await producer.waitForProgress();
   await assertEvictionIsRefused(site, "takhin-2");
   const segment = `/var/lib/takhin/data/log/ledger-${partition}/00000000000000000000.log`;
   await operator.shell(`kubectl exec takhin-1 -- sed -i s/second/broken/ ${segment}`);
-  assertStringIncludes(await operator.follow(HOLD, "log repair"), `ledger-${partition}`);
-  await operator.follow(HOLD, "delete configmap");
+  const repair = guide(HOLD, "log repair").replace("ledger-0", `ledger-${partition}`);
+  assertStringIncludes(await operator.shell(repair), `ledger-${partition}`);
+  await withHold(site, guide(HOLD, 'hold ""'));
 
   assertEquals(await guest.shell(`${client} -C -eq`), "first\nthird\n");
   await guest.shell(`${curl("/api/v1/topics/ledger")} -X DELETE`);
@@ -101,7 +112,7 @@ async function replaceVolume(site: Site): Promise<void> {
   const lost = await volume();
   await site.operator.follow("Replace a lost volume", "delete pvc");
   assertNotEquals(await volume(), lost);
-  assertEquals(await inSyncBrokers(site), [0, 1, 2]);
+  await assertInSync(site, [0, 1, 2]);
 }
 
 async function reinstall(site: Site): Promise<void> {
@@ -109,6 +120,8 @@ async function reinstall(site: Site): Promise<void> {
   const clusterId = await clusterIdOf(site);
   await operator.follow("Change a cluster", "helm uninstall");
   assertEquals(await operator.pods(), []);
+  const another = { ...enlarged(), clusterId: "q1Sh-9_ISia_zwGINzRvyQ" };
+  await assertRejects(() => operator.apply(another), Error, "the existing volumes need clusterId");
   await operator.apply(enlarged());
   assertEquals(await clusterIdOf(site), clusterId);
 }
@@ -124,15 +137,13 @@ async function restore(site: Site): Promise<void> {
   const clusterId = await clusterIdOf(site);
   await operator.follow("Change a cluster", "helm uninstall");
   await operator.shell("kubectl delete pvc --all");
-  const [hold] = guide(HOLD, "create configmap").split("\n");
-  await operator.shell(hold.replace("takhin-1", PODS.join(",")));
+  await withHold(site, `hold ${PODS.join(",")}`);
   await operator.applyWithoutWaiting(values());
   for (const pod of PODS) await waitUntilHeld(site, pod);
-  await operator.follow(BACKUP, "snapshot restore");
-  await operator.shell(guide(HOLD, "delete configmap").replace("takhin-1", PODS.join(" ")));
+  await withHold(site, guide(BACKUP, "snapshot restore"));
   await operator.follow(SCALE, "rebalance");
   assertNotEquals(await clusterIdOf(site), clusterId);
-  assert((await partitionsOf(site, TOPIC)).every(({ isrs }) => isrs.length === PODS.length));
+  await assertInSync(site, [0, 1, 2]);
 }
 
 /** These run while the producer does. */

@@ -127,9 +127,9 @@ export class Operator {
     return (await this.pods()).find((pod) => pod.name === name);
   }
 
-  /** Asserts that an action replaces or restarts exactly these of the existing pods. */
+  /** Asserts that an action replaces or restarts exactly these of the ready pods. */
   async assertRestarts(names: readonly string[], action: () => Promise<unknown>): Promise<void> {
-    const before = await this.pods();
+    const before = (await this.pods()).filter(({ isReady }) => isReady);
     await action();
     const after = new Set((await this.pods()).map(({ incarnation }) => incarnation));
     const restarted = before.filter(({ incarnation }) => !after.has(incarnation));

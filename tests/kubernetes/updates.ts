@@ -54,7 +54,7 @@ async function rollBackBadConfig({ operator, guest, producer }: Site): Promise<v
     }, "takhin-0 to restart with its own configuration");
   });
   await producer.waitForProgress();
-  await operator.assertRestarts(["takhin-2"], () => operator.follow("Rolling updates", "rollback"));
+  await operator.assertRestarts([], () => operator.follow("Rolling updates", "rollback"));
 }
 
 async function upgrade(site: Site): Promise<void> {

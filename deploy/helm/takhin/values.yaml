@@ -23,7 +23,9 @@ clusterId: ""
 clusterDomain: cluster.local
 
 # Broker configs for all nodes, with flat keys such as `num.partitions: 6`. A value can refer to
-# `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}.
+# `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}. Do that for
+# secrets, because the values appear in the pods' specs. Internal topics cannot be deleted unless you
+# override takhin.internal.topics.protect.
 config: {}
 
 # An upgrade cannot change these. The guide shows how to enlarge the volumes.
@@ -72,14 +74,17 @@ external:
   trafficPolicy: Cluster
   # For each Service. {id} and {host} in a value are replaced.
   annotations: {}
-  # Allows external access without TLS or without authentication.
+  # The chart rejects external access without TLS or authentication, with `extraEnv` that replaces
+  # its listeners or authorizer, or with unsigned OAuth tokens. It cannot inspect Secrets. This turns
+  # those checks off; without `auth`, anyone who can reach a broker then has full access.
   allowInsecure: false
 
 rack:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods are spread over its
   # values, and each broker uses its node's value as broker.rack.
   nodeLabel: ""
-  # The init container that reads the label. It needs sh, curl and awk.
+  # The init container that reads the label. It needs sh, curl and awk. Only it gets credentials for
+  # the Kubernetes API.
   image: curlimages/curl:8.12.1
 
 rollingUpdate:

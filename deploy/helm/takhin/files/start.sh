@@ -96,7 +96,7 @@ case ,$(printf %s "${HELD_PODS:-}" | tr -s '[:space:]' ,), in
     touch "$run/held"
     # Process 1 ignores the signals that it does not handle.
     trap 'exit 0' TERM
-    echo "takhin: this pod is held; to start its node, delete the ConfigMap ${POD_NAME%-*}-hold and then the pod"
+    echo "takhin: this pod is held; to start its node, remove it from the ConfigMap ${POD_NAME%-*}-hold, and delete the pod"
     sleep infinity &
     wait
     exit 1

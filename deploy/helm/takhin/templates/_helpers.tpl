@@ -68,7 +68,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if and .Release.IsInstall .Values.auth.existingSecret (not .Values.tls.existingSecret) (not .Values.auth.allowPlaintext) -}}
 {{- fail "auth without tls sends the password of the nodes' super user unencrypted; set tls.existingSecret, or auth.allowPlaintext=true if the pod network is encrypted" -}}
 {{- end -}}
-{{- if .Release.IsUpgrade }}{{ include "takhin.validateUpgrade" . }}{{ end -}}
+{{- if .Release.IsUpgrade }}{{ include "takhin.validateUpgrade" . }}{{ else }}{{ include "takhin.validateInstall" . }}{{ end -}}
 {{- end }}
 
 {{/* Not empty if the chart gives Kafka Connect port 8083. `config` can set another address, or use that port for another service. */}}

@@ -47,6 +47,16 @@ clusterId: {{ include "takhin.clusterId" . | quote }}
 securityProtocol: {{ include "takhin.protocol" . | quote }}
 {{- end }}
 
+{{/* Rejects values with which the volumes of an earlier installation would not work, and which would replace their record. */}}
+{{- define "takhin.validateInstall" -}}
+{{- $installed := include "takhin.installed" . | fromJson -}}
+{{- range $name, $value := omit (include "takhin.fixedValues" . | fromYaml) "securityProtocol" -}}
+{{- if and (hasKey $installed $name) (ne (get $installed $name) $value) (include "takhin.hasVolumes" $) -}}
+{{- fail (printf "the existing volumes need %s=%s; set that, or delete their claims. If they are from another installation, delete the ConfigMap %s-installation" $name (get $installed $name) (include "takhin.name" $)) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* Rejects values that would break the running cluster, or that Kubernetes would reject without the fix. */}}
 {{- define "takhin.validateUpgrade" -}}
 {{- $installed := include "takhin.installed" . | fromJson -}}
