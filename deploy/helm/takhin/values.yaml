@@ -25,7 +25,7 @@ clusterDomain: cluster.local
 # Broker configs for all nodes, with flat keys such as `num.partitions: 6`. A value can refer to
 # `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}. Do that for
 # secrets, because the values appear in the pods' specs. Internal topics cannot be deleted unless you
-# override takhin.internal.topics.protect.
+# override takhin.internal.topics.protect. Quote numbers of 16 digits or more, which Helm may round.
 config: {}
 
 # An upgrade cannot change these. The guide shows how to enlarge the volumes.
@@ -35,7 +35,8 @@ storage:
   className: ""
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt. It enables TLS for clients, nodes and the console.
+  # A Secret with tls.crt, tls.key and ca.crt, such as one from cert-manager. It enables TLS for
+  # clients, nodes and the console.
   existingSecret: ""
   # The CAs to trust instead of that Secret's ca.crt, as PEM in one key of a ConfigMap or a Secret,
   # such as the target of a trust-manager Bundle. It can list the old and the new CA together.
@@ -46,7 +47,8 @@ tls:
 
 auth:
   # A Secret whose keys are user names and whose values are passwords. It enables SASL and ACLs.
-  # It needs the keys `admin`, and `node`, which the nodes use for each other.
+  # It needs the keys `admin`, and `node`, which the nodes use for each other. Passwords must be
+  # ASCII without whitespace, ", ;, { or \.
   existingSecret: ""
   superUsers: [admin]
   # Allows `auth` without `tls`. The nodes then send their super user's password unencrypted, so
@@ -64,7 +66,7 @@ external:
   host: ""
   # Instead of `host`: one name or IP address per broker, in the order of their IDs.
   hosts: []
-  # NodePort: a broker's port is this number plus its ID.
+  # NodePort: a broker's port is this number plus its ID. A second release needs other ports.
   firstNodePort: 30010
   # LoadBalancer: the port of every load balancer.
   port: 9095
@@ -81,7 +83,7 @@ external:
 
 rack:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods are spread over its
-  # values, and each broker uses its node's value as broker.rack.
+  # values, and each broker uses its node's value as broker.rack. It adds a ClusterRole that can get nodes.
   nodeLabel: ""
   # The init container that reads the label. It needs sh, curl and awk. Only it gets credentials for
   # the Kubernetes API.

@@ -11,6 +11,7 @@ spec:
   # A node keeps console sessions, searches and REST proxy consumers in its memory.
   sessionAffinity: ClientIP
   ports:
+    # Kafka clients should use the other Service. After a restart of all pods, none may be ready while a partition is offline.
     - { name: kafka, port: 9092, targetPort: kafka }
     - { name: http, port: 8080, targetPort: http }
     {{- if include "takhin.hasConnectPort" . }}
