@@ -29,7 +29,7 @@ export interface TaskStatus {
   readonly restarts?: number;
   /** The Unix time in milliseconds of the next automatic restart. */
   readonly retryAtMs?: number;
-  /** The Unix times in milliseconds at which its worker exceeded a node's memory budget, in this generation. */
+  /** The Unix times in milliseconds at which its worker used too much memory, in this generation. */
   readonly memoryKillsMs?: readonly number[];
   readonly progress?: TaskProgress;
   /** The next run inherits them, also in another generation or on another node. */

@@ -40,15 +40,24 @@ function unreclaimableBytes(stat: string): number | null {
   return total("anon", "shmem", "sock") + kernelBytes;
 }
 
-/** Returns the cgroup or ancestor that is closest to its limit, or null if none has one. */
+/** Reads a file of the innermost cgroup that has it. */
+function readOwn(name: string, read: ReadFile): string {
+  for (const directory of cgroupDirectories("memory", read).reverse()) {
+    const text = read(`${directory}/${name}`);
+    if (text !== null) return text;
+  }
+  return "";
+}
+
+/**
+ * Returns the lowest limit and the usage of this process's own cgroup, or null without a limit. The rest of an
+ * ancestor is not counted, because unrelated programs can keep a systemd slice at its limit indefinitely.
+ */
 export function cgroupMemory(read: ReadFile = readProcFile): CgroupMemory | null {
-  const limited = cgroupDirectories("memory", read).flatMap((directory) => {
-    const limitBytes = limitOf(directory, read);
-    if (limitBytes === Infinity) return [];
-    const usedBytes = unreclaimableBytes(read(`${directory}/memory.stat`) ?? "");
-    return usedBytes === null ? [] : { limitBytes, usedBytes };
-  });
-  return limited.sort((a, b) => freeBytes(a) - freeBytes(b))[0] ?? null;
+  const limitBytes = cgroupMemoryLimit(read);
+  if (limitBytes === Infinity) return null;
+  const usedBytes = unreclaimableBytes(readOwn("memory.stat", read));
+  return usedBytes === null ? null : { limitBytes, usedBytes };
 }
 
 export function freeBytes({ limitBytes, usedBytes }: CgroupMemory): number {
@@ -57,7 +66,6 @@ export function freeBytes({ limitBytes, usedBytes }: CgroupMemory): number {
 
 /** Returns the IDs of the processes in this process's own cgroup. */
 export function cgroupProcesses(read: ReadFile = readProcFile): number[] {
-  const lists = cgroupDirectories("memory", read).map((path) => read(`${path}/cgroup.procs`));
-  const pids = lists.findLast((list) => list !== null)?.match(/\d+/g) ?? [];
+  const pids = readOwn("cgroup.procs", read).match(/\d+/g) ?? [];
   return pids.slice(-PROCESSES_MAX).map(Number);
 }

@@ -18,7 +18,7 @@ Deno.test("cgroupMemory() counts unreclaimable memory, but not the page cache", 
   assertEquals(used(""), null);
 });
 
-Deno.test("cgroupMemory() returns the cgroup with the least free memory, or null without a limit", () => {
+Deno.test("cgroupMemory() applies an ancestor's limit, but ignores its other cgroups", () => {
   const files = {
     [`${POD}/memory.stat`]: "anon 800\n",
     [`${POD}/node/memory.stat`]: "anon 100\n",
@@ -27,8 +27,8 @@ Deno.test("cgroupMemory() returns the cgroup with the least free memory, or null
   assertEquals(cgroupMemory(reader(files)), null);
   const high = { ...files, [`${POD}/node/memory.high`]: "500\n" };
   assertEquals(cgroupMemory(reader(high)), { limitBytes: 500, usedBytes: 100 });
-  const shared = { ...high, [`${POD}/memory.max`]: "1000\n" };
-  assertEquals(cgroupMemory(reader(shared)), { limitBytes: 1000, usedBytes: 800 });
+  const shared = { ...files, [`${POD}/memory.high`]: "810\n" };
+  assertEquals(cgroupMemory(reader(shared)), { limitBytes: 810, usedBytes: 100 });
 });
 
 Deno.test("cgroupMemory() reads a version 1 cgroup that a container has at the mount point", () => {

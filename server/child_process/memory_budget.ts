@@ -26,10 +26,17 @@ const MARGIN_BYTES_MAX = 256 * MIB;
 /** Any child is killed if less than this share of the margin is free. */
 const LAST_MARGIN_SHARE = 1 / 3;
 
-/** A child is oversized from this size, which is kept within these shares of the limit. */
+/** A growing child is oversized from this size, which is kept within these shares of the limit. */
 const OVERSIZED_BYTES = 128 * MIB;
 const OVERSIZED_SHARE_MIN = 1 / 8;
 const OVERSIZED_SHARE_MAX = 1 / 3;
+
+/** A child is growing for this long after it has exceeded its peak size by this much. */
+const GROWING_MS = 60_000;
+const GROWTH_BYTES = 8 * MIB;
+
+/** A large child that was killed for the growth of others must grow back, which is excused for this long. */
+const REGROWTH_MS = 10 * 60_000;
 
 /** The next check is due before a leak of this speed can reach the margin. */
 const LEAK_BYTES_PER_MS = 2 * MIB;
@@ -53,7 +60,7 @@ const NO_MEMORY = "The task waits for memory to start a worker process, because 
 export interface MemoryKill {
   /** A clause that starts with "it". */
   readonly cause: string;
-  /** False if the child had an ordinary size, and other processes have filled the cgroup. */
+  /** False if the child had an ordinary or steady size, and other processes have filled the cgroup. */
   readonly isOversized: boolean;
 }
 
@@ -74,10 +81,13 @@ export interface MemoryBudgetOptions {
   readonly readProcFile?: ReadFile;
 }
 
-interface Victim {
+/** The times are monotonic. */
+interface Usage {
   readonly child: BudgetedChild;
-  readonly bytes: number;
-  readonly isOversized: boolean;
+  readonly startMs: number;
+  bytes: number;
+  peakBytes: number;
+  growingUntilMs: number;
 }
 
 const marginBytes = ({ limitBytes }: CgroupMemory): number =>
@@ -94,11 +104,13 @@ const oversizedBytes = ({ limitBytes }: CgroupMemory): number =>
 const mib = (bytes: number): string => `${Math.round(bytes / MIB)} MiB`;
 
 export class MemoryBudget {
-  /** The children that have not been killed, with their monotonic start times. */
-  private readonly children = new Map<BudgetedChild, number>();
+  /** The children that have not been killed. */
+  private readonly children = new Map<BudgetedChild, Usage>();
   private readonly read: ReadFile;
   private timer: Timer | null = null;
   private exiting: { readonly child: BudgetedChild; readonly untilMs: number } | null = null;
+  private measuredMs = -Infinity;
+  private regrowthUntilMs = -Infinity;
   private lastShortage = { text: "", untilMs: -Infinity };
 
   constructor(private readonly options: MemoryBudgetOptions) {
@@ -111,10 +123,15 @@ export class MemoryBudget {
     return this.options.clock.monotonic() < untilMs ? text : null;
   }
 
+  get hasLimit(): boolean {
+    return cgroupMemory(this.read) !== null;
+  }
+
   /** Includes the child in the budget until it has exited. */
   add(child: BudgetedChild): void {
     const { clock } = this.options;
-    this.children.set(child, clock.monotonic());
+    const startMs = clock.monotonic();
+    this.children.set(child, { child, startMs, bytes: 0, peakBytes: 0, growingUntilMs: startMs });
     this.timer ??= clock.schedule(CHECK_MS_MIN, () => this.check());
     void child.exited.then(() => {
       this.children.delete(child);
@@ -130,10 +147,12 @@ export class MemoryBudget {
     const memory = cgroupMemory(this.read);
     if (memory === null) return null;
     const nowMs = this.options.clock.monotonic();
-    const starting = [...this.children].filter(([, startMs]) => nowMs - startMs < STARTING_MS);
+    const starting = [...this.children.values()].filter(({ startMs }) =>
+      nowMs - startMs < STARTING_MS
+    );
     const promisedBytes = sumOf(
       starting,
-      ([{ pid }]) => Math.max(0, STARTING_BYTES - this.sizeOf(pid)),
+      ({ child }) => Math.max(0, STARTING_BYTES - this.sizeOf(child.pid)),
     );
     if (freeBytes(memory) - promisedBytes - STARTING_BYTES >= lastMarginBytes(memory)) return null;
     this.report(`A Connect worker could not start, because ${this.describe(memory)}.`);
@@ -145,26 +164,37 @@ export class MemoryBudget {
     const memory = cgroupMemory(this.read);
     const slackBytes = memory === null ? Infinity : freeBytes(memory) - marginBytes(memory);
     const isReleasing = this.exiting !== null && clock.monotonic() < this.exiting.untilMs;
-    if (memory !== null && slackBytes < 0 && !isReleasing) {
-      const victim = this.chooseVictim(memory);
-      if (victim !== null) this.kill(victim, memory);
-    }
+    const isDue = slackBytes < 0 || clock.monotonic() - this.measuredMs >= CHECK_MS_MAX;
+    if (memory !== null && isDue) this.measure();
+    if (memory !== null && slackBytes < 0 && !isReleasing) this.freeMemory(memory);
     const delayMs = Math.min(Math.max(slackBytes / LEAK_BYTES_PER_MS, CHECK_MS_MIN), CHECK_MS_MAX);
     this.timer = this.children.size === 0 ? null : clock.schedule(delayMs, () => this.check());
   }
 
-  private chooseVictim(memory: CgroupMemory): Victim | null {
-    const sized = Array.from(this.children.keys(), (child) => ({
-      child,
-      bytes: this.sizeOf(child.pid),
-    })).filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes);
-    if (sized.length === 0) return null;
-    const [largest] = sized;
-    const isOversized = largest.bytes >= oversizedBytes(memory) &&
-      !this.hasLargerChildOfOtherNode(largest.bytes);
-    if (isOversized) return { ...largest, isOversized };
-    if (freeBytes(memory) >= lastMarginBytes(memory)) return null;
-    return { ...sized.find(({ child }) => !child.isEssential) ?? largest, isOversized };
+  private measure(): void {
+    this.measuredMs = this.options.clock.monotonic();
+    for (const usage of this.children.values()) {
+      usage.bytes = this.sizeOf(usage.child.pid);
+      if (usage.bytes < usage.peakBytes + GROWTH_BYTES) continue;
+      usage.peakBytes = usage.bytes;
+      usage.growingUntilMs = this.measuredMs + GROWING_MS;
+    }
+  }
+
+  /** Kills at most one child. */
+  private freeMemory(memory: CgroupMemory): void {
+    const nowMs = this.options.clock.monotonic();
+    const sized = [...this.children.values()].filter(({ bytes }) => bytes > 0)
+      .sort((a, b) => b.bytes - a.bytes);
+    const large = sized.filter(({ bytes }) => bytes >= oversizedBytes(memory));
+    const growing = large.find(({ growingUntilMs }) => nowMs < growingUntilMs);
+    if (growing !== undefined && !this.hasLargerChildOfOtherNode(growing.bytes)) {
+      return this.kill(growing, nowMs >= this.regrowthUntilMs, memory);
+    }
+    if (sized.length === 0 || freeBytes(memory) >= lastMarginBytes(memory)) return;
+    const victim = growing ?? sized.find(({ child }) => !child.isEssential) ?? sized[0];
+    if (victim !== growing && large.includes(victim)) this.regrowthUntilMs = nowMs + REGROWTH_MS;
+    this.kill(victim, false, memory);
   }
 
   /** Nodes that share a cgroup see the same shortage, and only the one with the largest child should act. */
@@ -177,7 +207,7 @@ export class MemoryBudget {
     );
   }
 
-  private kill({ child, bytes, isOversized }: Victim, memory: CgroupMemory): void {
+  private kill({ child, bytes }: Usage, isOversized: boolean, memory: CgroupMemory): void {
     const { clock, logger } = this.options;
     const cause = isOversized
       ? `it exceeded the node's memory budget: it used ${mib(bytes)}, and ${this.describe(memory)}`

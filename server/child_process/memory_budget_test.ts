@@ -142,3 +142,44 @@ Deno.test("memory budget: a limit that is set later applies, and nothing is read
   cgroup.clock.advance(5_000);
   assertEquals(cgroup.reads, 0);
 });
+
+Deno.test("memory budget: a large child of steady size is not blamed for a spike of other processes", async () => {
+  const cgroup = new FakeCgroup(1024, 300);
+  const steady = cgroup.spawn(300);
+  cgroup.clock.advance(120_000);
+  cgroup.nodeMib = 620;
+  cgroup.clock.advance(10_000);
+  assertEquals([steady.killed, cgroup.node.shortage], [null, null]);
+  cgroup.nodeMib = 680;
+  cgroup.clock.advance(1_000);
+  assertEquals(steady.killed?.isOversized, false);
+  await steady.exit();
+  for (const [laterMs, isOversized] of [[0, false], [10 * 60_000, true]] as const) {
+    cgroup.clock.advance(laterMs);
+    const restarted = cgroup.spawn(300);
+    cgroup.clock.advance(1_000);
+    assertEquals(restarted.killed?.isOversized, isOversized);
+    await restarted.exit();
+  }
+});
+
+Deno.test("memory budget: a slow leak is killed rather than a larger child of steady size", () => {
+  const cgroup = new FakeCgroup(1024, 300);
+  const children = [cgroup.spawn(300), cgroup.spawn(40)];
+  while (children.every(({ killed }) => killed === null)) {
+    children[1].mib += 1;
+    cgroup.clock.advance(5_000);
+  }
+  assertEquals(children.map(({ killed }) => killed?.isOversized), [undefined, true]);
+});
+
+Deno.test("memory budget: a leak in a small cgroup costs no other child, and is reported", () => {
+  const cgroup = new FakeCgroup(256, 80);
+  const children = [cgroup.spawn(50, { isEssential: true }), cgroup.spawn(40), cgroup.spawn(40)];
+  while (children.every(({ killed }) => killed === null)) {
+    children[2].mib += 2;
+    cgroup.clock.advance(STEP_MS);
+  }
+  assertEquals(children.map(({ killed }) => killed?.isOversized), [undefined, undefined, false]);
+  assertStringIncludes(cgroup.node.shortage!, "of the cgroup's limit of 256 MiB");
+});

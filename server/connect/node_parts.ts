@@ -10,7 +10,7 @@ export interface NodeParts extends CredentialSources {
   readonly services: Services;
   readonly host: NodeServiceHost;
   readonly serviceRunner: Pick<ServiceRunner, "handle">;
-  readonly memoryBudget: Pick<MemoryBudget, "add" | "admitWorker">;
+  readonly memoryBudget: Pick<MemoryBudget, "add" | "admitWorker" | "hasLimit">;
   readonly logger: LogOutput;
   /** Returns an error while the object store shows that this cluster is an outdated copy or a clone. */
   readonly storeDivergence?: () => Error | null;

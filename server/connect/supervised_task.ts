@@ -249,13 +249,16 @@ export class SupervisedTask {
     return recentKills(this.state.memoryKillsMs ?? [], this.runtime.node.services.clock.now());
   }
 
-  /** Returns an error if the task's worker has exceeded the memory budget too often. */
-  private countMemoryKill({ memoryKill }: WorkerProcess): Error | null {
-    if (!memoryKill?.isOversized || this.current === null) return null;
-    const nowMs = this.runtime.node.services.clock.now();
-    const { length: kills } = this.state.memoryKillsMs = [...this.memoryKillsMs, nowMs];
-    if (!hasFailed(kills, memoryKill.tasks)) return null;
-    return overBudgetError(this.connector.name, kills, memoryKill.cause);
+  /** Returns an error if the task's worker has run out of memory too often. */
+  private countMemoryKill({ memoryExit }: WorkerProcess): Error | null {
+    if (memoryExit === null || this.current === null) return null;
+    const { memoryBudget, services: { clock } } = this.runtime.node;
+    // A worker that reaches its own limit does not endanger the node, so a task that makes progress may continue.
+    const isExcused = this.state.hasRunCommitted || !memoryBudget.hasLimit;
+    if (memoryExit.limit === "worker" && isExcused) return null;
+    const { length: kills } = this.state.memoryKillsMs = [...this.memoryKillsMs, clock.now()];
+    if (!hasFailed(kills, memoryExit.tasks)) return null;
+    return overBudgetError(this.connector.name, kills, memoryExit);
   }
 
   /** A node that has lost the task fails here, before its producer would fence the new owner's. */

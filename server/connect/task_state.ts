@@ -71,6 +71,11 @@ export class LocalTaskState {
     this.sample = sample;
   }
 
+  /** As of the current run's last sample. */
+  get hasRunCommitted(): boolean {
+    return (this.sample?.counters.commits ?? 0) > 0;
+  }
+
   /** Lag and progress are unknown while the task does not run. */
   onRunEnded(): void {
     this.endedRuns = this.counters;

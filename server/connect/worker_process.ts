@@ -29,6 +29,7 @@ import { VERSION } from "../../lib/version.ts";
 import type { MemoryKill } from "../child_process/memory_budget.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
 import { isWithheldFromPlugins, nodeRoleOf } from "./aws_role.ts";
+import type { MemoryExit } from "./memory_kills.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { connectorFileAccess } from "./protected_paths.ts";
 import { Resolution, Secrets } from "./secrets.ts";
@@ -90,8 +91,8 @@ export class WorkerProcess {
   readonly exited: Promise<string>;
   /** As of the last heartbeat. */
   usage: Pick<Heartbeat, "cpuSeconds" | "residentBytes"> | null = null;
-  /** Set if the node's memory budget killed it, with the number of tasks that it ran. */
-  memoryKill: (MemoryKill & { readonly tasks: number }) | null = null;
+  /** Set before `exited` resolves, unless other processes caused the shortage. */
+  memoryExit: MemoryExit | null = null;
   private readonly child: Child;
   private readonly channel: Channel<WorkerCalls>;
   private readonly requests: WorkerRequests;
@@ -99,6 +100,7 @@ export class WorkerProcess {
   private readonly resolutions = new SerialQueue();
   private readonly watchdog: Watchdog;
   private role: NodeRole | null = null;
+  private budgetKill: MemoryKill | null = null;
   private lastRun = 0;
   private isLoading = true;
 
@@ -132,17 +134,14 @@ export class WorkerProcess {
     const served = this.channel.serve(this.calls(logger), { isPaced: true })
       .finally(() => this.requests.close());
     this.exited = this.watchdog.untilExit(served, this.child.exited)
-      .then((cause) => {
-        if (cause === this.memoryKill?.cause) return `${cause}; raise the memory limit`;
-        return cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause;
-      });
+      .then((cause) => this.onExit(cause));
     node.memoryBudget.add({
       name: "a Connect worker",
       pid: this.pid,
       logFields,
       exited: this.child.exited,
       kill: (reason) => {
-        this.memoryKill = { ...reason, tasks: this.runs.size };
+        this.budgetKill = reason;
         this.kill(reason.cause);
       },
     });
@@ -206,6 +205,18 @@ export class WorkerProcess {
   /** `cause` completes "The worker process stopped: ". */
   kill(cause: string): void {
     this.watchdog.kill(cause);
+  }
+
+  /** Returns the cause with its remedy. */
+  private onExit(cause: string): string {
+    const tasks = this.runs.size;
+    if (cause === this.budgetKill?.cause) {
+      if (this.budgetKill.isOversized) this.memoryExit = { cause, limit: "node", tasks };
+      return `${cause}; raise the memory limit`;
+    }
+    if (!cause.includes("out of memory")) return cause;
+    this.memoryExit = { cause, limit: "worker", tasks };
+    return `${cause}; increase ${MEMORY_KEY}`;
   }
 
   private async orExit<T>(call: Promise<T>): Promise<T> {

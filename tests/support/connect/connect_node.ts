@@ -94,7 +94,7 @@ export class ConnectNode implements AsyncDisposable {
   /** `files` is the node's `takhin.connect.file.dirs`. */
   static async start(
     configs: Configs = {},
-    options: Pick<StartOptions, "readProcFile"> = {},
+    options: Pick<StartOptions, "readProcFile" | "launchers"> = {},
   ): Promise<ConnectNode> {
     const files = await TemporaryDirectory.create();
     const node = await TestBroker.start({
