@@ -44,7 +44,9 @@ Deno.test({
     const result = JSON.parse(new TextDecoder().decode(stdout));
     const [before, after] = [result.before, result.after].map(nicenessIn);
     assertEquals(result.done, true);
-    const changed = [...after].filter(([thread, nice]) => nice !== (before.get(thread) ?? 0));
+    // New threads inherit the niceness of the process.
+    const inherited = before.get(result.pid);
+    const changed = [...after].filter(([id, nice]) => nice !== (before.get(id) ?? inherited));
     assertEquals(changed.map(([, nice]) => nice), [10]);
     assertEquals(after.get(result.pid), before.get(result.pid));
   },
