@@ -1,4 +1,5 @@
 /** The requests that Kafka Connect and Takhin must respond to alike, in order. `DIR` is a directory for files. */
+import { IF_CLASS_IS_JAVA } from "../../../connect/config/java_workers.ts";
 
 export interface RestCase {
   /** The method and the path. */
@@ -20,6 +21,8 @@ export interface RestCase {
     | "first line";
   /** Takhin's status if it deliberately differs. The bodies are then not compared. */
   readonly takhinStatus?: number;
+  /** Text that Takhin must add to Kafka Connect's message. */
+  readonly takhinAdvice?: string;
 }
 
 export const SOURCE = "org.apache.kafka.connect.file.FileStreamSourceConnector";
@@ -38,6 +41,8 @@ const plain = (...requests: string[]): RestCase[] => requests.map((request) => (
 
 /** Kafka Connect responds with 500 and the text of a Java exception. */
 const MALFORMED = { takhinStatus: 400 };
+
+const JAVA_CLASS = { takhinAdvice: ` ${IF_CLASS_IS_JAVA}` };
 
 const ROUTING: readonly RestCase[] = [
   { request: "GET /", until: /"version":"4\.3\.1"/ },
@@ -147,7 +152,7 @@ const PLUGINS: readonly RestCase[] = [
   validate({ ...source, "tasks.max": "x", "errors.log.enable": "x", extra: null }, INVALID_KEYS),
   validate({ ...sink, "topics.regex": "a.*" }),
   validate({ ...sink, "errors.deadletterqueue.topic.name": "lines" }),
-  validate({ ...source, "key.converter": "Missing" }),
+  validate({ ...source, "key.converter": "Missing" }, JAVA_CLASS),
   validate({ ...source, "value.converter": "StringConverter" }),
   validate({
     ...source,
@@ -155,7 +160,7 @@ const PLUGINS: readonly RestCase[] = [
     "value.converter.schemas.enable": "x",
   }, INVALID_KEYS),
   validate({ ...source, transforms: "r" }),
-  validate({ ...source, transforms: "r", "transforms.r.type": "Missing" }),
+  validate({ ...source, transforms: "r", "transforms.r.type": "Missing" }, JAVA_CLASS),
   validate({ ...source, ...router, "transforms.r.regex": undefined }, INVALID_KEYS),
   validate({ ...source, ...router, "transforms.r.negate": "true" }),
   validate({ ...source, ...router, transforms: "r,r" }, INVALID_KEYS),

@@ -29,13 +29,15 @@ async function compare(java: Server, takhin: Server, restCase: RestCase): Promis
   const [expected, actual] = await Promise.all(
     [java, takhin].map(({ client, files }) => sendCase(client, files, restCase)),
   );
-  const { takhinStatus } = restCase;
+  const { takhinStatus, takhinAdvice = "" } = restCase;
   if (takhinStatus !== undefined) {
     requireTrue(expected.status === 500, `Kafka Connect returned ${expected.status}`);
     return requireTrue(actual.status === takhinStatus, `${actual.status} ${actual.text}`);
   }
+  const description = describeResponse(actual, takhin.files, restCase);
+  requireTrue(description.includes(takhinAdvice), `the advice is missing: ${description}`);
   requireSame(
-    describeResponse(actual, takhin.files, restCase),
+    description.replace(takhinAdvice, ""),
     describeResponse(expected, java.files, restCase),
     "response",
   );
