@@ -62,6 +62,10 @@ function wrapLongNames({ renderer: { rules }, utils }: MarkdownIt): void {
     );
     return `<code>${parts.map(utils.escapeHtml).join("<wbr>")}</code>`;
   };
+  // Remedies are also shown outside the manual, so their config keys are not marked as code.
+  const renderText = rules.text;
+  rules.text = (...args) =>
+    renderText(...args).replace(/[a-z]+(\.[a-z]+){3,}/g, (key) => key.replaceAll(".", ".<wbr>"));
 }
 
 export function createConfig({ base, version, sourceUrl, chapters }: Settings): object {
