@@ -5,6 +5,7 @@
 import type { BrokerConfigName, BrokerNumberName } from "./broker/mod.ts";
 import type { BrokerConfig } from "./broker_config.ts";
 import { ConfigError } from "./parse.ts";
+import { requireStoreSettings } from "./remote_store.ts";
 import { ROLE_LOCATIONS_KEY, roleLocations } from "./s3_role.ts";
 import { TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 import { ROLES_CLAIM_KEY, ROLES_MAPPING_KEY } from "./token_roles.ts";
@@ -54,6 +55,7 @@ export function requireConsistent(config: BrokerConfig): void {
   requireOrder(config);
   requireLogValues(config);
   requireConnectionLimits(config);
+  requireStoreSettings(config);
   roleLocations(config.list(ROLE_LOCATIONS_KEY), config.text("takhin.remote.url"));
   const hasRoles = config.text(ROLES_CLAIM_KEY) !== null;
   if (hasRoles !== (config.text(ROLES_MAPPING_KEY) !== null)) {

@@ -2,11 +2,24 @@
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
+import {
+  AZURE_ACCOUNT_VARIABLE,
+  azureEndpointOf,
+  storeKindOf,
+} from "../lib/object_store/store_url.ts";
 import type { BrokerConfig } from "./broker_config.ts";
 import { membershipOf } from "./membership.ts";
+import { ConfigError } from "./parse.ts";
 
 /** The name of the default store, which is next to the first data directory. */
 const DEFAULT_DIRECTORY = "remote";
+
+const STORAGE_CLASS_KEY = "takhin.remote.storage.class";
+
+/** The storage classes whose objects cannot be read without a restore request, except on Google Cloud. */
+const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE", "ARCHIVE"];
+
+const S3_ENCRYPTION_KEYS = ["takhin.remote.sse.algorithm", "takhin.remote.sse.kms.key.id"] as const;
 
 /** The location depends only on static configs, so it never changes. */
 const locations = new WeakMap<BrokerConfig, StoreLocation | null>();
@@ -31,19 +44,53 @@ function locate(config: BrokerConfig): StoreLocation | null {
   const addressingStyle = config.text("takhin.remote.addressing.style");
   const sseAlgorithm = config.text("takhin.remote.sse.algorithm");
   const kmsKeyId = config.text("takhin.remote.sse.kms.key.id");
+  const usesMetadataService = config.text("takhin.remote.credentials") === "metadata-service";
   return {
     url,
-    endpoint: config.text("takhin.remote.endpoint"),
+    endpoint: config.text("takhin.remote.endpoint") ?? defaultEndpoint(url),
     region: config.text("takhin.remote.region"),
     ...addressingStyle !== null && { addressingStyle },
     ...sseAlgorithm !== null && { sseAlgorithm },
     ...kmsKeyId !== null && { kmsKeyId },
+    ...usesMetadataService && { usesMetadataService },
   };
+}
+
+/** Container names repeat across accounts, so only the endpoint distinguishes a store from its copy. */
+function defaultEndpoint(url: string): string | null {
+  return storeKindOf(url) === "az" ? azureEndpointOf(Deno.env.get(AZURE_ACCOUNT_VARIABLE)) : null;
 }
 
 function defaultUrl(config: BrokerConfig): string | null {
   if (membershipOf(config, config.number("node.id")).isMultiNode) return null;
   return pathToFileURL(resolve(config.logDirs[0], "..", DEFAULT_DIRECTORY)).href;
+}
+
+/** Throws `ConfigError` for a setting that this kind of store cannot honor. */
+export function requireStoreSettings(config: BrokerConfig): void {
+  const kind = storeKindOf(config.text("takhin.remote.url"));
+  const storageClass = config.text(STORAGE_CLASS_KEY) ?? "";
+  if (kind !== "gs" && ARCHIVE_CLASSES.includes(storageClass.toUpperCase())) {
+    throw new ConfigError(
+      STORAGE_CLASS_KEY,
+      `${STORAGE_CLASS_KEY}: objects in the class ${storageClass} cannot be read without a restore ` +
+        "request; use a class with immediate access, such as GLACIER_IR on S3 or Cold on Azure",
+    );
+  }
+  const encryptionKey = S3_ENCRYPTION_KEYS.find((key) => config.text(key) !== null);
+  if (encryptionKey !== undefined && (kind === "gs" || kind === "az")) {
+    throw new ConfigError(
+      encryptionKey,
+      `${encryptionKey} applies only to S3; remove it, and set the default encryption key of the ` +
+        "bucket or storage account instead",
+    );
+  }
+}
+
+/** Returns `takhin.remote.endpoint`, unless it belongs to another service than S3. */
+export function s3EndpointOf(config: BrokerConfig): string | null {
+  const kind = storeKindOf(config.text("takhin.remote.url"));
+  return kind === "gs" || kind === "az" ? null : config.text("takhin.remote.endpoint");
 }
 
 /** Returns how to give an object store to a node that has none. */

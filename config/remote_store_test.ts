@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
+import { requireConsistent } from "./broker_consistency.ts";
 import { ConfigError } from "./parse.ts";
-import { remoteStoreOf } from "./remote_store.ts";
+import { remoteStoreOf, s3EndpointOf } from "./remote_store.ts";
 
 const ENABLED = { "remote.log.storage.system.enable": "true" };
 const MEMBER = {
@@ -10,8 +11,13 @@ const MEMBER = {
   "controller.quorum.voters": "1@a:9093,2@b:9093,3@c:9093",
 };
 
-const storeOf = (values: Record<string, string>) =>
-  remoteStoreOf(new BrokerConfig(checkBrokerConfigs(Object.entries(values))));
+function configOf(values: Record<string, string>): BrokerConfig {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
+  requireConsistent(config);
+  return config;
+}
+
+const storeOf = (values: Record<string, string>) => remoteStoreOf(configOf(values));
 
 Deno.test("remoteStoreOf() returns the configured location only if tiered storage is enabled", () => {
   const location = { url: "s3://bucket/a", endpoint: "http://127.0.0.1:9000", region: "eu-west-1" };
@@ -48,4 +54,37 @@ Deno.test("an invalid store setting is rejected, and the error omits credentials
     assert(!error.message.includes("secret"), error.message);
   }
   assert(storeOf({ ...ENABLED, "takhin.remote.storage.class": "GLACIER_IR" }) !== null);
+});
+
+Deno.test("a setting is rejected only for the stores that cannot honor it", () => {
+  const rejectedSchemes = (key: string, value: string) =>
+    ["s3", "gs", "az"].filter((scheme) => {
+      try {
+        configOf({ "takhin.remote.url": `${scheme}://logs`, [key]: value });
+        return false;
+      } catch (error) {
+        assert(error instanceof ConfigError && error.message.startsWith(key), String(error));
+        return true;
+      }
+    });
+  assertEquals(rejectedSchemes("takhin.remote.sse.algorithm", "AES256"), ["gs", "az"]);
+  assertEquals(rejectedSchemes("takhin.remote.sse.kms.key.id", "alias/logs"), ["gs", "az"]);
+  assertEquals(rejectedSchemes("takhin.remote.storage.class", "Archive"), ["s3", "az"]);
+});
+
+Deno.test("remoteStoreOf() uses a metadata service only if the config asks for it", () => {
+  const values = { ...ENABLED, "takhin.remote.url": "gs://logs" };
+  assertEquals(storeOf(values)?.usesMetadataService, undefined);
+  const withService = { ...values, "takhin.remote.credentials": "metadata-service" };
+  assertEquals(storeOf(withService)?.usesMetadataService, true);
+});
+
+Deno.test("s3EndpointOf() never returns the endpoint of another cloud", () => {
+  const endpoint = "https://store.example.org";
+  const endpointFor = (url: string) =>
+    s3EndpointOf(configOf({ "takhin.remote.url": url, "takhin.remote.endpoint": endpoint }));
+  assertEquals(endpointFor("s3://logs"), endpoint);
+  assertEquals(endpointFor("file:///remote"), endpoint);
+  assertEquals(endpointFor("gs://logs"), null);
+  assertEquals(endpointFor("az://logs"), null);
 });

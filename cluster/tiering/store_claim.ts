@@ -1,6 +1,6 @@
 /** Checks before any write that this cluster owns the store, and writes the cluster's heartbeat there. */
 import { sleep } from "../../lib/async/clock.ts";
-import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
+import { isStoreError, listPages, StoreError } from "../../lib/object_store/object_store.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { HeartbeatWriter, isOwnerRunning, withHeartbeat } from "../../storage/remote/heartbeats.ts";
 import { STORE_KEY } from "../../storage/remote/layout.ts";
@@ -53,6 +53,13 @@ function withRemedy(error: unknown): never {
     "corrupt",
     `${error.message}; if Takhin wrote it, delete it to have it rebuilt`,
   );
+}
+
+async function hasDirectories(io: TieringOptions["io"]): Promise<boolean> {
+  for await (const { prefixes } of listPages(io, "", true)) {
+    if (prefixes.length > 0) return true;
+  }
+  return false;
 }
 
 export class StoreClaim {
@@ -218,7 +225,7 @@ export class StoreClaim {
     if (claims.length === 0 && !isRestored) return;
     // The right store may have lost only `store.json` and its checkpoints.
     const hasSameUrl = claims.some((claim) => claim.urlId === urlId);
-    if (hasSameUrl && (await io.list("", { isShallow: true })).prefixes.length > 0) return;
+    if (hasSameUrl && await hasDirectories(io)) return;
     throw new StoreError(
       "misconfigured",
       "the object store is empty, but this cluster has already used one; check takhin.remote.url, " +

@@ -6,15 +6,8 @@ import {
 } from "../../lib/object_store/store_url.ts";
 import { boolean, type ConfigKeys, int, long, string } from "../define.ts";
 
-/** The S3 storage classes whose objects cannot be read without a restore request. */
-const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE", "ARCHIVE"];
-
-/** Other stores have other classes than AWS, so any well-formed name is accepted. */
+/** Each store has its own classes, so any well-formed name is accepted. */
 function storageClassProblem(value: string): string | null {
-  if (ARCHIVE_CLASSES.includes(value.toUpperCase())) {
-    return "objects in this class cannot be read without a restore request; use a class with " +
-      "immediate access, such as STANDARD_IA or GLACIER_IR";
-  }
   return /^[\w-]+$/.test(value) ? null : "expected a storage class, such as STANDARD_IA";
 }
 
@@ -25,7 +18,8 @@ export function redactUrl(value: string): string {
 
 export const REMOTE_STORE_CONFIGS = {
   "takhin.remote.url": string(null, {
-    doc: "Object store for tiered storage: s3://bucket/prefix or file:///directory. Defaults to " +
+    doc: "Object store for tiered storage: s3://bucket/prefix, gs://bucket/prefix (Google Cloud " +
+      "Storage), az://container/prefix (Azure Blob Storage) or file:///directory. Defaults to " +
       'a directory named "remote" next to the data directory, which all nodes share under ' +
       "--nodes. Other multi-node clusters must set it on every node. It is also required in the " +
       "container image, and if a tiered storage plugin of Kafka is configured.",
@@ -34,15 +28,22 @@ export const REMOTE_STORE_CONFIGS = {
     internal: true,
   }),
   "takhin.remote.endpoint": string(null, {
-    doc: "URL of an S3-compatible server, such as http://127.0.0.1:9000. Defaults to " +
-      "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else AWS.",
+    doc: "URL of the object store's server, such as http://127.0.0.1:9000. For S3, it defaults " +
+      "to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else AWS. For Azure, it is the storage " +
+      "account's URL, and defaults to that of AZURE_STORAGE_ACCOUNT.",
     check: endpointProblem,
     redact: redactUrl,
     internal: true,
   }),
   "takhin.remote.region": string(null, {
-    doc: "Region of the bucket. Defaults to AWS_REGION, or else us-east-1.",
+    doc: "Region of the S3 bucket. Defaults to AWS_REGION, or else us-east-1.",
     check: regionProblem,
+    internal: true,
+  }),
+  "takhin.remote.credentials": string("environment", {
+    doc: "Source of the credentials for Google Cloud and Azure: environment variables, or the " +
+      "cloud's metadata service, which is never contacted otherwise. It does not apply to S3.",
+    in: ["environment", "metadata-service"],
     internal: true,
   }),
   "takhin.remote.addressing.style": string(null, {
@@ -63,8 +64,8 @@ export const REMOTE_STORE_CONFIGS = {
     internal: true,
   }),
   "takhin.remote.storage.class": string(null, {
-    doc: "S3 storage class of large data objects, such as STANDARD_IA. Classes that need a " +
-      "restore request are rejected. Defaults to the bucket's class.",
+    doc: "Storage class or access tier of large data objects, such as STANDARD_IA, NEARLINE or " +
+      "Cool. Classes that need a restore request are rejected. Defaults to the bucket's class.",
     check: storageClassProblem,
     internal: true,
   }),

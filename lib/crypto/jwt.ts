@@ -1,4 +1,4 @@
-/** Verifies signed JSON Web Tokens. Only this file imports `jose`, and it does so lazily. */
+/** Verifies and signs JSON Web Tokens. Only this file imports `jose`, and it does so lazily. */
 import type { JWK, JWTVerifyGetKey } from "jose";
 import { parsePlainJson } from "../text/plain_json.ts";
 
@@ -137,4 +137,12 @@ export async function verifyJwt(
     }
   }
   throw failure;
+}
+
+/** Signs the claims with RS256. Rejects unless the key is an RSA key in PKCS #8 PEM. */
+export async function signJwt(claims: Claims, privateKey: string, kid?: string): Promise<string> {
+  const { importPKCS8, SignJWT } = await import("jose");
+  const header = { alg: "RS256", typ: "JWT", kid };
+  const key = await importPKCS8(privateKey, header.alg);
+  return await new SignJWT({ ...claims }).setProtectedHeader(header).sign(key);
 }

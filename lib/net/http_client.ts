@@ -25,6 +25,8 @@ export interface HttpRequest {
   readonly dropsLargeBody?: boolean;
   /** With false, a redirect is returned like any other response. */
   readonly followsRedirects?: boolean;
+  /** Whether a request without TLS ignores the proxy of the environment. */
+  readonly isDirect?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -216,7 +218,7 @@ export class HttpClient {
   private async send(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
     const [{ ConnectionPool }, { Exchange }] = await (this.keepAlive ??= loadKeepAlive());
     const { method = "GET", body = "", bodyBytesMax = DEFAULT_BODY_BYTES_MAX } = request;
-    const proxy = url.protocol === "http:"
+    const proxy = url.protocol === "http:" && !request.isDirect
       ? proxyFor(addressOf(url).hostname, undefined, "HTTP_PROXY", { allowsSocks: true })
       : null;
     const connect = (signal: AbortSignal) => connectTo(url, this.tls, signal, proxy);

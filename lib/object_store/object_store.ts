@@ -1,9 +1,9 @@
 /**
- * The interface of an object store: S3, a directory, or memory in tests. Keys are relative to the
- * store's prefix and use `/` as the separator.
+ * The interface of an object store: S3, Google Cloud Storage, Azure Blob Storage, a directory, or
+ * memory in tests. Keys are relative to the store's prefix and use `/` as the separator.
  *
- * A store sends each request once, and its caller retries. After any error but "conflict", a write
- * may have taken effect, or may still take effect later.
+ * The caller retries a failed request. After any error but "conflict", a write may have taken
+ * effect, or may still take effect later.
  */
 
 /** A body that is too large to hold in memory. */
@@ -13,6 +13,8 @@ export interface StreamedBody {
   readonly crc32c: number;
   /** Yields the bytes in order. Each chunk is valid only until the next one is requested. */
   read(): AsyncIterable<Uint8Array>;
+  /** Replaces a throttled `read` if the bytes are only needed for another checksum. */
+  readUnthrottled?(): AsyncIterable<Uint8Array>;
 }
 
 /** The version that an object must have for a write to succeed. Null means that it must not exist. */
@@ -22,7 +24,7 @@ export interface WriteCondition {
 
 export interface PutOptions {
   readonly condition?: WriteCondition;
-  /** An S3 storage class, such as `STANDARD_IA`. Other stores ignore it. */
+  /** Such as `STANDARD_IA` on S3, `NEARLINE` on Google Cloud or `Cool` on Azure. */
   readonly storageClass?: string;
   /** S3's user-defined metadata, with lowercase names and ASCII values. Other stores ignore it. */
   readonly metadata?: Readonly<Record<string, string>>;
@@ -46,7 +48,10 @@ export interface ListOptions {
   readonly cursor?: string;
 }
 
-/** One page of a listing, with at most 1,000 items. Keys are complete, and in no particular order. */
+/**
+ * One page of a listing, with at most 1,000 items. It may be empty even if more pages follow. Keys
+ * are complete, and in no particular order.
+ */
 export interface ListPage {
   readonly objects: readonly ListedObject[];
   /** Each ends with `/`. */
@@ -106,12 +111,21 @@ export interface BucketOptions {
 
 /** Where a store is. It is a plain value, so that it can be sent to a worker. */
 export interface StoreLocation extends BucketOptions {
-  /** `s3://bucket/prefix` or `file:///directory`. */
+  /** Such as `s3://bucket/prefix`; see `parseStoreUrl`. */
   readonly url: string;
-  /** Null to use the environment, or else AWS. */
+  /** Null to use the environment, or else the cloud's own service. */
   readonly endpoint: string | null;
-  /** Null to use the environment, or else `us-east-1`. */
+  /** Only for S3. Null to use the environment, or else `us-east-1`. */
   readonly region: string | null;
+  /** Only for Google Cloud and Azure: whether their metadata service provides the credentials. */
+  readonly usesMetadataService?: boolean;
+}
+
+/** A bucket of Google Cloud Storage, or a container of Azure Blob Storage. */
+export interface CloudLocation extends Pick<StoreLocation, "endpoint" | "usesMetadataService"> {
+  readonly bucket: string;
+  /** Empty, or ends with `/`. */
+  readonly prefix: string;
 }
 
 /** Yields the pages of a listing. */

@@ -17,10 +17,22 @@ export async function openStore(
   if (typeof address === "string") {
     throw new StoreError("misconfigured", `invalid object store URL: ${address}`);
   }
-  if (address.kind === "s3") {
-    const { S3Store } = await import("./s3/s3_store.ts");
-    return new S3Store({ ...location, ...address }, { observer });
+  switch (address.kind) {
+    case "s3": {
+      const { S3Store } = await import("./s3/s3_store.ts");
+      return new S3Store({ ...location, ...address }, { observer });
+    }
+    case "gs": {
+      const { GcsStore } = await import("./gcs/gcs_store.ts");
+      return new GcsStore({ ...location, ...address }, { observer });
+    }
+    case "az": {
+      const { AzureStore } = await import("./azure/azure_store.ts");
+      return new AzureStore({ ...location, ...address }, { observer });
+    }
+    case "directory": {
+      const { DirectoryStore } = await import("./directory_store.ts");
+      return new DirectoryStore(fileURLToPath(address.url), observer);
+    }
   }
-  const { DirectoryStore } = await import("./directory_store.ts");
-  return new DirectoryStore(fileURLToPath(address.url), observer);
 }

@@ -3,7 +3,9 @@ import { endpointProblem, parseStoreUrl, storeUrlProblem } from "./store_url.ts"
 
 Deno.test("store URL: the prefix of a bucket is empty or ends with a slash", () => {
   for (const [path, prefix] of [["", ""], ["/", ""], ["/a/b", "a/b/"], ["/a/", "a/"]]) {
-    assertEquals(parseStoreUrl(`s3://logs${path}`), { kind: "s3", bucket: "logs", prefix });
+    for (const kind of ["s3", "gs", "az"] as const) {
+      assertEquals(parseStoreUrl(`${kind}://logs${path}`), { kind, bucket: "logs", prefix });
+    }
   }
   assertEquals(storeUrlProblem("file:///var/lib/my%20data"), null);
 });
@@ -17,6 +19,13 @@ Deno.test("store URL: a problem is explained without repeating a secret", () => 
     ["s3://localhost:9000/logs", "endpoint"],
     ["s3://logs/a/../b", "prefix"],
     ["s3://logs//a", "prefix"],
+    ["gs://key:hunter2@logs/a", "GOOGLE_APPLICATION_CREDENTIALS"],
+    ["gs://Logs", "lowercase"],
+    ["az://logs/a?sv=2021-12-02&sig=hunter2", "query"],
+    ["az://account:hunter2@logs", "AZURE_STORAGE_KEY"],
+    ["az://logs@account.blob.core.windows.net/a", "account's URL as the endpoint"],
+    ["az://account.blob.core.windows.net/logs", "account's URL as the endpoint"],
+    ["https://account.blob.core.windows.net/logs", "az://container/prefix"],
     ["file://relative/path", "absolute path"],
     ["file:///100%", "percent-encoding"],
     ["/var/lib/remote", "file:///directory"],

@@ -1,5 +1,6 @@
 /** Offers the node's AWS role to its workers, if the operator allows it (ADR 52). */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { s3EndpointOf } from "../../config/remote_store.ts";
 import { ROLE_LOCATIONS_KEY, roleLocations } from "../../config/s3_role.ts";
 import type { NodeRole, RolePolicy } from "../../connect/bucket/node_role.ts";
 import type { Environment } from "../../lib/object_store/s3/settings.ts";
@@ -18,7 +19,7 @@ async function openRole({ services: { config, clock }, logger }: NodeParts): Pro
   const env: Environment = (name) => Deno.env.get(name);
   const policy: RolePolicy = {
     locations: roleLocations(config.list(ROLE_LOCATIONS_KEY), config.text("takhin.remote.url")),
-    endpoint: endpointOf(config.text("takhin.remote.endpoint"), env),
+    endpoint: endpointOf(s3EndpointOf(config), env),
     addressingStyle: config.text("takhin.remote.addressing.style"),
     authoritiesPath: env("AWS_CA_BUNDLE") ?? null,
   };

@@ -1,16 +1,24 @@
 /** Recognizes the node's own environment variables, which a prefix in `takhin.connect.secret.variables` must not expose. */
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { storeKindOf } from "../../lib/object_store/store_url.ts";
 import { jaasOptions } from "../../security/jaas_config.ts";
 
 /** The variables that the node, its runtime or the AWS SDK reads. A proxy URL may contain a password. */
 const NODE_VARIABLE =
   /^(?:AWS_|TAKHIN_|KAFKA_(?!CONNECT_)|KRB5|OAUTH_|DENO_|NPM_CONFIG_|(?:HTTPS?|ALL)_PROXY$)/i;
 
+/** These are the node's own only if its object store is in that cloud. */
+const GOOGLE_VARIABLE = /^GOOGLE_APPLICATION_CREDENTIALS$/i;
+const AZURE_VARIABLE = /^AZURE_(?:STORAGE_|FEDERATED_TOKEN_FILE$)/i;
+
 /** A shorter value may be part of a secret by chance, so it must be a whole field of it. */
 const SUBSTRING_LENGTH_MIN = 8;
 
-export function isNodeVariable(name: string): boolean {
-  return NODE_VARIABLE.test(name);
+export function isNodeVariable(config: BrokerConfig, name: string): boolean {
+  const storeKind = storeKindOf(config.text("takhin.remote.url"));
+  return NODE_VARIABLE.test(name) ||
+    (storeKind === "gs" && GOOGLE_VARIABLE.test(name)) ||
+    (storeKind === "az" && AZURE_VARIABLE.test(name));
 }
 
 function secretsOf(key: string, text: string): string[] {

@@ -7,6 +7,8 @@ import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.t
 import { listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import type { FileAccess } from "../../connect/config/file_access.ts";
+import { objectAt, parseObject, textAt } from "../../lib/object_store/http/json.ts";
+import { GOOGLE_CREDENTIALS_VARIABLE } from "../../lib/object_store/store_url.ts";
 import { jaasOptions } from "../../security/jaas_config.ts";
 import { isNodeVariable } from "./node_variables.ts";
 import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
@@ -85,8 +87,22 @@ async function profilePaths(path: string): Promise<string[]> {
   return [path, ...named];
 }
 
-/** The credentials that the AWS SDK, Kerberos and the CLI find through the environment. */
-async function environmentPaths(variables: Readonly<Record<string, string>>): Promise<string[]> {
+/** Returns the node's Google Cloud credentials, and the token file that they may name. */
+async function googlePaths(
+  config: BrokerConfig,
+  variables: Readonly<Record<string, string>>,
+): Promise<string[]> {
+  const path = variables[GOOGLE_CREDENTIALS_VARIABLE];
+  if (!path || !isNodeVariable(config, GOOGLE_CREDENTIALS_VARIABLE)) return [];
+  const source = objectAt(parseObject(await readIfPossible(path)), "credential_source");
+  return [path, textAt(source, "file")];
+}
+
+/** The credentials that the object store, Kerberos and the CLI find through the environment. */
+async function environmentPaths(
+  config: BrokerConfig,
+  variables: Readonly<Record<string, string>>,
+): Promise<string[]> {
   const { HOME, USERPROFILE, APPDATA, XDG_CONFIG_HOME } = variables;
   const home = HOME || USERPROFILE || accountHome();
   const aws = join(home, ".aws");
@@ -106,11 +122,13 @@ async function environmentPaths(variables: Readonly<Record<string, string>>): Pr
   );
   const named = Object.keys(variables)
     .filter((name) =>
-      PATH_VARIABLES.includes(name) || (isNodeVariable(name) && PATH_SUFFIX.test(name))
+      PATH_VARIABLES.includes(name) || (isNodeVariable(config, name) && PATH_SUFFIX.test(name))
     )
     .map((name) => withoutKerberosType(variables[name]));
   const referenced = (await Promise.all(profiles.map(profilePaths))).flat();
-  return [aws, ...cli, ...named, ...referenced].map(expand);
+  return [aws, ...cli, ...named, ...referenced, ...await googlePaths(config, variables)].map(
+    expand,
+  );
 }
 
 /** The AWS SDK falls back to this directory. If the lookup fails, the SDK finds no profile either. */
@@ -129,7 +147,7 @@ async function nodePaths(config: BrokerConfig): Promise<string[]> {
     ...config.logDirs,
     ...(await Promise.all(configured)).flat(),
     ...pathOfUrl(remoteStoreOf(config)?.url ?? ""),
-    ...await environmentPaths(Deno.env.toObject()),
+    ...await environmentPaths(config, Deno.env.toObject()),
     ...SYSTEM_PATHS,
   ].filter((path) => path !== "");
 }

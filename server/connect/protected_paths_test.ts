@@ -27,6 +27,17 @@ function allow({ path }: TemporaryDirectory): Record<string, string> {
   return { "takhin.connect.file.dirs": path, "takhin.connect.secret.dirs": path };
 }
 
+/** Changing the real variables, such as HOME, would affect the tests that run in parallel. */
+function withVariables(variables: Record<string, string>): Disposable {
+  const { toObject } = Deno.env;
+  Deno.env.toObject = () => variables;
+  return {
+    [Symbol.dispose]: () => {
+      Deno.env.toObject = toObject;
+    },
+  };
+}
+
 Deno.test("protected paths: files that a JAAS entry or a file: URL names are inaccessible", async () => {
   await using root = await TemporaryDirectory.create();
   // The file lacks its last brace, as it may while it is being edited.
@@ -82,17 +93,11 @@ Deno.test("protected paths: AWS credentials and CLI profiles are inaccessible, a
     "AWS_WEB_IDENTITY_TOKEN_FILE",
     "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
   ];
-  // Changing the real HOME would affect the tests that run in parallel.
-  const { toObject } = Deno.env;
-  using _ = {
-    [Symbol.dispose]: () => {
-      Deno.env.toObject = toObject;
-    },
-  };
-  Deno.env.toObject = () =>
+  using _ = withVariables(
     Object.fromEntries(
       [...names, "HOME", "XDG_CONFIG_HOME"].map((name) => [name, root.join(name)]),
-    );
+    ),
+  );
   await Deno.writeTextFile(
     root.join(names[1]),
     `web_identity_token_file = ${root.join("token")}\r\n`,
@@ -110,4 +115,18 @@ Deno.test("protected paths: AWS credentials and CLI profiles are inaccessible, a
   ];
   const files = [...names, ...defaults, "token", "linked", "keystore", "HOME/input"];
   assertEquals(await accessible(root, {}, files), ["HOME/input"]);
+});
+
+Deno.test("protected paths: a cloud's credentials are inaccessible if the node's store is there", async () => {
+  await using root = await TemporaryDirectory.create();
+  using _ = withVariables({
+    GOOGLE_APPLICATION_CREDENTIALS: root.join("google.json"),
+    AZURE_FEDERATED_TOKEN_FILE: root.join("azure-token"),
+  });
+  const federation = { credential_source: { file: root.join("google-token") } };
+  await Deno.writeTextFile(root.join("google.json"), JSON.stringify(federation));
+  const files = ["google.json", "google-token", "azure-token"];
+  const accessibleWith = (url: string) => accessible(root, { "takhin.remote.url": url }, files);
+  assertEquals(await accessibleWith("gs://logs"), ["azure-token"]);
+  assertEquals(await accessibleWith("az://logs"), ["google.json", "google-token"]);
 });

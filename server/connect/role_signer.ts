@@ -9,8 +9,9 @@ import { BUCKET_KEYS } from "../../connect/connectors/s3/bucket_settings.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { CredentialSource } from "../../lib/object_store/http/renewed_credentials.ts";
 import { type Signature, unsignedRequest } from "../../lib/object_store/s3/authenticator.ts";
-import type { Credentials, CredentialSource } from "../../lib/object_store/s3/credentials.ts";
+import type { Credentials } from "../../lib/object_store/s3/credentials.ts";
 import { bucketSettings } from "../../lib/object_store/s3/settings.ts";
 import { Signer } from "../../lib/object_store/s3/signer.ts";
 import { checkKey, checkPrefix } from "../../lib/object_store/store_rules.ts";
@@ -29,13 +30,13 @@ function isSinkRequest({ operation, key, query = {}, headers = {} }: RoleRequest
 }
 
 export class RoleSigner implements NodeRole {
-  private source: CredentialSource | null = null;
+  private source: CredentialSource<Credentials> | null = null;
   private latest: Credentials | null = null;
 
   /** `openSource` is first called for a request that is allowed. */
   constructor(
     readonly policy: RolePolicy,
-    private readonly openSource: () => CredentialSource,
+    private readonly openSource: () => CredentialSource<Credentials>,
     private readonly clock: Clock,
     private readonly logger: LogOutput,
   ) {}

@@ -1,11 +1,8 @@
 import type { RolePolicy, RoleRequest } from "../../connect/bucket/node_role.ts";
 import { createParts } from "../../connect/connectors/s3/s3_sink.ts";
 import { ConfigError, RetriableError } from "../../connect/data/errors.ts";
-import {
-  type Credentials,
-  RELOAD_INTERVAL_MS,
-  RenewedCredentials,
-} from "../../lib/object_store/s3/credentials.ts";
+import { type Credentials, renewedAwsCredentials } from "../../lib/object_store/s3/credentials.ts";
+import { RELOAD_INTERVAL_MS } from "../../lib/object_store/http/renewed_credentials.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
@@ -27,7 +24,7 @@ function setUp(endpoint: string | null = null) {
       : Promise.reject(new Error("private detail"));
   const locations = [{ bucket: "lake", prefix: "raw/" }];
   const policy: RolePolicy = { locations, endpoint, addressingStyle: null, authoritiesPath: null };
-  const nodeRole = new RoleSigner(policy, () => new RenewedCredentials(load, clock), clock, logger);
+  const nodeRole = new RoleSigner(policy, () => renewedAwsCredentials(load, clock), clock, logger);
   const open = (config: Record<string, string> = {}) =>
     createParts({
       "s3.bucket.name": "lake",

@@ -76,7 +76,7 @@ function readVariable(_path: string, name: string, config: BrokerConfig): string
   if (!isAllowed) throw new UnresolvedError(`${name} is not listed in ${VARIABLES_KEY}`);
   const value = Deno.env.get(name);
   if (value === undefined) throw new UnresolvedError(`the node has no variable ${name}`);
-  if (!listed.includes(name) && (isNodeVariable(name) || isNodeSecret(config, value))) {
+  if (!listed.includes(name) && (isNodeVariable(config, name) || isNodeSecret(config, value))) {
     throw new UnresolvedError(
       `${name} may be one of the node's own credentials, so a prefix in ${VARIABLES_KEY} does ` +
         "not cover it; use another variable, or list its full name",

@@ -10,6 +10,7 @@ import {
   type ObjectStore,
   type PutOptions,
   type StoredObject,
+  type StreamedBody,
 } from "../../lib/object_store/object_store.ts";
 import { probeConditionalWrites } from "../../lib/object_store/probe.ts";
 import type { Random } from "../../lib/random.ts";
@@ -110,7 +111,12 @@ export class DirectIo implements RemoteIo {
       await builder.addChunks();
       const result = builder.finish(clock.now());
       const { size, crc32c } = builder;
-      const body = { size, crc32c, read: () => this.throttled(builder, job.bytesPerSecond) };
+      const body: StreamedBody = {
+        size,
+        crc32c,
+        read: () => this.throttled(builder, job.bytesPerSecond),
+        readUnthrottled: () => builder.read(new Uint8Array(Math.min(BODY_BUFFER_BYTES, size))),
+      };
       const storageClass = size >= STORAGE_CLASS_BYTES_MIN ? job.storageClass : null;
       await this.store.put(job.prefix + job.name, body, storageClass ? { storageClass } : {});
       return result;

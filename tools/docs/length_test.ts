@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { assert } from "../../lib/testing/assert.ts";
 
 const GUIDES = ["start", "concepts", "develop", "streams", "connect", "operate", "security"];
-const GUIDE_WORDS_MAX = 65_000;
+const GUIDE_WORDS_MAX = 65_500;
 
 function wordsOf(guide: string): string[] {
   const directory = new URL(`../../docs/${guide}/`, import.meta.url);

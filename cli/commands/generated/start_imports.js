@@ -101,6 +101,7 @@ import "../../../lib/logging/log_limits.ts";
 import "../../../lib/logging/log_output.ts";
 import "../../../lib/logging/rate_limited_warning.ts";
 import "../../../lib/net/ip_address.ts";
+import "../../../lib/object_store/object_store.ts";
 import "../../../lib/object_store/store_url.ts";
 import "../../../lib/os/cgroup_memory.ts";
 import "../../../lib/os/dirty_limit.ts";

@@ -1,6 +1,6 @@
 /** Opens the object store for the `remote` commands, which need no running cluster. */
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
-import { remoteStoreOf } from "../../../config/remote_store.ts";
+import { remoteStoreOf, requireStoreSettings } from "../../../config/remote_store.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { StoreError, type StoreLocation } from "../../../lib/object_store/object_store.ts";
@@ -17,11 +17,11 @@ import { CONFIG_OPTIONS } from "../../config/options.ts";
 export const STORE_OPTIONS = {
   url: {
     value: "URL",
-    summary: "Object store, as s3://BUCKET/PREFIX or file:///DIR (default: takhin.remote.url)",
+    summary: "Object store: s3://, gs://, az:// or file:// URL (default: takhin.remote.url)",
   },
   endpoint: {
     value: "URL",
-    summary: "S3 endpoint if it is not AWS (default: takhin.remote.endpoint)",
+    summary: "Server of the store, or Azure account URL (default: takhin.remote.endpoint)",
   },
   region: { value: "NAME", summary: "S3 region (default: takhin.remote.region)" },
   data: { value: "DIR", letter: "d", summary: "Data directory (default: log.dirs, or ./data)" },
@@ -49,7 +49,9 @@ export function storeConfig(args: Arguments): BrokerConfig {
     if (value !== undefined) values[key] = value;
   }
   values["remote.log.storage.system.enable"] = "true";
-  return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
+  requireStoreSettings(config);
+  return config;
 }
 
 /** Unlike the timers of `systemClock`, this one keeps the process running. */

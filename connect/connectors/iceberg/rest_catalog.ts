@@ -1,6 +1,6 @@
 /** The routes of Iceberg's REST catalog API, and the meaning of their statuses. */
 import type { Clock } from "../../../lib/async/clock.ts";
-import { uriEncode } from "../../../lib/object_store/s3/signer.ts";
+import { uriEncode } from "../../../lib/object_store/http/url_encoding.ts";
 import { parseConfig, type RawConfig } from "../../config/config_def.ts";
 import { FatalError, RetriableError } from "../../data/errors.ts";
 import { isRetriable } from "../http/endpoint.ts";

@@ -1,14 +1,10 @@
 /** Describes an S3 request without its body, so that another process can authorize and sign it. */
-import type { RequestObserver } from "../object_store.ts";
-import { type UnsignedRequest, uriEncode } from "./signer.ts";
+import type { StoreRequest } from "../http/transport.ts";
+import { objectPath, queryString } from "../http/url_encoding.ts";
+import type { UnsignedRequest } from "./signer.ts";
 
-export interface SignableRequest {
-  readonly operation: Parameters<RequestObserver>[0];
-  /** The full key. For a LIST or DELETE, which address the bucket, it appears only in errors. */
-  readonly key: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
-}
+/** A LIST or DELETE addresses the bucket, so its key appears only in errors. */
+export type SignableRequest = Pick<StoreRequest, "operation" | "key" | "query" | "headers">;
 
 export interface Signature {
   /** All headers of the request. */
@@ -27,7 +23,7 @@ const HTTP_METHODS = { GET: "GET", PUT: "PUT", LIST: "GET", DELETE: "POST" } as 
 
 export function pathOf({ operation, key }: SignableRequest): string {
   const isForObject = operation === "GET" || operation === "PUT";
-  return isForObject ? `/${key.split("/").map(uriEncode).join("/")}` : "";
+  return isForObject ? objectPath(key) : "";
 }
 
 export function unsignedRequest(
@@ -36,6 +32,6 @@ export function unsignedRequest(
 ): UnsignedRequest & { readonly method: "GET" | "PUT" | "POST" } {
   const { operation, query = {}, headers = {} } = request;
   const url = new URL(bucketUrl + pathOf(request));
-  url.search = Object.entries(query).map((pair) => pair.map(uriEncode).join("=")).join("&");
+  url.search = queryString(query);
   return { method: HTTP_METHODS[operation], url, headers };
 }

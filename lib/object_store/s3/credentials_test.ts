@@ -2,14 +2,10 @@ import { TemporaryDirectory } from "../../../tests/support/temporary_directory.t
 import { assertEquals, assertStringIncludes, assertThrows } from "../../testing/assert.ts";
 import { ManualClock } from "../../testing/manual_clock.ts";
 import { waitUntil } from "../../testing/wait.ts";
+import { RELOAD_INTERVAL_MS, RENEW_BEFORE_EXPIRY_MS } from "../http/renewed_credentials.ts";
 import { StoreError } from "../object_store.ts";
 import { assertFails } from "../testing/store_suite.ts";
-import {
-  credentialSource,
-  RELOAD_INTERVAL_MS,
-  RENEW_BEFORE_EXPIRY_MS,
-  RenewedCredentials,
-} from "./credentials.ts";
+import { credentialSource, renewedAwsCredentials } from "./credentials.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -30,7 +26,7 @@ Deno.test("credentials: they are renewed before expiry, and after a rejection", 
   const clock = new ManualClock();
   let loads = 0;
   let isDown = false;
-  const source = new RenewedCredentials(() => {
+  const source = renewedAwsCredentials(() => {
     if (isDown) return Promise.reject(new Error("source is down"));
     const expiration = new Date(clock.now() + HOUR_MS);
     return Promise.resolve({ accessKeyId: `${++loads}`, secretAccessKey: "secret", expiration });

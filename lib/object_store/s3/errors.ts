@@ -1,7 +1,15 @@
 /** Translates the error responses of S3 into a failure and a message that names the fix. */
-import type { StoreFailure } from "../object_store.ts";
+import {
+  CORRUPTED_IN_TRANSIT,
+  diagnoseStatus,
+  type Diagnosis,
+  misconfigured,
+  OVERLOADED,
+  SKEWED_CLOCK,
+  unavailable,
+} from "../http/diagnosis.ts";
+import { textOf } from "../http/xml.ts";
 import type { BucketSettings } from "./settings.ts";
-import { textOf } from "./xml.ts";
 
 export interface ErrorResponse {
   readonly status: number;
@@ -9,11 +17,6 @@ export interface ErrorResponse {
   readonly xml: string;
   /** The header `x-amz-bucket-region`. */
   readonly bucketRegion?: string;
-}
-
-export interface Diagnosis {
-  readonly failure: StoreFailure;
-  readonly problem: string;
 }
 
 const EXPIRED_CODES = ["ExpiredToken", "TokenRefreshRequired"];
@@ -41,13 +44,11 @@ const MISCONFIGURATIONS: ReadonlyMap<string, string> = new Map([
   ["SignatureDoesNotMatch", "the secret access key is incorrect; check AWS_SECRET_ACCESS_KEY"],
   ["InvalidToken", INVALID_TOKEN],
   ["InvalidTokenId", INVALID_TOKEN],
-  ["RequestTimeTooSkewed", "this machine's clock differs from the server's; synchronize it by NTP"],
+  ["RequestTimeTooSkewed", SKEWED_CLOCK],
   ["InvalidStorageClass", "the server does not support the storage class; choose another one"],
   ["InvalidObjectState", "the object is archived; restore it, and remove the lifecycle rule"],
 ]);
 
-/** Client errors that a retry can resolve. */
-const RETRIABLE_STATUSES = [408, 409, 429, 499];
 const RETRIABLE_CODES = ["RequestTimeout", "IncompleteBody", "InternalError", "SlowDown"];
 const CHECKSUM_CODES = ["BadDigest", "XAmzContentChecksumMismatch"];
 
@@ -71,7 +72,6 @@ function misconfiguration(response: ErrorResponse, settings: BucketSettings): st
     return "access is denied; allow s3:GetObject, s3:PutObject, s3:DeleteObject and " +
       `s3:ListBucket on the bucket ${bucket}`;
   }
-  if (status === 407) return "the proxy requires authentication; check HTTP_PROXY";
   if (status === 501) {
     return "the server does not implement this request; it must support conditional writes";
   }
@@ -88,22 +88,13 @@ export function diagnose(
   if (EXPIRED_CODES.includes(code)) {
     const expired = "the session token has expired";
     return areCredentialsRenewable
-      ? { failure: "unavailable", problem: `${expired}, and will be renewed` }
-      : { failure: "misconfigured", problem: `${expired}; restart with a new AWS_SESSION_TOKEN` };
+      ? unavailable(`${expired}, and will be renewed`)
+      : misconfigured(`${expired}; restart with a new AWS_SESSION_TOKEN`);
   }
   const problem = misconfiguration(response, settings);
-  if (problem !== undefined) return { failure: "misconfigured", problem };
-  if (status === 307) return { failure: "unavailable", problem: "the request was redirected" };
-  if (CHECKSUM_CODES.includes(code)) {
-    return { failure: "unavailable", problem: "the data was corrupted in transit" };
-  }
-  if (status >= 500 || RETRIABLE_STATUSES.includes(status) || RETRIABLE_CODES.includes(code)) {
-    return { failure: "unavailable", problem: "the server is unavailable or overloaded" };
-  }
-  return {
-    failure: "misconfigured",
-    problem: code === ""
-      ? "the response is not from an S3 API; check the endpoint"
-      : "the server rejected the request",
-  };
+  if (problem !== undefined) return misconfigured(problem);
+  if (status === 307) return unavailable("the request was redirected");
+  if (CHECKSUM_CODES.includes(code)) return CORRUPTED_IN_TRANSIT;
+  if (RETRIABLE_CODES.includes(code)) return OVERLOADED;
+  return diagnoseStatus(status, "an S3 API", code !== "");
 }

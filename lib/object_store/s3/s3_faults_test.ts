@@ -9,7 +9,7 @@ import { probeConditionalWrites } from "../probe.ts";
 import { GET_BYTES_MAX } from "../store_rules.ts";
 import { assertFails, streamed, utf8 } from "../testing/store_suite.ts";
 import { IDLE_TIMEOUT_MS } from "../../net/keep_alive/connection_pool.ts";
-import { INACTIVITY_TIMEOUT_MS } from "./s3_client.ts";
+import { INACTIVITY_TIMEOUT_MS } from "../http/transport.ts";
 import { S3Store } from "./s3_store.ts";
 import { bucketSettings } from "./settings.ts";
 

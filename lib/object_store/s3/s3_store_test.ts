@@ -7,7 +7,7 @@ import { altNames, authority, certificate } from "../../testing/certificates.ts"
 import { ManualClock } from "../../testing/manual_clock.ts";
 import { waitUntil } from "../../testing/wait.ts";
 import { assertFails, STORE_CASES, utf8 } from "../testing/store_suite.ts";
-import { INACTIVITY_TIMEOUT_MS } from "./s3_client.ts";
+import { INACTIVITY_TIMEOUT_MS } from "../http/transport.ts";
 import { S3Store, type S3StoreOptions } from "./s3_store.ts";
 import type { BucketLocation } from "./settings.ts";
 

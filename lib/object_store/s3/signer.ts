@@ -14,12 +14,6 @@ export interface UnsignedRequest {
 /** A signing key is derived per secret and day. */
 const CACHED_KEYS_MAX = 8;
 
-/** Percent-encodes all but the unreserved characters of RFC 3986, as a signature requires. */
-export function uriEncode(text: string): string {
-  return encodeURIComponent(text)
-    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
-}
-
 export class Signer {
   private readonly cache = new Map<string, ArrayBuffer>();
 

@@ -8,7 +8,7 @@ import { DataError, FatalError } from "../../../connect/data/errors.ts";
 import { canonicalAddress } from "../../../lib/net/ip_address.ts";
 import { HttpConnection } from "../../../lib/net/keep_alive/connection.ts";
 import { readResponse } from "../../../lib/net/keep_alive/response_reader.ts";
-import { elements, textOf } from "../../../lib/object_store/s3/xml.ts";
+import { elements, textOf } from "../../../lib/object_store/http/xml.ts";
 import { SaslAuthenticationError } from "../../../security/sasl/exchange.ts";
 import * as scram from "../../../security/sasl/scram_messages.ts";
 import {

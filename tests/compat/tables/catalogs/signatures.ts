@@ -1,7 +1,7 @@
 /** Compares the signatures that a catalog receives with those of the AWS SDK for Java. */
 import { fileURLToPath } from "node:url";
 import { RestCatalog } from "../../../../connect/connectors/iceberg/rest_catalog.ts";
-import { uriEncode } from "../../../../lib/object_store/s3/signer.ts";
+import { uriEncode } from "../../../../lib/object_store/http/url_encoding.ts";
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { mustRun } from "../../../support/processes/run.ts";

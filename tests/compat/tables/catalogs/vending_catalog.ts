@@ -1,6 +1,6 @@
 /** A proxy that adds MinIO's temporary credentials, which are limited to one table, to a catalog's responses. */
 import { Signer } from "../../../../lib/object_store/s3/signer.ts";
-import { textOf } from "../../../../lib/object_store/s3/xml.ts";
+import { textOf } from "../../../../lib/object_store/http/xml.ts";
 import type { S3Server } from "../../../support/s3_server.ts";
 import { requireTrue } from "../../report.ts";
 

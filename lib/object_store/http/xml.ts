@@ -1,4 +1,4 @@
-/** Reads and writes the XML of S3, in which no element is nested in another of the same name. */
+/** Reads and writes the XML of S3 and Azure, in which no element is nested in another of the same name. */
 
 const ENTITIES: Readonly<Record<string, string>> = {
   amp: "&",

@@ -1,0 +1,125 @@
+/** The credentials for Azure Blob Storage. The variables are those of Azure's CLI and SDKs. */
+import type { Clock } from "../../async/clock.ts";
+import type { Environment } from "../../net/http_proxy.ts";
+import {
+  type AccessToken,
+  formPost,
+  readCredentialFile,
+  requestToken,
+  requireTls,
+} from "../http/access_token.ts";
+import { RenewedCredentials } from "../http/renewed_credentials.ts";
+import { uriEncode } from "../http/url_encoding.ts";
+import { StoreError } from "../object_store.ts";
+import { AZURE_ACCOUNT_VARIABLE } from "../store_url.ts";
+
+export type AzureCredentials =
+  | { readonly kind: "key"; readonly account: string; readonly key: Uint8Array }
+  | { readonly kind: "sas"; readonly parameters: Readonly<Record<string, string>> }
+  | { readonly kind: "token"; readonly tokens: RenewedCredentials<AccessToken> };
+
+/** It is the same in all of Azure's clouds. */
+const STORAGE_RESOURCE = "https://storage.azure.com/";
+
+const DEFAULT_AUTHORITY = "https://login.microsoftonline.com";
+const METADATA_ORIGIN = "http://169.254.169.254";
+
+const invalid = (problem: string) => new StoreError("misconfigured", problem);
+
+/** Azure has the account in the host name, and Azurite has it in the path. */
+function accountOf(endpoint: string, env: Environment): string {
+  const { hostname, pathname } = new URL(endpoint);
+  const account = /^\/([a-z\d]+)$/.exec(pathname)?.[1] ??
+    /^([a-z\d]+)(?:-secondary)?\.(?:[^.]+\.)?blob\./.exec(hostname)?.[1] ??
+    env(AZURE_ACCOUNT_VARIABLE)?.trim() ?? "";
+  if (/^[a-z\d]+$/.test(account)) return account;
+  throw invalid(`the endpoint does not name the storage account; set ${AZURE_ACCOUNT_VARIABLE}`);
+}
+
+function parseKey(text: string): Uint8Array {
+  try {
+    return Uint8Array.fromBase64(text);
+  } catch {
+    throw invalid("AZURE_STORAGE_KEY is not base64; set it to the key alone");
+  }
+}
+
+function parseSas(text: string): Record<string, string> {
+  // A plus sign is part of a signature that was not percent-encoded.
+  const parameters = Object.fromEntries(new URLSearchParams(text.replaceAll("+", "%2B")));
+  if (parameters.sig && parameters.sv) return parameters;
+  throw invalid(
+    "AZURE_STORAGE_SAS_TOKEN lacks sv or sig; set it to the whole query of the SAS URL, and " +
+      "quote it in a shell",
+  );
+}
+
+/** Returns a function that exchanges the token of the pod's Kubernetes service account. */
+function workloadIdentity(
+  path: string,
+  env: Environment,
+  clock: Clock,
+): () => Promise<AccessToken> {
+  const tenant = env("AZURE_TENANT_ID");
+  const client = env("AZURE_CLIENT_ID");
+  if (!tenant || !client) {
+    throw invalid("AZURE_FEDERATED_TOKEN_FILE also needs AZURE_TENANT_ID and AZURE_CLIENT_ID");
+  }
+  const authority = (env("AZURE_AUTHORITY_HOST") || DEFAULT_AUTHORITY).replace(/\/+$/, "");
+  requireTls(authority, "AZURE_AUTHORITY_HOST");
+  return async () => {
+    const assertion = await readCredentialFile(path, "AZURE_FEDERATED_TOKEN_FILE");
+    return await requestToken({
+      url: `${authority}/${uriEncode(tenant)}/oauth2/v2.0/token`,
+      ...formPost({
+        grant_type: "client_credentials",
+        client_id: client,
+        scope: `${STORAGE_RESOURCE}.default`,
+        client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
+        client_assertion: assertion,
+      }),
+      secrets: [assertion],
+      remedy: `check that the identity ${client} has a federated credential for this workload`,
+    }, clock);
+  };
+}
+
+/** Returns a function that requests the token of the VM's managed identity. */
+function managedIdentity(env: Environment, clock: Clock): () => Promise<AccessToken> {
+  const origin = (env("AZURE_POD_IDENTITY_AUTHORITY_HOST") || METADATA_ORIGIN).replace(/\/+$/, "");
+  const query = new URLSearchParams({ "api-version": "2018-02-01", resource: STORAGE_RESOURCE });
+  const client = env("AZURE_CLIENT_ID");
+  if (client) query.set("client_id", client);
+  return () =>
+    requestToken({
+      url: `${origin}/metadata/identity/oauth2/token?${query}`,
+      headers: { metadata: "true" },
+      isMetadataService: true,
+      secrets: [],
+      remedy: "check that the VM has a managed identity, and set AZURE_CLIENT_ID if it has several",
+    }, clock);
+}
+
+/** Reads no file and sends no request. Throws "misconfigured" if there are no valid credentials. */
+export function azureCredentials(
+  endpoint: string,
+  usesMetadataService: boolean,
+  env: Environment,
+  clock: Clock,
+): AzureCredentials {
+  const withTokens = (load: () => Promise<AccessToken>): AzureCredentials => {
+    requireTls(endpoint, "the endpoint");
+    return { kind: "token", tokens: new RenewedCredentials(load, clock) };
+  };
+  if (usesMetadataService) return withTokens(managedIdentity(env, clock));
+  const key = env("AZURE_STORAGE_KEY")?.trim();
+  if (key) return { kind: "key", account: accountOf(endpoint, env), key: parseKey(key) };
+  const sas = env("AZURE_STORAGE_SAS_TOKEN")?.trim();
+  if (sas) return { kind: "sas", parameters: parseSas(sas) };
+  const tokenPath = env("AZURE_FEDERATED_TOKEN_FILE");
+  if (tokenPath) return withTokens(workloadIdentity(tokenPath, env, clock));
+  throw invalid(
+    "there are no Azure credentials; set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, give the " +
+      "pod a workload identity, or set takhin.remote.credentials=metadata-service on a VM",
+  );
+}

@@ -1,0 +1,101 @@
+/** Requests the OAuth 2.0 access tokens of Google Cloud and Azure. */
+import type { Clock } from "../../async/clock.ts";
+import { messageOf } from "../../error_message.ts";
+import { HttpCertificateError, type HttpRequest, httpRequest } from "../../net/http_client.ts";
+import { decodeTextLeniently } from "../../text/text_encoding.ts";
+import { StoreError } from "../object_store.ts";
+import { isRetriableStatus } from "./diagnosis.ts";
+import { type JsonObject, objectAt, parseObject, textAt } from "./json.ts";
+import { isLoopback } from "./route.ts";
+import { quotable } from "./transport.ts";
+
+export interface AccessToken {
+  readonly value: string;
+  readonly expiration: Date;
+}
+
+export interface TokenRequest extends Pick<HttpRequest, "method" | "headers" | "body"> {
+  readonly url: string;
+  /** A metadata service has no TLS, and a proxy would reach that of another machine. */
+  readonly isMetadataService?: boolean;
+  /** The strings that an error must not quote from the response. */
+  readonly secrets: readonly string[];
+  /** What to check if the request fails. */
+  readonly remedy: string;
+}
+
+const TIMEOUT_MS = 30_000;
+
+/** Throws "misconfigured" if a token that is sent to the URL could be read on the network. */
+export function requireTls(url: string, subject: string): void {
+  const parsed = URL.parse(url);
+  if (parsed?.protocol === "https:" || (parsed?.protocol === "http:" && isLoopback(parsed))) return;
+  throw new StoreError("misconfigured", `${subject} must be an https:// URL, to protect tokens`);
+}
+
+/** Returns the parts of a request that posts a form. */
+export function formPost(
+  fields: Readonly<Record<string, string>>,
+): Pick<HttpRequest, "method" | "headers" | "body"> {
+  const headers = { "content-type": "application/x-www-form-urlencoded" };
+  return { method: "POST", headers, body: new URLSearchParams(fields).toString() };
+}
+
+/** Platforms rotate these files, so they are read for every token. Throws "misconfigured". */
+export async function readCredentialFile(path: string, subject: string): Promise<string> {
+  try {
+    return decodeTextLeniently(await Deno.readFile(path)).trim();
+  } catch (error) {
+    // A common mistake is to set the content instead of the path, so the path is not quoted.
+    const reason = error instanceof Deno.errors.NotFound
+      ? "it does not exist"
+      : messageOf(error).split(":")[0];
+    throw new StoreError("misconfigured", `failed to read the file in ${subject}: ${reason}`);
+  }
+}
+
+function tokenError(request: TokenRequest, isRetriable: boolean, detail: string): StoreError {
+  return new StoreError(
+    isRetriable ? "unavailable" : "misconfigured",
+    `failed to get an access token (${quotable(detail, request.secrets)}); ${request.remedy}`,
+  );
+}
+
+/** Resolves with the body of a successful response. Throws `StoreError`. */
+export async function callTokenService(request: TokenRequest): Promise<JsonObject> {
+  const { url, method, headers, body, isMetadataService = false } = request;
+  if (!isMetadataService) requireTls(url, "the address of the token service");
+  const options = { timeoutMs: TIMEOUT_MS, followsRedirects: false };
+  const isDirect = isMetadataService || isLoopback(new URL(url));
+  const response = await httpRequest(url, { method, headers, body, isDirect, ...options }).catch(
+    (error) => {
+      throw tokenError(request, !(error instanceof HttpCertificateError), messageOf(error));
+    },
+  );
+  const text = await response.text();
+  const result = parseObject(text);
+  if (response.ok) return result;
+  const details = [
+    `HTTP ${response.status} from ${new URL(url).host}`,
+    textAt(result, "error") || textAt(objectAt(result, "error"), "message") || text.trim(),
+    textAt(result, "error_description"),
+  ];
+  throw tokenError(request, isRetriableStatus(response.status), details.filter(Boolean).join(", "));
+}
+
+/** Throws "misconfigured" unless the token has an expiry, and can be sent in a header. */
+export function checkedToken(request: TokenRequest, value: string, expiryMs: number): AccessToken {
+  if (/^[!-~]+$/.test(value) && Number.isFinite(expiryMs)) {
+    return { value, expiration: new Date(expiryMs) };
+  }
+  throw tokenError(request, false, `${new URL(request.url).host} returned no valid token`);
+}
+
+/** Requests a token whose response follows RFC 6749, section 5.1. Throws `StoreError`. */
+export async function requestToken(request: TokenRequest, clock: Clock): Promise<AccessToken> {
+  const startMs = clock.now();
+  const result = await callTokenService(request);
+  // Azure's metadata service sends the number as a string.
+  const lifetimeMs = Number(result.expires_in ?? NaN) * 1000;
+  return checkedToken(request, textAt(result, "access_token"), startMs + lifetimeMs);
+}
