@@ -31,7 +31,8 @@ const LOCAL_KEYS = `
   mask.exempt.connectors mask.exempt.role metadata.state.max.bytes metrics.address
   metrics.series.max partition.state.max.bytes proxy.address proxy.url reassignment.operation
   registry.address registry.state.max.bytes remote.abandon.kafka.segments remote.addressing.style
-  remote.cache.bytes remote.endpoint remote.lag.ms remote.new.topics remote.read.only remote.region
+  remote.cache.bytes remote.credentials remote.endpoint remote.lag.ms remote.new.topics
+  remote.read.only remote.region
   remote.sse.algorithm remote.sse.kms.key.id remote.storage.class remote.takeover.generation
   sasl.disconnect.revoked sasl.jwks.grace.ms shutdown.redirect.ms slow.broker.demotion.enable
   tokens.per.owner.max transaction.blocked.ms transactional.id.min.idle.ms`;
