@@ -1,20 +1,16 @@
 /** Tests the S3 store against a scripted server, for responses that MinIO does not produce. */
 import { systemRandom } from "../../random.ts";
 import { assert, assertEquals, assertThrows } from "../../testing/assert.ts";
-import { ManualClock } from "../../testing/manual_clock.ts";
 import { waitUntil } from "../../testing/wait.ts";
-import { closeSocket } from "../../tls/tls_stream.ts";
 import { StoreError, type StoreFailure } from "../object_store.ts";
 import { probeConditionalWrites } from "../probe.ts";
 import { GET_BYTES_MAX } from "../store_rules.ts";
+import { hangUp, ignore, type Reply, reply, ScriptedServer } from "../testing/scripted_server.ts";
 import { assertFails, streamed, utf8 } from "../testing/store_suite.ts";
 import { IDLE_TIMEOUT_MS } from "../../net/keep_alive/connection_pool.ts";
 import { INACTIVITY_TIMEOUT_MS } from "../http/transport.ts";
 import { S3Store } from "./s3_store.ts";
 import { bucketSettings } from "./settings.ts";
-
-/** Raw bytes to send, or a function that takes over the connection. */
-type Reply = string | ((connection: Deno.TcpConn) => unknown);
 
 const KEYS: Record<string, string> = {
   AWS_ACCESS_KEY_ID: "made-up-key",
@@ -22,62 +18,18 @@ const KEYS: Record<string, string> = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 
-const reply = (status: number, body = "", headers = 'etag: "1"\r\n') =>
-  `HTTP/1.1 ${status} X\r\ncontent-length: ${body.length}\r\n${headers}\r\n${body}`;
 const errorXml = (code: string, more = "") => `<Error><Code>${code}</Code>${more}</Error>`;
-const hangUp: Reply = closeSocket;
-const ignore: Reply = () => {};
 const IF_ABSENT = { condition: { version: null } };
 
-class ScriptedServer implements Disposable {
-  readonly requests: string[] = [];
-  readonly connections: Deno.TcpConn[] = [];
-  readonly clock = new ManualClock();
-  readonly store: S3Store;
-  readonly endpoint: string;
-  closedByClient = 0;
-  private readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-
-  constructor(readonly replies: Reply[], scheme = "http") {
-    const endpoint = this.endpoint = `${scheme}://127.0.0.1:${this.listener.addr.port}`;
-    const options = { env: (name: string) => KEYS[name], clock: this.clock };
-    this.store = new S3Store({ bucket: "logs", prefix: "p/", endpoint, region: null }, options);
-    this.accept();
-  }
-
-  private async accept(): Promise<void> {
-    for await (const connection of this.listener) {
-      this.connections.push(connection);
-      // The tests close connections from both ends at any time.
-      this.serve(connection).catch(() => closeSocket(connection));
-    }
-  }
-
-  private async serve(connection: Deno.TcpConn): Promise<void> {
-    const buffer = new Uint8Array(64 * 1024);
-    let text = "";
-    for (let read; (read = await connection.read(buffer)) !== null;) {
-      text += new TextDecoder("latin1").decode(buffer.subarray(0, read));
-      const headEnd = text.indexOf("\r\n\r\n");
-      const bodyBytes = Number(/content-length: (\d+)/i.exec(text)?.[1] ?? 0);
-      if (headEnd < 0 || text.length < headEnd + 4 + bodyBytes) continue;
-      this.requests.push(text);
-      text = "";
-      const next = this.replies.shift()!;
-      await (typeof next === "string" ? connection.write(utf8(next)) : next(connection));
-    }
-    this.closedByClient++;
-  }
-
-  [Symbol.dispose](): void {
-    this.store.close();
-    this.listener.close();
-    this.connections.forEach(closeSocket);
-  }
+function scriptedS3(replies: Reply[], scheme = "http"): ScriptedServer<S3Store> {
+  return new ScriptedServer(replies, (endpoint, clock) => {
+    const options = { env: (name: string) => KEYS[name], clock };
+    return new S3Store({ bucket: "logs", prefix: "p/", endpoint, region: null }, options);
+  }, scheme);
 }
 
 Deno.test("S3 store: a streamed PUT has a length, a checksum and no payload signature", async () => {
-  using server = new ScriptedServer([reply(200)]);
+  using server = scriptedS3([reply(200)]);
   await server.store.put("a", streamed(utf8("123456789"), 4), { storageClass: "STANDARD_IA" });
   const lines = server.requests[0].split("\r\n");
   const expected = [
@@ -104,7 +56,7 @@ Deno.test("S3 store: an error response is classified and explained", async () =>
     ["SSH-2.0\r\n\r\n", "unavailable", "check the endpoint"],
   ];
   for (const [response, failure, text] of cases) {
-    using server = new ScriptedServer([response]);
+    using server = scriptedS3([response]);
     await assertFails(server.store.get("a"), failure, text);
   }
 });
@@ -130,7 +82,7 @@ Deno.test("S3 store: each HTTP framing is read, and reuses its connection only i
     [reply(200, "abc").replace("HTTP/1.1", "HTTP/1.0"), 2],
   ];
   for (const [response, connections] of cases) {
-    using server = new ScriptedServer([response, response]);
+    using server = scriptedS3([response, response]);
     assertEquals(await server.store.get("a"), { bytes: utf8("abc"), version: '"1"' });
     const target = new Uint8Array(3);
     await server.store.readRange("a", 0, target);
@@ -140,7 +92,7 @@ Deno.test("S3 store: each HTTP framing is read, and reuses its connection only i
 
 Deno.test("S3 store: a body without a length is accepted only if the caller knows it", async () => {
   const unframed = thenHangUp('HTTP/1.1 200 X\r\netag: "1"\r\n\r\nabc');
-  using server = new ScriptedServer([unframed, unframed]);
+  using server = scriptedS3([unframed, unframed]);
   await assertFails(server.store.get("a"), "misconfigured", "no Content-Length");
   const target = new Uint8Array(3);
   await server.store.readRange("a", 0, target);
@@ -160,15 +112,15 @@ Deno.test("S3 store: a malformed or truncated HTTP response is an error", async 
     [thenHangUp("HTTP/1.1 200 X\r\n"), "incomplete"],
   ];
   for (const [response, text] of cases) {
-    using server = new ScriptedServer([response]);
+    using server = scriptedS3([response]);
     await assertFails(server.store.get("a"), "unavailable", text);
   }
-  using server = new ScriptedServer([`${CHUNKED}${(GET_BYTES_MAX + 1).toString(16)}\r\n`]);
+  using server = scriptedS3([`${CHUNKED}${(GET_BYTES_MAX + 1).toString(16)}\r\n`]);
   await assertFails(server.store.get("a"), "corrupt", "larger than");
 });
 
 Deno.test("S3 store: an idle connection that the server closes is not reused", async () => {
-  using server = new ScriptedServer([reply(200), reply(200)]);
+  using server = scriptedS3([reply(200), reply(200)]);
   await server.store.get("a");
   await server.connections[0].closeWrite();
   await waitUntil(() => server.closedByClient === 1);
@@ -178,7 +130,7 @@ Deno.test("S3 store: an idle connection that the server closes is not reused", a
 
 Deno.test("S3 store: 404, 409 and 412 are conflicts only for a conditional PUT", async () => {
   const replies = [reply(404, errorXml("NoSuchKey")), reply(409), reply(412), reply(409)];
-  using server = new ScriptedServer(replies);
+  using server = scriptedS3(replies);
   for (let index = 0; index < 3; index++) {
     await assertFails(server.store.put("a", utf8("x"), IF_ABSENT), "conflict");
   }
@@ -197,7 +149,7 @@ Deno.test("S3 store: a ranged read rejects a truncated body and any other range"
     [reply(200, "0123"), "missing", "shorter than 6 bytes"],
   ];
   for (const [response, failure, text] of cases) {
-    using server = new ScriptedServer([response]);
+    using server = scriptedS3([response]);
     await assertFails(server.store.readRange("a", 2, new Uint8Array(4)), failure, text);
   }
 });
@@ -205,7 +157,7 @@ Deno.test("S3 store: a ranged read rejects a truncated body and any other range"
 Deno.test("S3 store: an invalid listing or a failed key of a batch delete is an error", async () => {
   const listing = (content: string) =>
     reply(200, `<ListBucketResult>${content}</ListBucketResult>`);
-  using server = new ScriptedServer([
+  using server = scriptedS3([
     reply(200, "<ListBucketResult><Contents>"),
     listing("<IsTruncated>true</IsTruncated>"),
     listing("<Contents><Key>other/a</Key></Contents>"),
@@ -223,14 +175,14 @@ Deno.test("S3 store: an invalid listing or a failed key of a batch delete is an 
 });
 
 Deno.test("S3 store: the probe rejects a server that ignores conditions", async () => {
-  using server = new ScriptedServer([reply(200), reply(200), reply(200, "<DeleteResult/>")]);
+  using server = scriptedS3([reply(200), reply(200), reply(200, "<DeleteResult/>")]);
   const probe = probeConditionalWrites(server.store, systemRandom);
   await assertFails(probe, "misconfigured", "ignores If-None-Match");
   assert(server.requests[2].includes("<Key>p/probe/"));
 });
 
 Deno.test("S3 store: a request is retried once, only if a reused connection breaks", async () => {
-  using server = new ScriptedServer([hangUp]);
+  using server = scriptedS3([hangUp]);
   const { store, replies, requests } = server;
   await assertFails(store.get("new connection"), "unavailable");
   replies.push(reply(200), hangUp, reply(200, "x"), hangUp, reply(412));
@@ -243,7 +195,7 @@ Deno.test("S3 store: a request is retried once, only if a reused connection brea
 });
 
 Deno.test("S3 store: an idle connection is not reused after its timeout", async () => {
-  using server = new ScriptedServer([reply(200), reply(200)]);
+  using server = scriptedS3([reply(200), reply(200)]);
   await server.store.get("a");
   server.clock.advance(IDLE_TIMEOUT_MS);
   await server.store.put("a", streamed(utf8("x")));
@@ -252,7 +204,7 @@ Deno.test("S3 store: an idle connection is not reused after its timeout", async 
 
 Deno.test("S3 store: a request or TLS handshake without a response times out", async () => {
   for (const scheme of ["http", "https"]) {
-    using server = new ScriptedServer([ignore], scheme);
+    using server = scriptedS3([ignore], scheme);
     const failed = assertFails(server.store.get("a"), "unavailable", "timed out after 30000 ms");
     await waitUntil(() => server.connections.length === 1);
     server.clock.advance(INACTIVITY_TIMEOUT_MS);
@@ -261,7 +213,7 @@ Deno.test("S3 store: a request or TLS handshake without a response times out", a
 });
 
 Deno.test("S3 store: a PUT that is received but gets no response times out", async () => {
-  using server = new ScriptedServer([ignore]);
+  using server = scriptedS3([ignore]);
   const put = server.store.put("a", utf8("body"));
   const failed = assertFails(put, "unavailable", "timed out after 30000 ms");
   await waitUntil(() => server.requests.length === 1);
@@ -270,7 +222,7 @@ Deno.test("S3 store: a PUT that is received but gets no response times out", asy
 });
 
 Deno.test("S3 store: a slow response times out only when it stops making progress", async () => {
-  using server = new ScriptedServer([reply(206, "1234").slice(0, -4)]);
+  using server = scriptedS3([reply(206, "1234").slice(0, -4)]);
   const target = new Uint8Array(4);
   const failed = assertFails(server.store.readRange("a", 0, target), "unavailable", "timed out");
   await waitUntil(() => server.requests.length === 1);
@@ -286,7 +238,7 @@ Deno.test("S3 store: a slow response times out only when it stops making progres
 });
 
 Deno.test("S3 store: close() aborts an upload and releases its body", async () => {
-  using server = new ScriptedServer([]);
+  using server = scriptedS3([]);
   let chunks = 0;
   let isReleased = false;
   async function* read() {
@@ -322,28 +274,28 @@ Deno.test("S3 settings: AWS uses virtual-hosted style, and an endpoint uses path
 const redirectTo = (url: string) => reply(307, "", `location: ${url}\r\n`);
 
 Deno.test("S3: a temporary redirect is followed, also by the retry of a streamed upload", async () => {
-  using target = new ScriptedServer([reply(200), reply(200)]);
+  using target = scriptedS3([reply(200), reply(200)]);
   const redirect = redirectTo(`${target.endpoint}/logs/p/a`);
-  using first = new ScriptedServer([redirect]);
+  using first = scriptedS3([redirect]);
   await first.store.put("a", utf8("x"));
-  using second = new ScriptedServer([redirect]);
+  using second = scriptedS3([redirect]);
   await assertFails(second.store.put("a", streamed(utf8("y"))), "unavailable");
   await second.store.put("a", streamed(utf8("y")));
   assertEquals(target.requests.map((text) => text.at(-1)), ["x", "y"]);
 });
 
 Deno.test("S3: a redirect loop, or a redirect to another key or domain, is reported", async () => {
-  using loop = new ScriptedServer(Array(10).fill(redirectTo("/logs/p/a")));
+  using loop = scriptedS3(Array(10).fill(redirectTo("/logs/p/a")));
   await assertFails(loop.store.get("a"), "unavailable", "redirect");
   const otherHost = loop.endpoint.replace("127.0.0.1", "localhost");
   for (const location of ["/logs/p/b", `${otherHost}/logs/p/a`]) {
-    using server = new ScriptedServer([redirectTo(location)]);
+    using server = scriptedS3([redirectTo(location)]);
     await assertFails(server.store.get("a"), "misconfigured", "redirect");
   }
 });
 
 Deno.test("S3: a write uses HTTP_PROXY, virtual-hosted addressing and server-side encryption", async () => {
-  using proxy = new ScriptedServer([reply(200)]);
+  using proxy = scriptedS3([reply(200)]);
   const host = `s3.localhost:${new URL(proxy.endpoint).port}`;
   const variables: Record<string, string> = {
     ...KEYS,
