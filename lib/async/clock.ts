@@ -104,11 +104,15 @@ export function sleepUntilAborted(clock: Clock, ms: number, signal: AbortSignal)
   });
 }
 
-/** Like `sleep`, but keeps the process alive while it waits. */
-export async function sleepKeepingAlive(clock: Clock, ms: number): Promise<void> {
+/** Like `sleep` or `sleepUntilAborted`, but keeps the process alive while it waits. */
+export async function sleepKeepingAlive(
+  clock: Clock,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<void> {
   const keepAlive = setInterval(() => {}, DELAY_MS_MAX);
   try {
-    await sleep(clock, ms);
+    await (signal === undefined ? sleep(clock, ms) : sleepUntilAborted(clock, ms, signal));
   } finally {
     clearInterval(keepAlive);
   }

@@ -26,6 +26,9 @@ const STORAGE_SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
 /** A token needs this scope to impersonate a service account. */
 const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
 
+/** The domain of the public cloud. Sovereign clouds have other endpoints and tokens. */
+const UNIVERSE_DOMAIN = "googleapis.com";
+
 const METADATA_HOST = "metadata.google.internal";
 const ASSERTION_SECONDS = 3600;
 
@@ -69,8 +72,11 @@ async function readSubjectToken(source: JsonObject): Promise<string> {
   if (path === "") throw invalidFile("must name a token file in credential_source.file");
   const text = await readCredentialFile(path, "credential_source.file");
   const format = objectAt(source, "format");
-  if (format.type !== "json") return text;
-  return textAt(parseObject(text), required(format, "subject_token_field_name"));
+  const token = format.type === "json"
+    ? textAt(parseObject(text), required(format, "subject_token_field_name"))
+    : text;
+  if (token !== "") return token;
+  throw invalidFile("names a token file that has no token; check credential_source");
 }
 
 async function impersonate(url: string, { value }: AccessToken): Promise<AccessToken> {
@@ -108,13 +114,18 @@ async function fromExternalAccount(file: JsonObject, clock: Clock): Promise<Acce
 
 async function fromFile(path: string, clock: Clock): Promise<AccessToken> {
   const file = parseObject(await readCredentialFile(path, FILE_VARIABLE));
+  if (Object.keys(file).length === 0) throw invalidFile("is empty, or is not valid JSON");
+  if ((textAt(file, "universe_domain") || UNIVERSE_DOMAIN) !== UNIVERSE_DOMAIN) {
+    throw invalidFile(`has another universe_domain than ${UNIVERSE_DOMAIN}, which is unsupported`);
+  }
   if (file.type === "service_account") return await fromServiceAccountKey(file, clock);
   if (file.type === "external_account") return await fromExternalAccount(file, clock);
-  throw invalidFile('must be JSON with the type "service_account" or "external_account"');
+  throw invalidFile('must have the type "service_account" or "external_account"');
 }
 
 function fromMetadataServer(env: Environment, clock: Clock): Promise<AccessToken> {
-  const host = env("GCE_METADATA_HOST") || METADATA_HOST;
+  // Google's client for Node.js also accepts a URL.
+  const host = env("GCE_METADATA_HOST")?.replace(/^http:\/\/|\/$/g, "") || METADATA_HOST;
   return requestToken({
     url: `http://${host}/computeMetadata/v1/instance/service-accounts/default/token`,
     headers: { "metadata-flavor": "Google" },

@@ -34,30 +34,43 @@ const PERMISSIONS: Readonly<Record<StoreRequest["operation"], string>> = {
   DELETE: "storage.objects.delete",
 };
 
-const RETAINED = "the object cannot be replaced or deleted; remove the bucket's retention policy " +
-  "and its holds";
-
-const MISCONFIGURATIONS: ReadonlyMap<string, string> = new Map([
-  ["retentionPolicyNotMet", RETAINED],
-  ["objectUnderActiveHold", RETAINED],
-  ["accountDisabled", "the bucket's project is disabled; check its billing account"],
-  ["vpcServiceControls", "VPC Service Controls deny the request; check the service perimeter"],
-  ["orgPolicyConstraintFailed", "an organization policy denies the request"],
+/**
+ * Each pattern matches a reason or a message. The service often sends the reason `forbidden` instead
+ * of the documented one, and a download has no reason at all.
+ */
+const MISCONFIGURATIONS: readonly (readonly [pattern: RegExp, problem: string])[] = [
   [
-    "insufficientPermissions",
+    /^retentionPolicyNotMet|^objectUnderActiveHold|bucket's retention policy|under active \S+ hold/,
+    "the object cannot be replaced or deleted; remove the bucket's retention policy and its holds",
+  ],
+  [
+    /^accountDisabled|billing account .* is disabled/,
+    "the bucket's project is disabled; check its billing account",
+  ],
+  [
+    /^vpcServiceControls|vpcServiceControlsUniqueIdentifier/,
+    "VPC Service Controls deny the request; check the service perimeter",
+  ],
+  [/^orgPolicyConstraintFailed/, "an organization policy denies the request"],
+  [
+    /^insufficientPermissions|scope\(s\) are not authorized/,
     "the access token has too narrow a scope; give the VM the access scope cloud-platform",
   ],
-]);
+];
 
 /** The service reports some rate limits as 403. */
 const RATE_LIMIT_REASONS = ["rateLimitExceeded", "userRateLimitExceeded"];
 
+export function isThrottled(response: StoreResponse): boolean {
+  return response.status === 429 || RATE_LIMIT_REASONS.includes(errorOf(response).reason);
+}
+
 export function diagnose(response: StoreResponse, bucket: string): Diagnosis {
-  const { status, request: { operation }, head } = response;
+  if (isThrottled(response)) return OVERLOADED;
+  const { status, headers, request: { operation }, head } = response;
   const { reason, message } = errorOf(response);
-  const problem = MISCONFIGURATIONS.get(reason);
-  if (problem !== undefined) return misconfigured(problem);
-  if (RATE_LIMIT_REASONS.includes(reason)) return OVERLOADED;
+  const known = MISCONFIGURATIONS.find(([pattern]) => pattern.test(`${reason} ${message}`));
+  if (known !== undefined) return misconfigured(known[1]);
   if ((status === 401 || status === 403) && !("authorization" in head.headers)) {
     return misconfigured(NO_CREDENTIALS);
   }
@@ -78,5 +91,6 @@ export function diagnose(response: StoreResponse, bucket: string): Diagnosis {
   if (status === 400 && /crc32c/i.test(message)) return CORRUPTED_IN_TRANSIT;
   // The service has lost the state of an upload, which must start again.
   if (status === 410) return OVERLOADED;
-  return diagnoseStatus(status, "the JSON API of Google Cloud Storage", reason !== "");
+  const isFromApi = reason !== "" || (status >= 400 && "x-guploader-uploadid" in headers);
+  return diagnoseStatus(status, "the JSON API of Google Cloud Storage", isFromApi);
 }

@@ -1,6 +1,5 @@
 /** Sends authenticated requests to one bucket of Google Cloud Storage, through its JSON API. */
 import { backoffMs } from "../../async/backoff.ts";
-import { sleepKeepingAlive } from "../../async/clock.ts";
 import { systemRandom } from "../../random.ts";
 import { type AccessToken, requireTls } from "../http/access_token.ts";
 import type { StoreClient } from "../http/http_store.ts";
@@ -17,7 +16,7 @@ import { queryString, uriEncode } from "../http/url_encoding.ts";
 import { type CloudLocation, StoreError } from "../object_store.ts";
 import { baseUrlOf } from "../store_url.ts";
 import { NO_CREDENTIALS, tokenSource } from "./credentials.ts";
-import { diagnose, errorOf } from "./errors.ts";
+import { diagnose, errorOf, isThrottled } from "./errors.ts";
 
 const DEFAULT_ENDPOINT = "https://storage.googleapis.com";
 
@@ -26,7 +25,7 @@ const DEFAULT_ENDPOINT = "https://storage.googleapis.com";
  * its jitter, the first backoff is just over that second.
  */
 export const THROTTLE_BACKOFF_MS = 1250;
-const THROTTLE_RETRIES_MAX = 3;
+export const THROTTLE_RETRIES_MAX = 3;
 
 interface GcsHead extends SignedHead {
   readonly token?: AccessToken;
@@ -73,9 +72,8 @@ export class GcsClient implements StoreClient<GcsResponse> {
       const response = await transport.send(request, (url) => this.sign(url, request));
       // A throttled request has no effect, but one that was sent on a stale connection may have.
       wasRetried ||= response.wasRetried;
-      if (response.status !== 429 || retries === retriesMax) return { ...response, wasRetried };
-      const delayMs = backoffMs(retries, THROTTLE_BACKOFF_MS, Infinity, systemRandom);
-      await transport.untilClosed(() => sleepKeepingAlive(transport.clock, delayMs));
+      if (!isThrottled(response) || retries === retriesMax) return { ...response, wasRetried };
+      await transport.backOff(backoffMs(retries, THROTTLE_BACKOFF_MS, Infinity, systemRandom));
     }
   }
 

@@ -24,6 +24,9 @@ const NO_GENERATION = "0";
 /** The complete metadata of an object is about ten times as large. */
 const LISTED_FIELDS = "kind,nextPageToken,prefixes,items(name,size)";
 
+/** After a successful response, the bucket is assumed to exist for this long. */
+export const BUCKET_TRUST_MS = 60_000;
+
 /** Returns a `multipart/related` body with an object's metadata and content. */
 function multipart(metadata: object, content: Payload): Pick<StoreRequest, "headers" | "body"> {
   // Producers choose most of the content, so they must not be able to predict the boundary.
@@ -43,13 +46,10 @@ function isConflict(response: GcsResponse): boolean {
   return response.status === 412 && errorOf(response).reason !== "orgPolicyConstraintFailed";
 }
 
-/** Only the message distinguishes a missing object from a missing bucket, and emulators omit it. */
-function namesMissingObject(response: GcsResponse): boolean {
-  return errorOf(response).message.startsWith("No such object");
-}
-
 export class GcsStore extends HttpStore<GcsResponse> {
   protected readonly client: GcsClient;
+  /** When a response last proved that the bucket exists, on the monotonic clock. */
+  private bucketSeenMs = -Infinity;
 
   /** Sends no request. Throws "misconfigured" if the location or the environment is invalid. */
   constructor(location: CloudLocation, options: HttpStoreOptions = {}) {
@@ -81,7 +81,7 @@ export class GcsStore extends HttpStore<GcsResponse> {
   }
 
   async delete(keys: readonly string[]): Promise<void> {
-    let isBucketInDoubt = false;
+    let doubtful: GcsResponse | undefined;
     await forEachConcurrently(keys.map((key) => this.fullKey(key)), async (key) => {
       const response = await this.client.send({
         operation: "DELETE",
@@ -89,15 +89,16 @@ export class GcsStore extends HttpStore<GcsResponse> {
         bodyBytesMax: RESULT_BYTES_MAX,
       });
       const { status } = response;
-      if (status === 404) isBucketInDoubt ||= !namesMissingObject(response);
-      else if (status !== 200 && status !== 204) throw this.client.responseError(response);
+      if (status === 200 || status === 204) return;
+      if (status !== 404) throw this.client.responseError(response);
+      if (!this.isSurelyMissing(response)) doubtful = response;
     });
-    if (isBucketInDoubt) await this.requireBucket();
+    if (doubtful !== undefined) await this.confirmMissing(doubtful.request);
   }
 
   protected async isMissingObject(response: GcsResponse): Promise<boolean> {
     if (response.status !== 404) return false;
-    if (!namesMissingObject(response)) await this.requireBucket();
+    if (!this.isSurelyMissing(response)) await this.confirmMissing(response.request);
     return true;
   }
 
@@ -108,10 +109,11 @@ export class GcsStore extends HttpStore<GcsResponse> {
   protected async listPage(
     request: StoreRequest,
     { isShallow, cursor }: ListOptions,
+    itemsMax = this.pageItemsMax,
   ): Promise<ListPage> {
     const query = {
       prefix: request.key,
-      maxResults: String(this.pageItemsMax),
+      maxResults: String(itemsMax),
       fields: LISTED_FIELDS,
       ...isShallow && { delimiter: "/" },
       ...cursor !== undefined && { pageToken: cursor },
@@ -122,6 +124,7 @@ export class GcsStore extends HttpStore<GcsResponse> {
     if (response.status !== 200 || page.kind !== "storage#objects") {
       throw this.client.responseError(response);
     }
+    this.bucketSeenMs = this.transport.clock.monotonic();
     return {
       objects: listAt(page, "items").map(asObject)
         .map((item) => ({ key: textAt(item, "name"), size: Number(item.size ?? 0) })),
@@ -130,13 +133,35 @@ export class GcsStore extends HttpStore<GcsResponse> {
     };
   }
 
-  /** Unlike a request for the bucket's metadata, a listing needs no further permission. */
-  private async requireBucket(): Promise<void> {
-    await this.list("", { isShallow: true });
+  /** The service has also sent this message for a missing bucket, and emulators omit it. */
+  private isSurelyMissing(response: GcsResponse): boolean {
+    return errorOf(response).message.startsWith("No such object") &&
+      this.transport.clock.monotonic() - this.bucketSeenMs < BUCKET_TRUST_MS;
+  }
+
+  /**
+   * Throws if a 404 has another cause than a missing object. Unlike a request for the bucket's
+   * metadata, a listing needs no further permission.
+   */
+  private async confirmMissing(request: StoreRequest): Promise<void> {
+    const { key } = request;
+    const listing = { operation: "LIST", key, bodyBytesMax: RESULT_BYTES_MAX } as const;
+    const { objects } = await this.listPage(listing, {}, 1);
+    if (objects[0]?.key !== key) return;
+    // The 404 was correct if the object has been created since.
+    const response = await this.client.send(request);
+    if (response.status < 300) return;
+    if (response.status !== 404) throw this.client.responseError(response);
+    const problem = "the object is listed, but was not found; if this persists, check that no " +
+      "proxy decodes %2F in paths";
+    throw this.transport.error(request, "unavailable", problem);
   }
 
   private checkedGeneration({ request }: GcsResponse, generation: string): string {
-    if (/^[1-9]\d*$/.test(generation)) return generation;
+    if (/^[1-9]\d*$/.test(generation)) {
+      this.bucketSeenMs = this.transport.clock.monotonic();
+      return generation;
+    }
     const problem = "the response has no generation; check the endpoint and any proxy";
     throw this.transport.error(request, "misconfigured", problem);
   }

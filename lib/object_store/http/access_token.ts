@@ -16,7 +16,7 @@ export interface AccessToken {
 
 export interface TokenRequest extends Pick<HttpRequest, "method" | "headers" | "body"> {
   readonly url: string;
-  /** A metadata service has no TLS, and a proxy would reach that of another machine. */
+  /** A metadata service has no TLS. */
   readonly isMetadataService?: boolean;
   /** The strings that an error must not quote from the response. */
   readonly secrets: readonly string[];
@@ -54,10 +54,16 @@ export async function readCredentialFile(path: string, subject: string): Promise
   }
 }
 
+function formEncoded(value: string): string {
+  return new URLSearchParams({ "": value }).toString().slice("=".length);
+}
+
 function tokenError(request: TokenRequest, isRetriable: boolean, detail: string): StoreError {
+  // A proxy's error page may quote the form as it was sent.
+  const secrets = request.secrets.flatMap((secret) => [formEncoded(secret), secret]);
   return new StoreError(
     isRetriable ? "unavailable" : "misconfigured",
-    `failed to get an access token (${quotable(detail, request.secrets)}); ${request.remedy}`,
+    `failed to get an access token (${quotable(detail, secrets)}); ${request.remedy}`,
   );
 }
 
@@ -65,9 +71,9 @@ function tokenError(request: TokenRequest, isRetriable: boolean, detail: string)
 export async function callTokenService(request: TokenRequest): Promise<JsonObject> {
   const { url, method, headers, body, isMetadataService = false } = request;
   if (!isMetadataService) requireTls(url, "the address of the token service");
-  const options = { timeoutMs: TIMEOUT_MS, followsRedirects: false };
-  const isDirect = isMetadataService || isLoopback(new URL(url));
-  const response = await httpRequest(url, { method, headers, body, isDirect, ...options }).catch(
+  // Only loopback and metadata services are used without TLS, and a proxy can reach neither.
+  const options = { timeoutMs: TIMEOUT_MS, followsRedirects: false, isDirect: true };
+  const response = await httpRequest(url, { method, headers, body, ...options }).catch(
     (error) => {
       throw tokenError(request, !(error instanceof HttpCertificateError), messageOf(error));
     },

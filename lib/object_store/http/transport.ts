@@ -3,7 +3,7 @@
  * connections, the proxy, the timeout and the retry on a stale connection. The caller signs each
  * request, and interprets its response.
  */
-import { type Clock, systemClock } from "../../async/clock.ts";
+import { type Clock, sleepKeepingAlive, systemClock } from "../../async/clock.ts";
 import { basicCredentials, type Environment } from "../../net/http_proxy.ts";
 import {
   Exchange,
@@ -131,6 +131,13 @@ export class Transport {
         throw this.transportError(route, request, error as Error);
       }
     }
+  }
+
+  /** Waits between two attempts, and rejects as soon as the transport is closed. */
+  async backOff(ms: number): Promise<void> {
+    const end = new AbortController();
+    const waited = this.untilClosed(() => sleepKeepingAlive(this.clock, ms, end.signal));
+    await waited.finally(() => end.abort());
   }
 
   /** Settles as the started work does, but rejects as soon as the transport is closed. */

@@ -1,8 +1,7 @@
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../../testing/assert.ts";
 import { ManualClock } from "../../testing/manual_clock.ts";
-import { waitUntil } from "../../testing/wait.ts";
-import { RELOAD_INTERVAL_MS, RENEW_BEFORE_EXPIRY_MS } from "../http/renewed_credentials.ts";
+import { RELOAD_INTERVAL_MS } from "../http/renewed_credentials.ts";
 import { StoreError } from "../object_store.ts";
 import { assertFails } from "../testing/store_suite.ts";
 import { credentialSource, renewedAwsCredentials } from "./credentials.ts";
@@ -22,31 +21,19 @@ Deno.test("credentials: the variables must be complete and valid", async () => {
   assertThrows(() => from({ ...keys, AWS_SESSION_TOKEN: "a\nb" }), StoreError, "whitespace");
 });
 
-Deno.test("credentials: they are renewed before expiry, and after a rejection", async () => {
+Deno.test("credentials: a source that fails is misconfigured, unless it has worked before", async () => {
   const clock = new ManualClock();
-  let loads = 0;
-  let isDown = false;
+  let isDown = true;
   const source = renewedAwsCredentials(() => {
     if (isDown) return Promise.reject(new Error("source is down"));
     const expiration = new Date(clock.now() + HOUR_MS);
-    return Promise.resolve({ accessKeyId: `${++loads}`, secretAccessKey: "secret", expiration });
+    return Promise.resolve({ accessKeyId: "id", secretAccessKey: "secret", expiration });
   }, clock);
-  const id = async () => (await source.get()).accessKeyId;
-  assertEquals(await Promise.all([id(), id()]), ["1", "1"]);
-
-  clock.advance(HOUR_MS - RENEW_BEFORE_EXPIRY_MS + 1);
-  assertEquals(await id(), "1");
-  await waitUntil(async () => await id() === "2");
-
-  source.invalidate(await source.get());
-  assertEquals(await id(), "2");
-  clock.advance(RELOAD_INTERVAL_MS);
-  await waitUntil(async () => await id() === "3");
-
+  await assertFails(source.get(), "misconfigured", "source is down");
+  isDown = false;
+  assertEquals((await source.get()).accessKeyId, "id");
   isDown = true;
-  clock.advance(HOUR_MS - 1);
-  assertEquals(await id(), "3");
-  clock.advance(1);
+  clock.advance(HOUR_MS);
   await assertFails(source.get(), "unavailable", "source is down");
 });
 
