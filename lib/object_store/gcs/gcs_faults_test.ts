@@ -200,14 +200,18 @@ Deno.test("GCS store: throttling is reported after the last retry, or if the bod
   assertEquals([delaysMs.length, server.replies], [THROTTLE_RETRIES_MAX, []]);
 });
 
-Deno.test("GCS store: close() ends a backoff, and the timer that keeps the process alive", async () => {
-  using server = scriptedGcs([THROTTLED]);
-  const delaysMs = recordBackoffs(server, false);
-  const failed = assertFails(server.store.put("a", utf8("x")), "unavailable", "closed");
-  await waitUntil(() => delaysMs.length === 1);
-  server.store.close();
-  await failed;
-});
+Deno.test(
+  "GCS store: close() ends a backoff, and leaves no timer",
+  { sanitizeOps: true },
+  async () => {
+    using server = scriptedGcs([THROTTLED]);
+    const delaysMs = recordBackoffs(server, false);
+    const failed = assertFails(server.store.put("a", utf8("x")), "unavailable", "closed");
+    await waitUntil(() => delaysMs.length === 1);
+    server.store.close();
+    await failed;
+  },
+);
 
 const FAILED_CONDITIONS: Record<string, [Reply[], StoreFailure]> = {
   "throttling": [[THROTTLED], "conflict"],
