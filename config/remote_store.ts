@@ -4,7 +4,9 @@ import { pathToFileURL } from "node:url";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import {
   AZURE_ACCOUNT_VARIABLE,
+  azureAccountOf,
   azureEndpointOf,
+  azureEndpointProblem,
   storeKindOf,
 } from "../lib/object_store/store_url.ts";
 import type { BrokerConfig } from "./broker_config.ts";
@@ -14,6 +16,7 @@ import { ConfigError } from "./parse.ts";
 /** The name of the default store, which is next to the first data directory. */
 const DEFAULT_DIRECTORY = "remote";
 
+const ENDPOINT_KEY = "takhin.remote.endpoint";
 const STORAGE_CLASS_KEY = "takhin.remote.storage.class";
 
 /** The storage classes whose objects cannot be read without a restore request, except on Google Cloud. */
@@ -47,7 +50,7 @@ function locate(config: BrokerConfig): StoreLocation | null {
   const usesMetadataService = config.text("takhin.remote.credentials") === "metadata-service";
   return {
     url,
-    endpoint: config.text("takhin.remote.endpoint") ?? defaultEndpoint(url),
+    endpoint: config.text(ENDPOINT_KEY) ?? defaultEndpoint(url),
     region: config.text("takhin.remote.region"),
     ...addressingStyle !== null && { addressingStyle },
     ...sseAlgorithm !== null && { sseAlgorithm },
@@ -59,6 +62,16 @@ function locate(config: BrokerConfig): StoreLocation | null {
 /** Container names repeat across accounts, so only the endpoint distinguishes a store from its copy. */
 function defaultEndpoint(url: string): string | null {
   return storeKindOf(url) === "az" ? azureEndpointOf(Deno.env.get(AZURE_ACCOUNT_VARIABLE)) : null;
+}
+
+/**
+ * Returns the name by which all nodes know the store, whichever endpoint they use. It includes an
+ * Azure account, because container names repeat across accounts.
+ */
+export function storeNameOf({ url, endpoint }: StoreLocation): string {
+  const name = url.replace(/\/+$/, "");
+  const account = storeKindOf(url) === "az" && endpoint !== null ? azureAccountOf(endpoint) : null;
+  return account === null ? name : `${name} ${account}`;
 }
 
 function defaultUrl(config: BrokerConfig): string | null {
@@ -77,6 +90,9 @@ export function requireStoreSettings(config: BrokerConfig): void {
         "request; use a class with immediate access, such as GLACIER_IR on S3 or Cold on Azure",
     );
   }
+  const endpoint = config.text(ENDPOINT_KEY);
+  const problem = kind === "az" && endpoint !== null ? azureEndpointProblem(endpoint) : null;
+  if (problem !== null) throw new ConfigError(ENDPOINT_KEY, `${ENDPOINT_KEY}: ${problem}`);
   const encryptionKey = S3_ENCRYPTION_KEYS.find((key) => config.text(key) !== null);
   if (encryptionKey !== undefined && (kind === "gs" || kind === "az")) {
     throw new ConfigError(
@@ -90,7 +106,7 @@ export function requireStoreSettings(config: BrokerConfig): void {
 /** Returns `takhin.remote.endpoint`, unless it belongs to another service than S3. */
 export function s3EndpointOf(config: BrokerConfig): string | null {
   const kind = storeKindOf(config.text("takhin.remote.url"));
-  return kind === "gs" || kind === "az" ? null : config.text("takhin.remote.endpoint");
+  return kind === "gs" || kind === "az" ? null : config.text(ENDPOINT_KEY);
 }
 
 /** Returns how to give an object store to a node that has none. */

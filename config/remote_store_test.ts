@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
 import { requireConsistent } from "./broker_consistency.ts";
 import { ConfigError } from "./parse.ts";
-import { remoteStoreOf, s3EndpointOf } from "./remote_store.ts";
+import { remoteStoreOf, s3EndpointOf, storeNameOf } from "./remote_store.ts";
 
 const ENABLED = { "remote.log.storage.system.enable": "true" };
 const MEMBER = {
@@ -43,7 +43,11 @@ Deno.test("an invalid store setting is rejected, and the error omits credentials
   const invalid = [
     ["takhin.remote.url", "s3://id:secret@bucket"],
     ["takhin.remote.url", "/var/remote"],
+    ["takhin.remote.url", "az://logs/prod./a"],
+    ["takhin.remote.endpoint", "https://main.blob.core.windows.net/?sv=1&sig=secret"],
     ["takhin.remote.endpoint", "http://id:secret@host"],
+    ["takhin.remote.endpoint", "AccountName=main;AccountKey=secret=="],
+    ["takhin.remote.url", "BlobEndpoint=https://host;SharedAccessSignature=sv=1&sig=secret"],
     ["takhin.remote.region", "eu west"],
     ["takhin.remote.storage.class", "GLACIER"],
     ["takhin.remote.storage.class", "deep_archive"],
@@ -87,4 +91,39 @@ Deno.test("s3EndpointOf() never returns the endpoint of another cloud", () => {
   assertEquals(endpointFor("file:///remote"), endpoint);
   assertEquals(endpointFor("gs://logs"), null);
   assertEquals(endpointFor("az://logs"), null);
+});
+
+Deno.test("an Azure endpoint is rejected if it names a container or another service", () => {
+  const problems = {
+    "https://main.blob.core.windows.net/logs": "must not include the container",
+    "http://127.0.0.1:10000/devstoreaccount1/logs": "must not include the container",
+    "https://blobs.example.org/my-logs": "must not include the container",
+    "https://main.dfs.core.windows.net": "another service",
+    "https://main.z13.web.core.windows.net": "another service",
+  };
+  for (const [endpoint, problem] of Object.entries(problems)) {
+    const values = { "takhin.remote.url": "az://logs", "takhin.remote.endpoint": endpoint };
+    assertThrows(() => configOf(values), ConfigError, problem);
+  }
+});
+
+Deno.test("storeNameOf() includes the Azure account, but nothing else of the endpoint", () => {
+  const nameOf = (url: string, endpoint: string) =>
+    storeNameOf(
+      storeOf({ ...ENABLED, "takhin.remote.url": url, "takhin.remote.endpoint": endpoint })!,
+    );
+  const endpoints = [
+    "https://main.blob.core.windows.net/",
+    "https://main-secondary.blob.core.windows.net",
+    "https://main-internetrouting.blob.core.windows.net",
+    "https://main.privatelink.blob.core.usgovcloudapi.net",
+    "https://main.z12.blob.storage.azure.net",
+    "http://127.0.0.1:10000/main/",
+    "http://127.0.0.1:10000/main-secondary",
+  ];
+  for (const endpoint of endpoints) {
+    assertEquals(nameOf("az://logs/a/", endpoint), "az://logs/a main", endpoint);
+    assertEquals(nameOf("s3://logs/a/", endpoint), "s3://logs/a", endpoint);
+  }
+  assertEquals(nameOf("az://logs", "https://blobs.example.org"), "az://logs");
 });

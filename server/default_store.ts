@@ -26,7 +26,8 @@ export function checkDefaultStore(config: BrokerConfig, isInContainer: boolean):
     ? `the default object store, ${path}, is lost with the container unless it is in a volume`
     : `Takhin ignores Kafka's tiered storage plugin, and defaults to the local directory ${path}`;
   const local = `${isInContainer ? "mount a volume there and " : ""}set it to ${url}`;
-  const problem = `${URL_KEY}: ${risk}; set this key to s3://BUCKET/PREFIX, or ${local}`;
+  const problem =
+    `${URL_KEY}: ${risk}; set this key to s3://BUCKET/PREFIX (or gs://, az://), or ${local}`;
   if (!systemFiles.exists(joinPath(path, STORE_KEY))) throw new ConfigError(URL_KEY, problem);
   return `${problem}. First stop the node, and copy the directory's contents to the new location`;
 }

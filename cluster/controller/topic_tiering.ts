@@ -2,7 +2,7 @@
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
-import { remoteStoreOf } from "../../config/remote_store.ts";
+import { remoteStoreOf, storeNameOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -44,9 +44,10 @@ export function heartbeatIntervalMs(config: BrokerConfig): number {
   return Math.min(Math.max(taskMs, HEARTBEAT_MS_MIN), HEARTBEAT_MS_MAX);
 }
 
-/** Returns a checksum of the store's URL. It omits the endpoint, which may differ between nodes. */
+/** Returns a checksum of the store's name. It omits the endpoint, which may differ between nodes. */
 export function storeUrlIdOf(config: BrokerConfig): number {
-  return crc32c(new TextEncoder().encode(remoteStoreOf(config)?.url.replace(/\/+$/, "")));
+  const location = remoteStoreOf(config);
+  return crc32c(new TextEncoder().encode(location === null ? "" : storeNameOf(location)));
 }
 
 export function writesToStore(config: BrokerConfig): boolean {

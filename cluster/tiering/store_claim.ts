@@ -217,7 +217,8 @@ export class StoreClaim {
     if ((timelinesOf(image()).at(-1)?.urlId ?? urlId) !== urlId) {
       throw new StoreError(
         "misconfigured",
-        "the active controller has another object store; set the same takhin.remote.url on every node",
+        "the active controller has another object store; set the same takhin.remote.url on every " +
+          "node, and on Azure the same storage account",
       );
     }
     const claims = this.files.earlierClaims(own);

@@ -11,9 +11,9 @@ function storageClassProblem(value: string): string | null {
   return /^[\w-]+$/.test(value) ? null : "expected a storage class, such as STANDARD_IA";
 }
 
-/** A URL with credentials is rejected, and the error must not repeat them. */
+/** A URL with credentials or an Azure connection string is rejected, and the error must not repeat it. */
 export function redactUrl(value: string): string {
-  return /[@?]/.test(value) ? "[hidden]" : value;
+  return /[@?]|(?:AccountKey|\bsig)=/i.test(value) ? "[hidden]" : value;
 }
 
 export const REMOTE_STORE_CONFIGS = {

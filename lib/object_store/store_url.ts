@@ -57,6 +57,9 @@ function parseBucket(kind: BucketKind, path: string): StoreAddress | string {
   if (names.some((name) => /^\.{0,2}$|[\\\p{Cc}]/u.test(name))) {
     return 'invalid prefix: it must not contain "//", "\\", or a segment "." or ".."';
   }
+  if (kind === "az" && names.some((name) => name.endsWith("."))) {
+    return 'invalid prefix: Azure does not support a segment that ends with "."';
+  }
   return { kind, bucket, prefix: names.map((name) => `${name}/`).join("") };
 }
 
@@ -104,6 +107,30 @@ export function baseUrlOf(endpoint: string): string {
 export function azureEndpointOf(account: string | undefined): string | null {
   const name = account?.trim() ?? "";
   return /^[a-z0-9]{3,24}$/.test(name) ? `https://${name}.blob.core.windows.net` : null;
+}
+
+/** The name may have a suffix such as `-secondary`, and be followed by a DNS zone or `privatelink`. */
+const AZURE_ACCOUNT_HOST = /^([a-z\d]+)(?:-[a-z]+)*\.(?:[^.]+\.)?blob\./;
+const AZURE_ACCOUNT_PATH = /^\/([a-z\d]+)(?:-secondary)?\/*$/;
+
+/** Azure has the account in the host name, and Azurite has it in the path. Null for a custom domain. */
+export function azureAccountOf(endpoint: string): string | null {
+  const { hostname, pathname } = new URL(endpoint);
+  return (AZURE_ACCOUNT_HOST.exec(hostname) ?? AZURE_ACCOUNT_PATH.exec(pathname))?.[1] ?? null;
+}
+
+/** Returns why a well-formed endpoint is not that of an account's blobs, or null if it may be. */
+export function azureEndpointProblem(endpoint: string): string | null {
+  const { hostname, pathname } = new URL(endpoint);
+  const expected = "use the account's URL, such as https://ACCOUNT.blob.core.windows.net";
+  if (/\.(?:dfs|file|queue|table|web)\.(?:core|storage)\./.test(hostname)) {
+    return `it belongs to another service than Blob Storage; ${expected}`;
+  }
+  const namesAccount = !AZURE_ACCOUNT_HOST.test(hostname) && AZURE_ACCOUNT_PATH.test(pathname);
+  // Azure would treat our container as part of each blob's name, and the store would look empty.
+  return /^\/+$/.test(pathname) || namesAccount
+    ? null
+    : `it must not include the container; ${expected}`;
 }
 
 /** Returns why a region name is invalid, or null if it is valid. It becomes part of a host name. */

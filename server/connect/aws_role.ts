@@ -5,6 +5,7 @@ import { ROLE_LOCATIONS_KEY, roleLocations } from "../../config/s3_role.ts";
 import type { NodeRole, RolePolicy } from "../../connect/bucket/node_role.ts";
 import type { Environment } from "../../lib/object_store/s3/settings.ts";
 import type { NodeParts } from "./node_parts.ts";
+import { isStoreCredential } from "./node_variables.ts";
 
 /** The variables that contain the node's credentials, or lead to them. */
 const CREDENTIAL_VARIABLE = /^AWS_(?!(?:DEFAULT_)?REGION$|ENDPOINT_URL)/i;
@@ -35,8 +36,13 @@ export async function nodeRoleOf(node: NodeParts): Promise<NodeRole | null> {
   return await roles.get(node)!;
 }
 
-/** Once the operator limits the role to locations, a plugin's manifest alone cannot bypass that limit. */
+/**
+ * Once the operator limits the role to locations, a plugin's manifest alone cannot bypass that limit.
+ * Nor can it obtain the credentials of tiered storage on Google Cloud or Azure.
+ */
 export function isWithheldFromPlugins(config: BrokerConfig, variable: string): boolean {
-  return config.list(ROLE_LOCATIONS_KEY).length > 0 && CREDENTIAL_VARIABLE.test(variable) &&
+  const isRoleCredential = config.list(ROLE_LOCATIONS_KEY).length > 0 &&
+    CREDENTIAL_VARIABLE.test(variable);
+  return (isRoleCredential || isStoreCredential(config, variable)) &&
     !config.list("takhin.connect.secret.variables").includes(variable);
 }

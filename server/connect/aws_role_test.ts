@@ -15,3 +15,18 @@ Deno.test("isWithheldFromPlugins: with role locations, AWS credentials must be s
   assertEquals(withheld("s3://lake", "AWS_SECRET_ACCESS_KEY"), []);
   assertEquals(withheld("", ""), []);
 });
+
+Deno.test("isWithheldFromPlugins: the credentials of the store's cloud must be shared by name", () => {
+  const withheld = (url: string, shared: string): string[] => {
+    const config = new BrokerConfig(checkBrokerConfigs([
+      ["takhin.remote.url", url],
+      ["takhin.connect.secret.variables", shared],
+    ]));
+    return ["AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT", "GOOGLE_APPLICATION_CREDENTIALS"]
+      .filter((name) => isWithheldFromPlugins(config, name));
+  };
+  assertEquals(withheld("az://logs", "AZURE_*"), ["AZURE_STORAGE_KEY"]);
+  assertEquals(withheld("az://logs", "AZURE_STORAGE_KEY"), []);
+  assertEquals(withheld("gs://logs", ""), ["GOOGLE_APPLICATION_CREDENTIALS"]);
+  assertEquals(withheld("s3://logs", ""), []);
+});

@@ -9,15 +9,19 @@ const NODE_VARIABLE =
 
 /** These are the node's own only if its object store is in that cloud. */
 const GOOGLE_VARIABLE = /^GOOGLE_APPLICATION_CREDENTIALS$/i;
-const AZURE_VARIABLE = /^AZURE_(?:STORAGE_|FEDERATED_TOKEN_FILE$)/i;
+const AZURE_VARIABLE = /^AZURE_(?:STORAGE_(?!ACCOUNT$)|FEDERATED_TOKEN_FILE$)/i;
 
 /** A shorter value may be part of a secret by chance, so it must be a whole field of it. */
 const SUBSTRING_LENGTH_MIN = 8;
 
 export function isNodeVariable(config: BrokerConfig, name: string): boolean {
+  return NODE_VARIABLE.test(name) || isStoreCredential(config, name);
+}
+
+/** Whether the variable may give access to the node's object store on Google Cloud or Azure. */
+export function isStoreCredential(config: BrokerConfig, name: string): boolean {
   const storeKind = storeKindOf(config.text("takhin.remote.url"));
-  return NODE_VARIABLE.test(name) ||
-    (storeKind === "gs" && GOOGLE_VARIABLE.test(name)) ||
+  return (storeKind === "gs" && GOOGLE_VARIABLE.test(name)) ||
     (storeKind === "az" && AZURE_VARIABLE.test(name));
 }
 

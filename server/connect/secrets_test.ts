@@ -107,6 +107,32 @@ Deno.test("secrets: a prefix does not cover the node's own variables, but a full
   );
 });
 
+Deno.test("secrets: a prefix does not cover the credentials of the store's cloud", async () => {
+  const urls = {
+    AZURE_STORAGE_KEY: "az://logs",
+    AZURE_STORAGE_SAS_TOKEN: "az://logs",
+    AZURE_FEDERATED_TOKEN_FILE: "az://logs",
+    GOOGLE_APPLICATION_CREDENTIALS: "gs://logs",
+  };
+  const secretsOf = (url: string) =>
+    new Secrets(
+      new BrokerConfig(
+        new Map([
+          ["takhin.connect.secret.variables", "AZURE_*,GOOGLE_*"],
+          ["takhin.remote.url", url],
+        ]),
+      ),
+    );
+  for (const [name, url] of Object.entries(urls)) {
+    using cleanup = new DisposableStack();
+    Deno.env.set(name, "value");
+    cleanup.defer(() => Deno.env.delete(name));
+    const reference = `\${env:${name}}`;
+    await assertRejects(() => resolve(secretsOf(url), reference), ConfigError, "node's own");
+    assertEquals(await resolve(secretsOf("s3://logs"), reference), "value");
+  }
+});
+
 Deno.test("secrets: literal credentials in keys, URLs and headers are redacted", () => {
   const secrets = secretsWith([]);
   secrets.hideLiterals({

@@ -79,6 +79,7 @@ async function printConfig(
     "takhin.remote.url": location.url,
     "takhin.remote.endpoint": location.endpoint,
     "takhin.remote.region": location.region,
+    ...location.usesMetadataService && { "takhin.remote.credentials": "metadata-service" },
     // It is derived from node.id, which the operator changes for each node.
     "broker.id": null,
     "takhin.remote.takeover.generation": null,

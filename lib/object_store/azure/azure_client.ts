@@ -11,7 +11,12 @@ import {
 } from "../http/transport.ts";
 import { objectPath, queryString, uriEncode } from "../http/url_encoding.ts";
 import { type CloudLocation, StoreError } from "../object_store.ts";
-import { AZURE_ACCOUNT_VARIABLE, azureEndpointOf, baseUrlOf } from "../store_url.ts";
+import {
+  AZURE_ACCOUNT_VARIABLE,
+  azureEndpointOf,
+  azureEndpointProblem,
+  baseUrlOf,
+} from "../store_url.ts";
 import { type AzureCredentials, azureCredentials } from "./credentials.ts";
 import { diagnose, errorCode, errorField } from "./errors.ts";
 import { sharedKeyAuthorization } from "./shared_key.ts";
@@ -44,6 +49,8 @@ export class AzureClient implements StoreClient<AzureResponse> {
       );
     }
     const accountUrl = baseUrlOf(endpoint);
+    const problem = azureEndpointProblem(accountUrl);
+    if (problem !== null) throw new StoreError("misconfigured", `invalid endpoint: ${problem}`);
     const destination = { name: `az://${container}`, url: `${accountUrl}/${container}` };
     this.container = container;
     this.transport = new Transport(destination, options);

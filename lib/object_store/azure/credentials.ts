@@ -3,15 +3,18 @@ import type { Clock } from "../../async/clock.ts";
 import type { Environment } from "../../net/http_proxy.ts";
 import {
   type AccessToken,
+  callTokenService,
+  checkedToken,
   formPost,
   readCredentialFile,
   requestToken,
   requireTls,
 } from "../http/access_token.ts";
+import { textAt } from "../http/json.ts";
 import { RenewedCredentials } from "../http/renewed_credentials.ts";
 import { uriEncode } from "../http/url_encoding.ts";
 import { StoreError } from "../object_store.ts";
-import { AZURE_ACCOUNT_VARIABLE } from "../store_url.ts";
+import { AZURE_ACCOUNT_VARIABLE, azureAccountOf } from "../store_url.ts";
 
 export type AzureCredentials =
   | { readonly kind: "key"; readonly account: string; readonly key: Uint8Array }
@@ -24,14 +27,13 @@ const STORAGE_RESOURCE = "https://storage.azure.com/";
 const DEFAULT_AUTHORITY = "https://login.microsoftonline.com";
 const METADATA_ORIGIN = "http://169.254.169.254";
 
+/** Any other parameter, such as `marker`, `snapshot` or `versionid`, could hide objects. */
+const SAS_PARAMETER = /^(?:s[a-z]{1,6}|rsc[a-z])$/;
+
 const invalid = (problem: string) => new StoreError("misconfigured", problem);
 
-/** Azure has the account in the host name, and Azurite has it in the path. */
 function accountOf(endpoint: string, env: Environment): string {
-  const { hostname, pathname } = new URL(endpoint);
-  const account = /^\/([a-z\d]+)$/.exec(pathname)?.[1] ??
-    /^([a-z\d]+)(?:-secondary)?\.(?:[^.]+\.)?blob\./.exec(hostname)?.[1] ??
-    env(AZURE_ACCOUNT_VARIABLE)?.trim() ?? "";
+  const account = azureAccountOf(endpoint) ?? env(AZURE_ACCOUNT_VARIABLE)?.trim() ?? "";
   if (/^[a-z\d]+$/.test(account)) return account;
   throw invalid(`the endpoint does not name the storage account; set ${AZURE_ACCOUNT_VARIABLE}`);
 }
@@ -44,13 +46,21 @@ function parseKey(text: string): Uint8Array {
   }
 }
 
+/** Accepts the query alone, or the whole SAS URL. */
 function parseSas(text: string): Record<string, string> {
   // A plus sign is part of a signature that was not percent-encoded.
-  const parameters = Object.fromEntries(new URLSearchParams(text.replaceAll("+", "%2B")));
-  if (parameters.sig && parameters.sv) return parameters;
+  const query = text.slice(text.indexOf("?") + 1).replaceAll("+", "%2B");
+  const parameters = Object.fromEntries(new URLSearchParams(query));
+  if (!parameters.sig || !parameters.sv) {
+    throw invalid(
+      "AZURE_STORAGE_SAS_TOKEN lacks sv or sig; set it to the whole query of the SAS URL, and " +
+        "quote it in a shell",
+    );
+  }
+  if (Object.keys(parameters).every((name) => SAS_PARAMETER.test(name))) return parameters;
   throw invalid(
-    "AZURE_STORAGE_SAS_TOKEN lacks sv or sig; set it to the whole query of the SAS URL, and " +
-      "quote it in a shell",
+    "AZURE_STORAGE_SAS_TOKEN contains more than the token; remove any quotation marks, and " +
+      "parameters such as comp or prefix",
   );
 }
 
@@ -85,19 +95,24 @@ function workloadIdentity(
 }
 
 /** Returns a function that requests the token of the VM's managed identity. */
-function managedIdentity(env: Environment, clock: Clock): () => Promise<AccessToken> {
+function managedIdentity(env: Environment): () => Promise<AccessToken> {
   const origin = (env("AZURE_POD_IDENTITY_AUTHORITY_HOST") || METADATA_ORIGIN).replace(/\/+$/, "");
   const query = new URLSearchParams({ "api-version": "2018-02-01", resource: STORAGE_RESOURCE });
   const client = env("AZURE_CLIENT_ID");
   if (client) query.set("client_id", client);
-  return () =>
-    requestToken({
-      url: `${origin}/metadata/identity/oauth2/token?${query}`,
-      headers: { metadata: "true" },
-      isMetadataService: true,
-      secrets: [],
-      remedy: "check that the VM has a managed identity, and set AZURE_CLIENT_ID if it has several",
-    }, clock);
+  const request = {
+    url: `${origin}/metadata/identity/oauth2/token?${query}`,
+    headers: { metadata: "true" },
+    isMetadataService: true,
+    secrets: [],
+    remedy: "check that the VM has a managed identity, and set AZURE_CLIENT_ID if it has several",
+  };
+  return async () => {
+    const result = await callTokenService(request);
+    // The service caches tokens, and `expires_in` counts from the time when one was issued.
+    const expiryMs = Number(result.expires_on ?? NaN) * 1000;
+    return checkedToken(request, textAt(result, "access_token"), expiryMs);
+  };
 }
 
 /** Reads no file and sends no request. Throws "misconfigured" if there are no valid credentials. */
@@ -111,11 +126,14 @@ export function azureCredentials(
     requireTls(endpoint, "the endpoint");
     return { kind: "token", tokens: new RenewedCredentials(load, clock) };
   };
-  if (usesMetadataService) return withTokens(managedIdentity(env, clock));
+  if (usesMetadataService) return withTokens(managedIdentity(env));
   const key = env("AZURE_STORAGE_KEY")?.trim();
   if (key) return { kind: "key", account: accountOf(endpoint, env), key: parseKey(key) };
   const sas = env("AZURE_STORAGE_SAS_TOKEN")?.trim();
-  if (sas) return { kind: "sas", parameters: parseSas(sas) };
+  if (sas) {
+    requireTls(endpoint, "the endpoint");
+    return { kind: "sas", parameters: parseSas(sas) };
+  }
   const tokenPath = env("AZURE_FEDERATED_TOKEN_FILE");
   if (tokenPath) return withTokens(workloadIdentity(tokenPath, env, clock));
   throw invalid(

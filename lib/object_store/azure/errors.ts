@@ -40,6 +40,15 @@ const PERMISSION_CODES = [
   "AuthorizationPermissionMismatch",
   "AuthorizationResourceTypeMismatch",
   "AuthorizationServiceMismatch",
+  "UnauthorizedBlobOverwrite",
+];
+
+/** Azure also returns 403 for problems that no credentials solve, such as a revoked encryption key. */
+const CREDENTIAL_CODES = [
+  "AuthenticationFailed",
+  "AuthorizationFailure",
+  "InvalidAuthenticationInfo",
+  "NoAuthenticationInformation",
 ];
 
 const CHECKSUM_CODES = ["Crc64Mismatch", "Md5Mismatch"];
@@ -48,16 +57,25 @@ const NEEDS_HTTPS = "the request must use TLS; set an https:// endpoint";
 const IMMUTABLE = "the blob cannot be replaced or deleted; remove the container's immutability " +
   "policy and its legal holds";
 const ARCHIVED = "the blob is archived; rehydrate it, and remove the lifecycle rule";
+const UNSUPPORTED_TIER = "the account does not support the storage class; use Hot, Cool or Cold, " +
+  "or no class in a premium account";
 
 const MISCONFIGURATIONS: ReadonlyMap<string, string> = new Map([
   ["AccountIsDisabled", "the storage account is disabled; check its subscription"],
   ["AccountRequiresHttps", NEEDS_HTTPS],
   ["AuthorizationProtocolMismatch", NEEDS_HTTPS],
   ["AuthorizationSourceIPMismatch", "the SAS token does not allow this machine's IP address"],
+  ["BlobAccessTierNotSupportedForAccountType", UNSUPPORTED_TIER],
   ["BlobArchived", ARCHIVED],
   ["BlobBeingRehydrated", ARCHIVED],
   ["BlobImmutableDueToLegalHold", IMMUTABLE],
   ["BlobImmutableDueToPolicy", IMMUTABLE],
+  ["ContainerDisabled", "the container is disabled; contact the account's administrator"],
+  [
+    "InsufficientAccountPermissions",
+    "the account is disabled or read-only; only a read-only cluster can use a secondary endpoint",
+  ],
+  ["InvalidBlobTier", UNSUPPORTED_TIER],
   ["KeyBasedAuthenticationNotPermitted", "the account does not allow its keys; use an identity"],
   ["LeaseIdMissing", "another program has leased the blob; break the lease"],
   ["SnapshotsPresent", "the blob has snapshots; delete them, and use soft delete instead"],
@@ -65,10 +83,12 @@ const MISCONFIGURATIONS: ReadonlyMap<string, string> = new Map([
 
 function missingPermission({ request }: StoreResponse, context: ErrorContext): string {
   const { container, credentials } = context;
-  return credentials.kind === "sas"
-    ? `the SAS token lacks the ${SAS_PERMISSIONS[request.operation]} permission; create one ` +
-      `for the container ${container} with the permissions rwdl`
-    : `access is denied; assign the role Storage Blob Data Contributor on the container ${container}`;
+  if (credentials.kind === "sas") {
+    return `the SAS token lacks the ${SAS_PERMISSIONS[request.operation]} permission; create one ` +
+      `for the container ${container} with the permissions rwdl (rl for a read-only cluster)`;
+  }
+  return "access is denied; assign the role Storage Blob Data Contributor (or Reader, for a " +
+    `read-only cluster) on the container ${container}`;
 }
 
 /** Explains a 401 or 403 whose code does not tell which of several mistakes was made. */
@@ -85,11 +105,16 @@ function rejectedCredentials(response: StoreResponse, context: ErrorContext): Di
     );
   }
   if (credentials.kind === "sas") {
+    const { st: start, se: expiry } = credentials.parameters;
+    if (Date.parse(expiry) <= serverMs) {
+      return misconfigured("the SAS token has expired; restart with a new AZURE_STORAGE_SAS_TOKEN");
+    }
+    if (Date.parse(start) > serverMs) {
+      return misconfigured("the SAS token is not valid yet; create one without a start time");
+    }
     return misconfigured(
-      Date.parse(credentials.parameters.se) <= serverMs
-        ? "the SAS token has expired; restart with a new AZURE_STORAGE_SAS_TOKEN"
-        : "access is denied; check that AZURE_STORAGE_SAS_TOKEN is valid for the container " +
-          context.container + orFirewall,
+      "access is denied; check that AZURE_STORAGE_SAS_TOKEN is valid for the container " +
+        context.container + orFirewall,
     );
   }
   if (orFirewall !== "") {
@@ -112,11 +137,9 @@ export function diagnose(response: StoreResponse, context: ErrorContext): Diagno
     );
   }
   if (PERMISSION_CODES.includes(code)) return misconfigured(missingPermission(response, context));
-  if (code !== "" && (status === 401 || status === 403)) {
-    return rejectedCredentials(response, context);
-  }
+  if (CREDENTIAL_CODES.includes(code)) return rejectedCredentials(response, context);
   if (errorField(response, "HeaderName") === "x-ms-access-tier") {
-    return misconfigured("the account does not support the storage class; use Hot, Cool or Cold");
+    return misconfigured(UNSUPPORTED_TIER);
   }
   if (CHECKSUM_CODES.includes(code)) return CORRUPTED_IN_TRANSIT;
   return diagnoseStatus(status, "Azure Blob Storage", code !== "");
