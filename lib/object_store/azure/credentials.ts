@@ -104,6 +104,8 @@ function managedIdentity(env: Environment): () => Promise<AccessToken> {
     url: `${origin}/metadata/identity/oauth2/token?${query}`,
     headers: { metadata: "true" },
     isMetadataService: true,
+    // The service returns these while it is being updated, or the identity is being set up.
+    retriableStatuses: [404, 410],
     secrets: [],
     remedy: "check that the VM has a managed identity, and set AZURE_CLIENT_ID if it has several",
   };

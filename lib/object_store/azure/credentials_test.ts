@@ -290,6 +290,8 @@ Deno.test("azure credentials: a managed identity's cached token expires at expir
 
 const METADATA_FAILURES = [
   [400, "misconfigured"],
+  [404, "unavailable"],
+  [410, "unavailable"],
   [429, "unavailable"],
   [500, "unavailable"],
 ] as const;

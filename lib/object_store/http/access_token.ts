@@ -18,6 +18,8 @@ export interface TokenRequest extends Pick<HttpRequest, "method" | "headers" | "
   readonly url: string;
   /** A metadata service has no TLS. */
   readonly isMetadataService?: boolean;
+  /** The statuses that are temporary for this service, besides the usual ones. */
+  readonly retriableStatuses?: readonly number[];
   /** The strings that an error must not quote from the response. */
   readonly secrets: readonly string[];
   /** What to check if the request fails. */
@@ -86,7 +88,10 @@ export async function callTokenService(request: TokenRequest): Promise<JsonObjec
     textAt(result, "error") || textAt(objectAt(result, "error"), "message") || text.trim(),
     textAt(result, "error_description"),
   ];
-  throw tokenError(request, isRetriableStatus(response.status), details.filter(Boolean).join(", "));
+  const { status } = response;
+  const isRetriable = isRetriableStatus(status) ||
+    (request.retriableStatuses ?? []).includes(status);
+  throw tokenError(request, isRetriable, details.filter(Boolean).join(", "));
 }
 
 /** Throws "misconfigured" unless the token has an expiry, and can be sent in a header. */
