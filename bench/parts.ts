@@ -171,7 +171,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     "extra",
   ),
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
-  tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
+  tiered: part("tiered storage on MinIO: produce, read, memory, idle, clouds", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
   iceberg: {
     ...part("the Iceberg sink: CPU per row and memory", iceberg, "extra"),

@@ -188,6 +188,7 @@ Deno.test("lock files: only known packages have install scripts, and no registry
       "package-lock.json",
       "tests/compat/toolchains/tools/package-lock.json",
       "tests/guest/testcontainers/package-lock.json",
+      "tests/support/emulators/azurite/package-lock.json",
       "tools/docs/site/project/package-lock.json",
     ]
   ) {

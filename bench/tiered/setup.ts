@@ -48,7 +48,7 @@ export class Setup implements AsyncDisposable {
     readonly context: PartContext,
     readonly server: S3Server,
     readonly proxy: S3Proxy,
-    private readonly directory: string,
+    readonly directory: string,
   ) {
     const { bucket, endpoint } = server;
     this.store = new S3Store({ bucket, prefix: "", endpoint, region: null });
@@ -82,7 +82,8 @@ export class Setup implements AsyncDisposable {
     return this.start(BASELINE, {});
   }
 
-  private async start(name: string, configs: Configs): Promise<Broker> {
+  /** Brokers with the same name have the same data. */
+  async start(name: string, configs: Configs): Promise<Broker> {
     const directory = `${this.directory}/${name}`;
     await Deno.mkdir(directory, { recursive: true });
     return await Broker.start(

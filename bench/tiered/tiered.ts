@@ -4,6 +4,7 @@ import { S3_SKIP_REASON } from "../../tests/support/s3_server.ts";
 import { type Part, selectedLoads } from "../parts/part.ts";
 import { UnsupportedError } from "../programs.ts";
 import { Results } from "../results.ts";
+import { measureClouds } from "./clouds.ts";
 import { measureIdle } from "./idle.ts";
 import { measureMemory } from "./memory.ts";
 import { measureProduce } from "./produce.ts";
@@ -15,6 +16,7 @@ const CASES = [
   { name: "read", measure: measureRead },
   { name: "memory", measure: measureMemory },
   { name: "idle", measure: measureIdle },
+  { name: "clouds", measure: measureClouds },
 ] as const;
 
 export const tiered: Part = async (context) => {

@@ -8,6 +8,7 @@ import { until } from "../../lib/testing/wait.ts";
 import { CondaPackage } from "./conda_package.ts";
 import { freePort } from "./processes/ports.ts";
 import { RunningProgram } from "./processes/running_program.ts";
+import type { StoreServer, StoreServerOptions } from "./emulators/store_server.ts";
 import { TemporaryDirectory } from "./temporary_directory.ts";
 
 const MINIO = new CondaPackage("minio-server", "2025.01.20.14.49.07");
@@ -35,23 +36,11 @@ export function s3Test(name: string, fn: (context: Deno.TestContext) => Promise<
   MINIO.test(name, fn);
 }
 
-export interface S3ServerOptions {
-  /** Where the server's directory is created (default: the system's temporary directory). */
-  readonly parent?: string;
-  /** Serves HTTPS with this key and certificate for 127.0.0.1, which `authority` signed. All PEM. */
-  readonly tls?: { readonly key: string; readonly certificate: string; readonly authority: string };
-}
-
-export interface S3Server extends AsyncDisposable {
-  readonly endpoint: string;
-  /** An empty bucket. */
-  readonly bucket: string;
+export interface S3Server extends StoreServer {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   /** `S3_ENV`, the endpoint, and with TLS the CA bundle. */
   readonly env: Readonly<Record<string, string>>;
-  /** Stops the server and deletes its data. */
-  close(): Promise<void>;
 }
 
 /** Returns false if the server is not ready yet. */
@@ -112,7 +101,7 @@ async function launch(
   return { endpoint, stop: () => minio.kill() };
 }
 
-export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Promise<S3Server> {
+export async function startS3Server({ tls, parent }: StoreServerOptions = {}): Promise<S3Server> {
   await MINIO.install();
   const directory = await TemporaryDirectory.create(parent);
   try {
@@ -127,7 +116,8 @@ export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Prom
     if (tls !== undefined) env.AWS_CA_BUNDLE = directory.join("ca.pem");
     let closing: Promise<void> | undefined;
     const close = () => closing ??= stop().then(() => directory[Symbol.asyncDispose]());
-    return { endpoint, bucket: BUCKET, ...KEYS, env, close, [Symbol.asyncDispose]: close };
+    const location = { url: `s3://${BUCKET}`, endpoint, bucket: BUCKET };
+    return { ...location, ...KEYS, env, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await directory[Symbol.asyncDispose]();
     throw error;

@@ -55,7 +55,7 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
 
 /** Any other test is a system test if it imports one of these, even indirectly. */
 export const SYSTEM_HARNESSES: readonly string[] = [
-  "tests/support/conda_package.ts",
+  "tests/support/processes/install_once.ts",
   "tests/support/processes/takhin.ts",
 ];
 

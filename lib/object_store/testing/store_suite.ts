@@ -14,6 +14,8 @@ import {
 import { probeConditionalWrites } from "../probe.ts";
 import { PAGE_ITEMS_MAX } from "../store_rules.ts";
 
+const S3_STATUSES = { created: 200, alreadyExists: 412, deleted: 200 };
+
 /** An empty store. Its owner closes the clients. */
 export interface StoreFixture {
   connect(observer?: RequestObserver): ObjectStore;
@@ -21,6 +23,10 @@ export interface StoreFixture {
   readonly pageItemsMax?: number;
   /** Creates objects of one byte faster than `put` does. */
   seed?(keys: readonly string[]): void;
+  /** The HTTP status codes of the service, if they differ from those of S3. */
+  readonly statuses?: Partial<typeof S3_STATUSES>;
+  /** Set if a 404 does not specify whether the bucket exists, so that the store lists it. */
+  readonly hasAmbiguous404?: boolean;
 }
 
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -57,6 +63,22 @@ export async function assertFails(
   const error = await assertRejects(() => request, StoreError, text);
   assertEquals(error.failure, failure, error.message);
   return error.message;
+}
+
+/** Requires each operation to fail with `text`, and without a made-up secret in the message. */
+export async function assertMisconfigured(store: ObjectStore, text: string): Promise<void> {
+  const requests = [
+    () => store.get("a"),
+    () => store.readRange("a", 0, new Uint8Array(1)),
+    () => store.put("a", utf8("x")),
+    () => store.put("a", utf8("x"), { condition: { version: null } }),
+    () => store.list(""),
+    () => store.delete(["a"]),
+  ];
+  for (const request of requests) {
+    const message = await assertFails(request(), "misconfigured", text);
+    assert(!message.includes("made-up"), message);
+  }
 }
 
 /** Returns the sorted keys and prefixes of all pages. */
@@ -210,7 +232,8 @@ export const STORE_CASES: Readonly<Record<string, (fixture: StoreFixture) => Pro
     await assertFails(store.list("a"), "misconfigured");
   },
 
-  async "the observer receives the method and status of each request"({ connect }) {
+  async "the observer receives the method and status of each request"(fixture) {
+    const { connect, statuses, hasAmbiguous404 } = fixture;
     const seen: string[] = [];
     const store = connect((method, status) => seen.push(`${method} ${status}`));
     await store.get("a");
@@ -219,7 +242,10 @@ export const STORE_CASES: Readonly<Record<string, (fixture: StoreFixture) => Pro
     await store.readRange("a", 0, new Uint8Array(1));
     await store.list("");
     await store.delete(["a"]);
-    assertEquals(seen, ["GET 404", "PUT 200", "PUT 412", "GET 206", "LIST 200", "DELETE 200"]);
+    const { created, alreadyExists, deleted } = { ...S3_STATUSES, ...statuses };
+    const missing = hasAmbiguous404 ? ["GET 404", "LIST 200"] : ["GET 404"];
+    const writes = [`PUT ${created}`, `PUT ${alreadyExists}`];
+    assertEquals(seen, [...missing, ...writes, "GET 206", "LIST 200", `DELETE ${deleted}`]);
   },
 
   async "close() fails the requests of that client only"({ connect }) {

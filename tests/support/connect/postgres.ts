@@ -11,7 +11,8 @@ import {
   PostgresConnection,
 } from "../../../connect/connectors/postgres/connection.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
-import { CACHE, CondaPackage } from "../conda_package.ts";
+import { CondaPackage } from "../conda_package.ts";
+import { CACHE } from "../processes/install_once.ts";
 import { freePort } from "../processes/ports.ts";
 import { mustRun } from "../processes/run.ts";
 import { type LaunchOptions, RunningProgram } from "../processes/running_program.ts";

@@ -44,7 +44,7 @@ Deno.test("mirror: restores resume the copy without markers, and a read-only clu
   await using site = await Site.create();
   const store = {
     "remote.log.storage.system.enable": "true",
-    "takhin.remote.url": site.url,
+    ...site.storeConfigs,
     "takhin.remote.lag.ms": "0",
     "remote.log.manager.task.interval.ms": "50",
   };

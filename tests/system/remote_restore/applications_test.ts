@@ -2,7 +2,6 @@
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { readManifests } from "../../../cluster/remote_restore/store_contents.ts";
-import { DirectoryStore } from "../../../lib/object_store/directory_store.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -100,7 +99,7 @@ async function loseUploads(
   site: Site,
   endOf: (prefix: string, endOffset: number) => number,
 ): Promise<void> {
-  for (const { objects } of await readManifests(new DirectoryStore(site.storePath))) {
+  for (const { objects } of await readManifests(site.store)) {
     const { manifest, tag } = await objects.readManifest();
     await objects.writeManifest(
       await objects.truncated(manifest, endOf(objects.prefix, manifest.endOffset)),

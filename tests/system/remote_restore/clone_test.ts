@@ -3,19 +3,20 @@ import { cpSync, renameSync } from "node:fs";
 import { TAKEOVER_KEY } from "../../../cluster/image/incarnation.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { STORE_KEY } from "../../../storage/remote/layout.ts";
 import { Site } from "./fixture.ts";
 
 Deno.test("a copy of a stopped node needs a takeover, but the node on a new path and port does not", async () => {
   await using site = await Site.create();
   const path = (name: string) => site.directory.join(name);
-  const owner = () => Deno.readTextFileSync(path("store/store.json"));
+  const owner = async () => (await site.store.get(STORE_KEY))!.version;
   const isRejected = () => site.logged.some((line) => line.includes(`${TAKEOVER_KEY}=1`));
   const claims = async (data: string, configs = {}) => {
-    const before = owner();
+    const before = await owner();
     site.logged.length = 0;
     await using _ = await site.start(data, 1, configs);
-    await waitUntil(() => owner() !== before || isRejected(), "the claim");
-    return owner() !== before;
+    await waitUntil(async () => await owner() !== before || isRejected(), "the claim");
+    return await owner() !== before;
   };
   {
     await using _ = await site.start("original", 1);

@@ -1,5 +1,6 @@
 /** `takhin remote status|verify|restore` on the store of a single node that has stopped. */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { listAll } from "../../../lib/object_store/testing/store_suite.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { KEYS, Site, succeeded } from "./fixture.ts";
 
@@ -17,23 +18,20 @@ async function writeStore(site: Site, configs: Readonly<Record<string, string>>)
   return cluster.clusterId;
 }
 
-function objectPaths({ storePath }: Site): string[] {
-  const names = readdirSync(storePath, { recursive: true, encoding: "utf8" });
-  return names.map((name) => `${storePath}/${name}`).filter((path) => Deno.statSync(path).isFile);
+async function contentsOf({ store }: Site): Promise<string[]> {
+  const describe = async (key: string) => `${key} ${(await store.get(key))!.bytes.toHex()}`;
+  return await Promise.all((await listAll(store)).map(describe));
 }
 
-function contentsOf(site: Site): string[] {
-  return objectPaths(site).sort().map((path) => `${path} ${Deno.readFileSync(path).toHex()}`);
+async function dataObjectOf({ store }: Site, topic: string): Promise<string> {
+  return (await listAll(store)).find((key) => key.includes(`/${topic}.`) && key.endsWith(".data"))!;
 }
-
-const dataObjectOf = (site: Site, topic: string) =>
-  objectPaths(site).find((path) => path.includes(`/${topic}.`) && path.endsWith(".data"))!;
 
 Deno.test("remote: status, verify, a dry run and a new cluster with the same ID change no object", async () => {
   await using site = await Site.create();
   assertStringIncludes((await site.remote("status")).err, "no cluster has used it");
   const clusterId = await writeStore(site, KEYS);
-  const before = contentsOf(site);
+  const before = await contentsOf(site);
 
   const status = succeeded(await site.remote("status"));
   assertStringIncludes(status, `${clusterId}, generation 0`);
@@ -55,26 +53,26 @@ Deno.test("remote: status, verify, a dry run and a new cluster with the same ID 
 
   await using _empty = await site.start("empty", 1, { "cluster.id": clusterId });
   await site.untilLogged("an earlier cluster with the same cluster ID");
-  assertEquals(contentsOf(site), before);
+  assertEquals(await contentsOf(site), before);
 });
 
 Deno.test("remote: verify reports corruption, and a restore can exclude the topic", async () => {
   await using site = await Site.create({ "initial.users": "admin:another password" });
   await writeStore(site, {});
-  const orders = dataObjectOf(site, "orders");
-  const prices = dataObjectOf(site, "prices");
-  const intact = await Deno.readFile(orders);
-  await Deno.writeFile(orders.replace(/[\da-f]{16}\.data$/, `${"0".repeat(16)}.data`), intact);
-  await Deno.writeFile(orders, intact.with(20, intact[20] ^ 1));
+  const orders = await dataObjectOf(site, "orders");
+  const prices = await dataObjectOf(site, "prices");
+  const intact = (await site.store.get(orders))!.bytes;
+  await site.store.put(orders.replace(/[\da-f]{16}\.data$/, `${"0".repeat(16)}.data`), intact);
+  await site.store.put(orders, intact.with(20, intact[20] ^ 1));
   assertMatch(succeeded(await site.remote("verify")), /^Not in a manifest: .*0{16}\.data$/m);
   const corrupt = await site.remote("verify", "--read-data");
   assertEquals(corrupt.code, 1);
   assertStringIncludes(corrupt.err, "does not match its checksum");
-  await Deno.writeFile(orders, intact.subarray(1));
-  await Deno.remove(prices);
+  await site.store.put(orders, intact.subarray(1));
+  await site.store.delete([prices]);
   const { problems } = JSON.parse((await site.remote("verify", "--json")).out);
   assertMatch(problems.join("\n"), /orders.* bytes instead of \d+\n.*prices.* does not exist$/);
-  await Deno.writeFile(orders, intact);
+  await site.store.put(orders, intact);
 
   const failed = await site.restore("new", "--apply");
   assertEquals(failed.code, 1);

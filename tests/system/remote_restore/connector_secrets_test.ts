@@ -2,7 +2,6 @@ import { readManifests } from "../../../cluster/remote_restore/store_contents.ts
 import { CONNECT_CONFIGS_TOPIC } from "../../../config/internal_topics.ts";
 import { systemClock as clock } from "../../../lib/async/clock.ts";
 import { systemFiles as files } from "../../../lib/fs/files.ts";
-import { DirectoryStore } from "../../../lib/object_store/directory_store.ts";
 import { systemRandom as random } from "../../../lib/random.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { DirectIo } from "../../../storage/remote/direct_io.ts";
@@ -24,8 +23,8 @@ async function createConnector({ httpUrl, files }: ConnectNode, name: string): P
 }
 
 /** Returns whether each stored batch of the config topic is encrypted. */
-async function storedEncryption({ storePath }: Site): Promise<boolean[]> {
-  const io = new DirectIo({ store: new DirectoryStore(storePath), files, clock, random });
+async function storedEncryption({ store }: Site): Promise<boolean[]> {
+  const io = new DirectIo({ store, files, clock, random });
   const found: boolean[] = [];
   for (const { objects: { prefix }, manifest } of await readManifests(io)) {
     for (
@@ -46,7 +45,7 @@ Deno.test("remote restore: connectors that are older than the encryption key rea
   {
     await using connect = await ConnectNode.start({
       "remote.log.storage.system.enable": "true",
-      "takhin.remote.url": site.url,
+      ...site.storeConfigs,
       "remote.log.manager.task.interval.ms": "50",
     });
     await createConnector(connect, "before");

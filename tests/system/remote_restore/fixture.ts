@@ -1,15 +1,20 @@
-/** Clusters with a directory store, and the commands that inspect and restore it. */
+/** Clusters with a directory store or the emulator in `TEST_STORE`, and the commands that inspect and restore it. */
 import { pathToFileURL } from "node:url";
 import { lines, type Run, run } from "../../../cli/testing/run.ts";
 import { readLatestCheckpoint } from "../../../cluster/remote_restore/checkpoint.ts";
 import type { StoreStatus } from "../../../cluster/remote_restore/status.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
-import { DirectoryStore } from "../../../lib/object_store/directory_store.ts";
+import type { ObjectStore, StoreLocation } from "../../../lib/object_store/object_store.ts";
+import { openStore } from "../../../lib/object_store/open_store.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { type Cluster, startCluster } from "../../../server/local_cluster/start_cluster.ts";
 import { KEYLESS } from "../../../storage/encryption/batch_cipher.ts";
+import {
+  emptyEmulatedStore,
+  IS_EMULATOR_SELECTED,
+} from "../../support/emulators/selected_store.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 export const KEYS = { "takhin.encryption.keys": `first=${new Uint8Array(32).fill(7).toBase64()}` };
@@ -24,19 +29,31 @@ export function succeeded({ code, out, err }: Run): string {
 export class Site implements AsyncDisposable {
   /** The warnings and errors of all nodes. */
   readonly logged: string[] = [];
-  readonly storePath: string;
   private files = 0;
 
-  private constructor(readonly directory: TemporaryDirectory, private readonly extra: Configs) {
-    this.storePath = directory.join("store");
-  }
+  private constructor(
+    readonly directory: TemporaryDirectory,
+    private readonly location: StoreLocation,
+    readonly store: ObjectStore,
+    private readonly extra: Configs,
+  ) {}
 
   static async create(extra: Configs = {}): Promise<Site> {
-    return new Site(await TemporaryDirectory.create(), extra);
+    const directory = await TemporaryDirectory.create();
+    const location = IS_EMULATOR_SELECTED
+      ? await emptyEmulatedStore()
+      : { url: pathToFileURL(directory.join("store")).href, endpoint: null, region: null };
+    return new Site(directory, location, await openStore(location), extra);
   }
 
   get url(): string {
-    return pathToFileURL(this.storePath).href;
+    return this.location.url;
+  }
+
+  /** The configs that point a node at the store. */
+  get storeConfigs(): Configs {
+    const { url, endpoint } = this.location;
+    return { "takhin.remote.url": url, ...endpoint && { "takhin.remote.endpoint": endpoint } };
   }
 
   start(data: string, nodes: number, configs: Configs = {}): Promise<Cluster> {
@@ -45,7 +62,7 @@ export class Site implements AsyncDisposable {
     const config = {
       "log.dirs": this.directory.join(data),
       "remote.log.storage.system.enable": "true",
-      "takhin.remote.url": this.url,
+      ...this.storeConfigs,
       "takhin.remote.lag.ms": "0",
       "remote.log.manager.task.interval.ms": "50",
       "offsets.topic.num.partitions": "2",
@@ -58,7 +75,9 @@ export class Site implements AsyncDisposable {
   }
 
   remote(command: string, ...args: string[]): Promise<Run> {
-    return run("remote", command, "--url", this.url, ...args);
+    const { url, endpoint } = this.location;
+    const endpointOption = endpoint === null ? [] : ["--endpoint", endpoint];
+    return run("remote", command, "--url", url, ...endpointOption, ...args);
   }
 
   restore(data: string, ...args: string[]): Promise<Run> {
@@ -77,9 +96,8 @@ export class Site implements AsyncDisposable {
   }
 
   async untilCheckpoint(isExpected: (image: MetadataImage) => boolean): Promise<void> {
-    const store = new DirectoryStore(this.storePath);
     await waitUntil(async () => {
-      const checkpoint = await readLatestCheckpoint(store, KEYLESS);
+      const checkpoint = await readLatestCheckpoint(this.store, KEYLESS);
       return checkpoint !== null && isExpected(checkpoint.image);
     }, `a checkpoint with ${isExpected}`);
   }
@@ -116,6 +134,7 @@ export class Site implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
+    this.store.close();
     return this.directory[Symbol.asyncDispose]();
   }
 }

@@ -5,7 +5,6 @@ import {
   readLatestCheckpoint,
 } from "../../../cluster/remote_restore/checkpoint.ts";
 import { runToCompletion } from "../../../lib/async/steps.ts";
-import { DirectoryStore } from "../../../lib/object_store/directory_store.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import type { Cluster } from "../../../server/local_cluster/start_cluster.ts";
 import { KEYLESS } from "../../../storage/encryption/batch_cipher.ts";
@@ -31,8 +30,7 @@ async function populate(site: Site, cluster: Cluster): Promise<void> {
 }
 
 /** Removes the settings and the heartbeat, which earlier versions did not write. */
-async function downgradeStore({ storePath }: Site): Promise<void> {
-  const store = new DirectoryStore(storePath);
+async function downgradeStore({ store }: Site): Promise<void> {
   const { key, image, createdMs } = (await readLatestCheckpoint(store, KEYLESS))!;
   await store.put(key, runToCompletion(encodeCheckpoint(image, KEYLESS, createdMs)));
   const { owner: { clusterId, lineage, generation }, tag } = (await readOwner(store))!;

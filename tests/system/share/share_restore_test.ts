@@ -174,7 +174,7 @@ Deno.test("share groups: work on a read-only cluster, and are restored from the 
   const tiering = {
     ...SMALL,
     "remote.log.storage.system.enable": "true",
-    "takhin.remote.url": site.url,
+    ...site.storeConfigs,
     "takhin.remote.lag.ms": "0",
     "remote.log.manager.task.interval.ms": "50",
   };

@@ -11,6 +11,8 @@ import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import { internalsOf } from "../../sim/core/internals.ts";
 import { CONTROLLER_PORT, NODE_IDS } from "../../sim/core/machine.ts";
 import { runUntilDone } from "../../sim/core/simulation.ts";
+import { IS_EMULATOR_SELECTED } from "../../support/emulators/selected_store.ts";
+import { StoreReplay } from "../../support/emulators/store_replay.ts";
 import { type Configs, TieredTopic } from "./tiered_topic.ts";
 
 /** `remote.log.manager.task.interval.ms` */
@@ -46,6 +48,7 @@ export interface ClusterOptions {
 }
 
 export class TieredCluster extends ScriptedCluster {
+  private readonly replays: StoreReplay[] = [];
   store: MemoryStore = this.newStore();
   private readonly clones: TieredCluster[] = [];
 
@@ -68,6 +71,9 @@ export class TieredCluster extends ScriptedCluster {
         throw new Error(`${error}\n${sim.eventLog}`, { cause: error });
       } finally {
         for (const each of [cluster, ...cluster.clones]) each.kill();
+      }
+      for (const { replays } of [cluster, ...cluster.clones]) {
+        for (const replay of replays) await replay.run();
       }
     });
   }
@@ -107,7 +113,9 @@ export class TieredCluster extends ScriptedCluster {
   }
 
   newStore(): MemoryStore {
-    return new MemoryStore(this.sim.clock, new SeededRandom(this.sim.seed));
+    const store = new MemoryStore(this.sim.clock, new SeededRandom(this.sim.seed));
+    if (IS_EMULATOR_SELECTED) this.replays.push(new StoreReplay(store));
+    return store;
   }
 
   /** Creates a tiered topic with one partition. By default, only its active segment stays local. */
