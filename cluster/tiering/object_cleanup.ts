@@ -35,6 +35,8 @@ export class ObjectCleanup {
   private scannedMs = 0;
   /** When to scan again, on the monotonic clock. Ascending. */
   private followUpsMs: readonly number[] = [];
+  /** A log start offset of a pruned backup, and the end of the records that made pruning possible. */
+  private pruning: { readonly startOffset: number; readonly endOffset: number } | null = null;
 
   constructor(
     private readonly context: TieringContext,
@@ -67,7 +69,22 @@ export class ObjectCleanup {
   private get isStartBehind(): boolean {
     const { writer, partition: { log } } = this;
     return log.config.remote !== null && writer.exists &&
-      writer.manifest.startOffset < log.logStartOffset;
+      writer.manifest.startOffset < this.storableStart();
+  }
+
+  /**
+   * The share coordinator prunes a record once a later one replaces it. The store must keep the
+   * record until it also has the later one, or a restore would find neither.
+   */
+  private storableStart(): number {
+    const { writer: { manifest }, partition: { log } } = this;
+    const isPruned = log.config.remote?.isBackup && !log.config.compact;
+    if (!isPruned || log.logStartOffset >= log.lastStableOffset) return log.logStartOffset;
+    if (this.pruning === null || this.pruning.startOffset <= manifest.startOffset) {
+      this.pruning = { startOffset: log.logStartOffset, endOffset: log.lastStableOffset };
+    }
+    const { startOffset, endOffset } = this.pruning;
+    return manifest.endOffset >= endOffset ? startOffset : manifest.startOffset;
   }
 
   private get deletable(): RetiredObject[] {
@@ -87,16 +104,16 @@ export class ObjectCleanup {
   /** Records the log start offset in the manifest, and retires the objects below it. */
   async advanceStart(): Promise<boolean> {
     if (!this.isStartBehind) return false;
-    const { writer, writer: { manifest }, partition: { log: { logStartOffset, leaderEpochs } } } =
-      this;
-    const epochs = leaderEpochs.all.filter(({ startOffset }) => startOffset < manifest.endOffset);
-    const page = pageAcross(manifest, logStartOffset);
+    const { writer, writer: { manifest }, partition: { log: { leaderEpochs } } } = this;
+    const startOffset = this.storableStart();
+    const epochs = leaderEpochs.all.filter((each) => each.startOffset < manifest.endOffset);
+    const page = pageAcross(manifest, startOffset);
     const entries = page === undefined ? [] : await writer.view.objects.readPage(page);
     // After a power failure, new records must not get offsets below the stored start.
     const { log } = this.partition;
-    if (log.durableOffset < logStartOffset) await log.sync();
+    if (log.durableOffset < startOffset) await log.sync();
     const nowMs = this.context.clock.now();
-    await writer.swap({ ...withStart(manifest, logStartOffset, entries, nowMs), epochs });
+    await writer.swap({ ...withStart(manifest, startOffset, entries, nowMs), epochs });
     return true;
   }
 

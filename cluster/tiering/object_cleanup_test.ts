@@ -49,6 +49,17 @@ Deno.test("ObjectCleanup: stores a log start offset only once the log is fsynced
   replica.expect({ local: "..", stored: ".." });
 });
 
+Deno.test("ObjectCleanup: a backup keeps pruned records until the store has their replacements", async () => {
+  const config = tiered({ lagMs: HOUR_MS, isBackup: true });
+  const replica = await TieredReplica.leading("a", { config });
+  replica.produce("b");
+  replica.log.raiseLogStart(1);
+  await replica.tick();
+  replica.expect({ local: ".b", stored: "a" });
+  await replica.tick(HOUR_MS);
+  replica.expect({ local: ".b", stored: ".b" });
+});
+
 Deno.test("ObjectCleanup: neither creates a manifest nor deletes objects without one", async () => {
   const replica = new TieredReplica("a");
   const exists = addOrphan(replica);
