@@ -1,4 +1,4 @@
-# A tag such as v0.3.0 runs CI, and then publishes the artifacts that passed their smoke tests. A
+# A tag such as v0.4.0 runs CI, and then publishes the artifacts that passed their smoke tests. A
 # manual run publishes nothing. See docs/internals/releasing.md.
 name: Release
 
