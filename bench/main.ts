@@ -2,7 +2,7 @@
  * `deno task bench [PART...]`: runs microbenchmarks, and compares Takhin with Apache Kafka on the
  * same machine, alternating between the brokers in each round. With no parts, it does a quick run
  * of the essential ones in about 3 minutes. Prints one table per part. `--write` saves them to
- * `bench/RESULTS.md`.
+ * `bench/results.json`, and regenerates the pages.
  */
 import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
 import { VERSION } from "../lib/version.ts";
@@ -64,8 +64,9 @@ const OPTIONS = {
     summary: "Also measure another checkout of Takhin; can be repeated.",
   },
   date: { value: "TEXT", summary: "Date to record with the results (default: $BENCH_DATE)." },
-  write: { summary: "Save to bench/RESULTS.md: --full replaces it, named parts update it." },
+  write: { summary: "Save the results: --full replaces them, named parts update them." },
   render: { summary: "Regenerate the pages in bench/, for example after editing missed.yaml." },
+  show: { summary: "Print the stored results of the named parts, or of all, without measuring." },
   help: { letter: "h", summary: "Show this help." },
 } as const satisfies Options;
 
@@ -135,11 +136,7 @@ function help(): string {
 /** Determines which parts to run, and with which settings. Throws `ArgumentError`. */
 function plan(args: Arguments): Plan {
   const full = args.has("full");
-  const named = args.positional;
-  const unknown = named.find((part) => !PART_NAMES.includes(part));
-  if (unknown !== undefined) {
-    throw new ArgumentError(`unknown part ${unknown}; valid parts are ${PART_NAMES.join(", ")}`);
-  }
+  const named = namedParts(args);
   const quick = !full && named.length === 0;
   const parts = PART_NAMES.filter((name) =>
     named.includes(name) || (full && !PARTS[name].extra) || (quick && PARTS[name].essential)
@@ -178,9 +175,23 @@ function plan(args: Arguments): Plan {
   };
 }
 
-/** Omits the plots, which are generated only with `--write`. */
 function print(section: Section | TextSection): void {
-  console.log(`\n${sectionMarkdown("plots" in section ? { ...section, plots: [] } : section)}`);
+  console.log(`\n${sectionMarkdown(section)}`);
+}
+
+/** Throws `ArgumentError`. */
+function namedParts(args: Arguments): readonly string[] {
+  const unknown = args.positional.find((part) => !PART_NAMES.includes(part));
+  if (unknown !== undefined) {
+    throw new ArgumentError(`unknown part ${unknown}; valid parts are ${PART_NAMES.join(", ")}`);
+  }
+  return args.positional;
+}
+
+async function showStored(parts: readonly string[]): Promise<void> {
+  for (const section of (await readReport()).sections) {
+    if (parts.length === 0 || parts.includes(section.part ?? "")) print(section);
+  }
 }
 
 const QUICK_NOTE =
@@ -239,6 +250,7 @@ async function runParts(args: Arguments, planned: Plan): Promise<boolean> {
 async function main(args: Arguments): Promise<void> {
   if (args.has("help")) return console.log(help());
   if (args.has("render")) return await writeReport(await readReport());
+  if (args.has("show")) return await showStored(namedParts(args));
   const planned = plan(args);
   if (planned.quick) console.log(QUICK_NOTE);
   // A failed part may have left timers or connections open.

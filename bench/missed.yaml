@@ -9,8 +9,7 @@ Three secured nodes, p99 at 1,000 records/s / 0.3.0: >-
   The target is below the floor. With linger.ms=5, three minimal processes already take 0.65 of the time of 0.3.0.
 Produce throughput, Java, 1 KiB: The client is the bottleneck. It and its compiler take three quarters of the machine, and the broker 14%.
 Produce CPU time, Java, 1 KiB: >-
-  In a profile, the kernel takes about half of the time, the runtime a quarter and Takhin's JavaScript a sixth. Compare the
-  [minimal server](RESULTS.md#cost-of-a-request).
+  In a profile, the kernel takes about half of the time, the runtime a quarter and Takhin's JavaScript a sixth.
 Consume throughput, Java, 1 KiB: The client is the bottleneck. It and its compiler take half of the machine, and the broker 14%.
 Producer p99 while a consumer reads a slow disk: The cause in this build is unknown.
 Idle memory: The runtime's executable takes 40 MiB, and the heaps of V8 and the runtime 56 MiB.

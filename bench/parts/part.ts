@@ -46,6 +46,9 @@ export interface Load {
   readonly essential?: true;
 }
 
+/** The length of a round whose result is in the summary. Shorter ones miss writeback and major GCs. */
+export const HEADLINE_SECONDS = 20;
+
 export const MB = 1_000_000;
 export const MIB = 1024 ** 2;
 export const GIB = 1024 ** 3;

@@ -4,7 +4,15 @@ import type { Broker } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeast, atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import { inRounds, MIB, type Part, scaled, scaledTime, withBrokers } from "./part.ts";
+import {
+  HEADLINE_SECONDS,
+  inRounds,
+  MIB,
+  type Part,
+  scaled,
+  scaledTime,
+  withBrokers,
+} from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 
 const TOPICS = 200;
@@ -22,7 +30,8 @@ const LOAD = {
   acks: -1,
 } as const;
 
-const TIME = { warmupSeconds: 1, seconds: 2 } as const;
+const TIME = { warmupSeconds: 1, seconds: HEADLINE_SECONDS } as const;
+const WARMUP_TIME = { warmupSeconds: 0, seconds: 5 } as const;
 
 /** The delay before memory is sampled. */
 const SETTLE_MS = 3_000;
@@ -66,7 +75,8 @@ export const topics: Part = async (context) => {
     for (const broker of brokers) await measureCreation(broker);
     await warmUp(context, brokers);
     await inRounds(context, brokers, async (broker, _round, isMeasured) => {
-      const load = { ...LOAD, ...time, port: broker.port, topics: names };
+      const duration = isMeasured ? time : scaledTime(context, WARMUP_TIME);
+      const load = { ...LOAD, ...duration, port: broker.port, topics: names };
       const { megabytesPerSecond } = await produceClosedLoop(load);
       if (!isMeasured) return;
       const throughput = {

@@ -2,7 +2,7 @@
 import type { Row, Run, Section, TextSection } from "../result_types.ts";
 import { KAFKA, median, TAKHIN, type Target } from "../results.ts";
 import { OTHER_TARGETS, type PublishedTarget, STANDING_TARGETS } from "../targets.ts";
-import { isText } from "./section.ts";
+import { findSection } from "./figures.ts";
 
 /** A result is inconclusive if the median meets the target, but some pair of rounds does not. */
 export type Verdict = "met" | "inconclusive" | "missed";
@@ -43,12 +43,11 @@ export function targetOutcomes(
 ): TargetOutcome[] {
   return targets.flatMap((published) => {
     const [title, name] = published.source;
-    const section = sections.find((each) => each.title === title);
-    if (section === undefined || isText(section)) return [];
-    const recorded = section.rows.find((each) => each.name === name);
+    const section = findSection(sections, title);
+    const recorded = section?.rows.find((each) => each.name === name);
     if (recorded === undefined) return [];
     const row = convert(recorded, published);
     const verdict = verdictOf(row, published.target);
-    return verdict === null ? [] : [{ ...published, row, run: section.run, verdict }];
+    return verdict === null ? [] : [{ ...published, row, run: section?.run, verdict }];
   });
 }

@@ -5,13 +5,16 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
+import { findSection } from "./figures.ts";
 import { linePlot } from "./line_plot.ts";
 import { describeRun, methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
 import { resultsJson } from "./results_json.ts";
-import { isText, sectionMarkdown } from "./section.ts";
+import { isText } from "./section.ts";
+import { selectionTable } from "./selection_table.ts";
+import { EXTRA_TABLES } from "./selections.ts";
 import type { Environment, Section, TextSection } from "../result_types.ts";
-import { summaryMarkdown } from "./summary.ts";
+import { kafkaWinsMarkdown, summaryMarkdown } from "./summary.ts";
 import { type Explanations, targetsMarkdown } from "./targets.ts";
 
 const BENCH_DIRECTORY = joinPath(PROJECT, "bench");
@@ -79,15 +82,21 @@ export function withMissing(report: Report, part: string, outcome: string): Repo
 }
 
 function extrasMarkdown({ sections }: Report): string {
+  const tables = EXTRA_TABLES.flatMap((selection) => {
+    const section = findSection(sections, selection.title);
+    if (section === undefined) return [];
+    const [introduction] = section.note.split("\n");
+    return [
+      `## ${section.title}\n`,
+      `${introduction} Measured with ${describeRun(section.run)}.\n`,
+      selectionTable(selection, sections, "Figure") ?? [],
+    ].flat();
+  });
   return [
     "# Additional benchmarks\n",
-    "These parts run separately from the [main comparison](RESULTS.md), which describes the method " +
-    "and the machine.\n",
-    "## Measurements\n",
-    ...sections.filter(({ run }) => run?.extra).flatMap((section) => [
-      sectionMarkdown(section, { isPublished: true }),
-      `Measured with ${describeRun(section.run)}.\n`,
-    ]),
+    "These parts run separately from the [main comparison](RESULTS.md), with the same method. " +
+    "`deno task bench --show` prints their complete workloads and figures.\n",
+    ...tables,
   ].join("\n");
 }
 
@@ -97,19 +106,17 @@ export function render(
   explanations: Explanations,
 ): { page: string; targets: string; extras: string; plots: ReadonlyMap<string, string> } {
   const sections = report.sections.filter(({ run }) => !run?.extra);
-  const plots = new Map<string, string>();
-  for (const section of report.sections) {
-    if (isText(section)) continue;
-    for (const plot of section.plots) plots.set(plot.name, linePlot(plot));
-  }
+  const linePlots = sections.flatMap((section) => isText(section) ? [] : section.plots);
+  const plots = new Map(linePlots.map((plot) => [plot.name, linePlot(plot)]));
   const overviewSvg = overview(sections);
   if (overviewSvg !== null) plots.set(OVERVIEW, overviewSvg);
+  const images = linePlots.map(({ name, title }) => `![${title}](plots/${name}.svg)\n`);
   const page = [
     "# Benchmark results\n",
-    methodMarkdown({ ...report, sections }),
-    summaryMarkdown(sections, explanations),
-    "## Details\n",
-    ...sections.map((section) => sectionMarkdown(section, { isPublished: true })),
+    summaryMarkdown(report.sections),
+    ...kafkaWinsMarkdown(sections, explanations),
+    ...images.length === 0 ? [] : ["## Plots\n", ...images],
+    methodMarkdown(report),
   ].join("\n");
   const chart = overviewSvg === null ? "" : `\n![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`;
   return {

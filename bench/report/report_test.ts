@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import type { Section, TextSection } from "../result_types.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
-import { HEADLINES, headlineTables } from "./headline.ts";
+import { findSection } from "./figures.ts";
 import {
   forFullRun,
   readExplanations,
@@ -13,6 +13,7 @@ import {
   withSection,
 } from "./report.ts";
 import { resultsJson } from "./results_json.ts";
+import { EXTRA_TABLES, HEADLINES } from "./selections.ts";
 
 const EMPTY = { environment: [["machine", "2 cores"]], sections: [] };
 
@@ -42,16 +43,14 @@ const add = (report: Report, section: Section | TextSection, commit = "abc1234")
 Deno.test("report: a part's section replaces its earlier one, and sections are in the order of the parts", () => {
   const report = add(add(add(EMPTY, produce(90)), MICRO), produce(150));
   assertEquals(report.sections.map(({ title }) => title), ["Micro", "Produce"]);
-  assertMatch(render(report, {}).page, /150\.0/);
+  assertMatch(render(report, {}).targets, /150 MB\/s/);
 });
 
-Deno.test("report: a missed target is listed with its explanation, separately from the measurements", () => {
+Deno.test("report: a missed target is listed with its explanation", () => {
   const explanations = { "Produce throughput, Java, 1 KiB": "The client is the bottleneck." };
   const missed = add(EMPTY, produce(110));
-  const { page, targets } = render(missed, explanations);
-  assertMatch(page, /110\.0/);
-  assertEquals(page.includes("1.5"), false);
-  assertMatch(targets, /1 KiB.*\*\*missed\*\*.*at least 1\.5 x Kafka's.*110\.0.*1\.10/);
+  const { targets } = render(missed, explanations);
+  assertMatch(targets, /1 KiB.*\*\*missed\*\*.*at least 1\.5 x Kafka's.*110 MB.*1\.10/);
   assertMatch(targets, /1 KiB\.\*\* The client is the bottleneck\./);
   assertMatch(render(missed, {}).targets, /Not investigated yet\./);
   assertEquals(
@@ -60,20 +59,19 @@ Deno.test("report: a missed target is listed with its explanation, separately fr
   );
 });
 
-Deno.test("report: the method is first, and no table has a ratio", () => {
-  const { page } = render(add(add(EMPTY, MICRO), produce(90)), {});
+Deno.test("report: the summary is first, and the method is last", () => {
+  const { page } = render(add(add(EMPTY, MICRO), produce(50)), {});
   assertEquals(
-    [...page.matchAll(/^###? (.*)$/gm)].map(([, title]) => title),
-    ["Method", "Summary", "Where Kafka wins", "Details", "Micro", "Produce"],
+    [...page.matchAll(/^## (.*)$/gm)].map(([, title]) => title),
+    ["Summary", "Where Kafka wins", "Plots", "Method"],
   );
-  assertEquals(page.includes("0.90"), false);
 });
 
 Deno.test("report: the commit is stated once, unless the sections come from different commits", () => {
   const first = add(EMPTY, produce(90));
   assertEquals(render(add(first, MICRO), {}).page.match(/abc1234/g)?.length, 1);
   const mixed = render(add(first, MICRO, "def5678"), {}).page;
-  assertMatch(mixed, /different commits[^]*def5678.*: Micro\n.*abc1234.*: Produce\n/);
+  assertMatch(mixed, /come from .*def5678.*except for these:\n\n- Produce: .*abc1234/);
 });
 
 Deno.test("report: a run in another environment records its differences, and other sections keep theirs", () => {
@@ -84,18 +82,19 @@ Deno.test("report: a run in another environment records its differences, and oth
   assertEquals(report.environment, original);
   const run = { version, commit: "abc1234", rounds: 3, environment };
   const { page } = render(withSection(report, "micro", { ...MICRO, run }, ORDER), {});
-  assertMatch(page, /3 rounds; Kafka: 4\.4\.0\): Micro\n.*3 rounds\): Produce\n/);
+  assertMatch(page, /3 rounds; Kafka: 4\.4\.0\), except[^]*- Produce: .*3 rounds\)\n/);
 });
 
 Deno.test("report: a full run keeps only its version's extra parts, on their own page and with their machine", () => {
   const run = { version, commit: "def5678", rounds: 3, extra: true } as const;
-  const old = withSection(add(EMPTY, produce(90)), "micro", { ...MICRO, run }, ORDER);
+  const queue = produce(90, "Job queue");
+  const old = withSection(add(EMPTY, produce(90)), "bullmq", { ...queue, run }, ORDER);
   const kept = forFullRun(old, [["machine", "8 cores"]], version);
   assertEquals(forFullRun(old, [], "2.0.0").sections, []);
-  assertEquals(kept.sections.map(({ title }) => title), ["Micro"]);
+  assertEquals(kept.sections.map(({ title }) => title), ["Job queue"]);
   const { page, extras } = render(add(kept, produce(150)), {});
   assertMatch(page, /All figures come from Takhin 1\.0\.0 \(commit abc1234[^]*8 cores/);
-  assertMatch(extras, /### Micro[^]*def5678, 3 rounds; machine: 2 cores\)/);
+  assertMatch(extras, /## Job queue[^]*def5678, 3 rounds; machine: 2 cores\)/);
 });
 
 Deno.test("report: a failed part is named until it has been run again", () => {
@@ -104,13 +103,13 @@ Deno.test("report: a failed part is named until it has been run again", () => {
   assertEquals(render(add(failed, produce(90)), {}).page.includes("without results"), false);
 });
 
-Deno.test("report: the summary lists exactly the figures in which Kafka is better", () => {
+Deno.test("report: only clear losses are listed as Kafka's wins, with their cause", () => {
   const results = new Results("Produce", "");
   for (
     const [figure, ours] of [
       [{ name: "slower", unit: "MB/s" }, [1, 2, 3]],
       [{ name: "faster", unit: "MB/s" }, [20]],
-      [{ name: "later", unit: "ms" }, [9, 20, 30]],
+      [{ name: "overlapping", unit: "ms" }, [9, 20, 30]],
       [{ name: "sooner", unit: "ms" }, [1]],
       [{ name: "unranked", unit: "ms", better: "neither" }, [20]],
     ] as const
@@ -118,19 +117,20 @@ Deno.test("report: the summary lists exactly the figures in which Kafka is bette
     for (const value of ours) results.record(figure, TAKHIN, value);
     results.record(figure, KAFKA, 10);
   }
-  assertEquals(render(add(EMPTY, results.section()), {}).page.match(/^- Produce.*$/gm), [
-    "- Produce, slower: Kafka 10.0 MB/s, Takhin 2.0 MB/s",
-    "- Produce, later: Kafka 10.0 ms, Takhin 20.0 ms (the rounds overlap)",
+  const { page } = render(add(EMPTY, results.section()), { Produce: "It copies twice." });
+  assertEquals(page.match(/^\| Produce.*$/gm), [
+    "| Produce, slower | 2.0 MB/s (1.0–3.0) | 10.0 MB/s |",
   ]);
+  assertMatch(page, /Takhin is better in 2, Kafka is better in 1, and 1 are ties/);
+  assertMatch(page, /\*\*Produce\.\*\* It copies twice\./);
 });
 
-Deno.test("report: every row of the summary table exists in the stored results", async () => {
+Deno.test("report: every row that the pages select exists in the stored results", async () => {
   const { sections } = await readReport();
-  const lines = headlineTables(sections).join("").split("\n");
-  const labels = lines.map((line) => line.split("|").at(1)?.trim());
-  for (const [label] of Object.values(HEADLINES).flat()) {
-    assertEquals(labels.filter((each) => each === label).length, 1, label);
-  }
+  const missing = [...HEADLINES, ...EXTRA_TABLES].flatMap(({ rows }) => rows).filter((
+    [, title, name],
+  ) => !findSection(sections, title)?.rows.some((row) => row.name === name));
+  assertEquals(missing, []);
 });
 
 Deno.test("report: the pages link to every plot", () => {

@@ -4,21 +4,10 @@ import type { Row, Section, TextSection } from "../result_types.ts";
 
 export const isText = (section: Section | TextSection): section is TextSection => "text" in section;
 
-/**
- * Renders a section with one row per metric, showing the median, minimum and maximum. A
- * published section omits the targets and the ratios, which mislead if a broker was overloaded.
- */
-export function sectionMarkdown(
-  section: Section | TextSection,
-  { isPublished = false } = {},
-): string {
+/** Renders a section for the terminal, with the median, minimum and maximum of every metric. */
+export function sectionMarkdown(section: Section | TextSection): string {
   const head = `### ${section.title}\n\n`;
-  if (isText(section)) return head + section.text;
-  const { note, plots } = section;
-  return [
-    `${head}${note}\n\n${tableOf(section, isPublished)}`,
-    ...plots.map(({ name, title }) => `\n![${title}](plots/${name}.svg)\n`),
-  ].join("");
+  return head + (isText(section) ? section.text : `${section.note}\n\n${tableOf(section)}`);
 }
 
 /** Returns Takhin's median divided by the reference's median, or null if that is undefined. */
@@ -28,9 +17,9 @@ export function ratioOf({ values }: Row, reference: string): number | null {
   return Number.isFinite(ratio) ? ratio : null;
 }
 
-function tableOf({ reference, brokers, rows }: Section, isPublished: boolean): string {
-  const compared = !isPublished && brokers.includes(TAKHIN) && brokers.includes(reference);
-  const showsTargets = !isPublished && rows.some(({ target }) => target !== undefined);
+function tableOf({ reference, brokers, rows }: Section): string {
+  const compared = brokers.includes(TAKHIN) && brokers.includes(reference);
+  const showsTargets = rows.some(({ target }) => target !== undefined);
   const head = [
     "metric",
     "unit",
@@ -53,7 +42,7 @@ function tableOf({ reference, brokers, rows }: Section, isPublished: boolean): s
 }
 
 /** Formats the median, followed by the range if there are several values. */
-export function cell(values: readonly number[] | undefined, digits: number): string {
+function cell(values: readonly number[] | undefined, digits: number): string {
   if (values === undefined) return "";
   const text = (value: number) => value.toFixed(digits);
   const middle = text(median(values));

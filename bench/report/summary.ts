@@ -1,70 +1,54 @@
-/** The report's summary: the headline figures, and every figure in which Kafka is better. */
-import type { Row, Section, TextSection } from "../result_types.ts";
-import { KAFKA, median, TAKHIN } from "../results.ts";
-import { headlineTables } from "./headline.ts";
-import { isText } from "./section.ts";
+/** The start of the report: the headline figures, and every figure in which Kafka is clearly better. */
+import type { Section, TextSection } from "../result_types.ts";
+import { KAFKA } from "../results.ts";
+import { DIFFERENCE_MIN, winnerOf } from "./figures.ts";
 import { targetOutcomes } from "./outcomes.ts";
+import { isText } from "./section.ts";
+import { selectionTable } from "./selection_table.ts";
+import { APACHE_KAFKA, HEADLINES, type SelectedRow } from "./selections.ts";
 import type { Explanations } from "./targets.ts";
 
-const RATE_UNITS = ["MB/s", "1/s"];
+type Sections = readonly (Section | TextSection)[];
 
-interface Comparison {
-  readonly section: string;
-  readonly row: Row;
-  readonly kafkaWins: boolean;
-  /** Whether Takhin's best round is at least as good as Kafka's worst. */
-  readonly overlaps: boolean;
+const LEGEND = "Figures are medians, with the range of the rounds in parentheses. Latencies are " +
+  "end to end. A difference is a **tie** if the ranges overlap, or if the medians are within " +
+  `${Math.round((DIFFERENCE_MIN - 1) * 100)}%.\n`;
+
+/** Extra parts are omitted, because their other column is a library or a single run. */
+function comparisons(sections: Sections) {
+  return sections.flatMap((section) => {
+    if (isText(section) || section.run?.extra) return [];
+    return section.rows.flatMap((row) => {
+      const winner = winnerOf(row, KAFKA);
+      return winner === null ? [] : [{ title: section.title, name: row.name, winner }];
+    });
+  });
 }
 
-function compare(section: string, row: Row): Comparison[] {
-  const better = row.better ?? (RATE_UNITS.includes(row.unit) ? "higher" : "lower");
-  if (better === "neither" || !(TAKHIN in row.values && KAFKA in row.values)) return [];
-  const [ours, theirs] = [TAKHIN, KAFKA].map((broker) =>
-    row.values[broker].map((value) => better === "higher" ? value : -value)
-  );
-  const overlaps = Math.max(...ours) >= Math.min(...theirs);
-  return [{ section, row, kafkaWins: median(theirs) > median(ours), overlaps }];
-}
-
-function line({ section, row: { name, unit, digits, values }, overlaps }: Comparison): string {
-  const text = (broker: string) => `${median(values[broker]).toFixed(digits)} ${unit}`;
-  const caveat = overlaps ? " (the rounds overlap)" : "";
-  return `- ${section}, ${name}: Kafka ${text(KAFKA)}, Takhin ${text(TAKHIN)}${caveat}\n`;
-}
-
-function whereKafkaWins(
-  sections: readonly (Section | TextSection)[],
-  explanations: Explanations,
-): string[] {
-  const all = sections.flatMap((section) =>
-    isText(section) ? [] : section.rows.flatMap((row) => compare(section.title, row))
-  );
-  if (all.length === 0) return [];
-  const wins = all.filter(({ kafkaWins }) => kafkaWins);
-  const beyondNoise = new Set(
-    wins.filter(({ overlaps }) => !overlaps).map(({ section }) => section),
-  );
-  const causes = [...beyondNoise].map((section) =>
-    `- **${section}.** ${explanations[section] ?? "Not profiled."}\n`
-  );
-  return [
-    "### Where Kafka wins\n",
-    `Kafka has the better median in ${wins.length} of the ${all.length} figures on this page that compare the two. [Streams and Connect](EXTRAS.md) are compared separately.\n`,
-    ...wins.length === 0 ? [] : [wins.map(line).join("")],
-    ...causes.length === 0 ? [] : ["Causes, if the rounds do not overlap:\n", causes.join("")],
-  ];
-}
-
-export function summaryMarkdown(
-  sections: readonly (Section | TextSection)[],
-  explanations: Explanations,
-): string {
+export function summaryMarkdown(sections: Sections): string {
+  const all = comparisons(sections);
+  const count = (wanted: string) => all.filter(({ winner }) => winner === wanted).length;
   const targets = targetOutcomes(sections);
   const met = targets.filter(({ verdict }) => verdict === "met");
   return [
     "## Summary\n",
-    ...headlineTables(sections),
-    `Takhin meets ${met.length} of the ${targets.length} [published targets](TARGETS.md).\n`,
-    ...whereKafkaWins(sections, explanations),
-  ].filter((text) => text !== "").join("\n");
+    ...HEADLINES.flatMap((selection) => selectionTable(selection, sections) ?? []),
+    LEGEND,
+    `Of all ${all.length} compared figures, Takhin is better in ${count("Takhin")}, Kafka is ` +
+    `better in ${count("reference")}, and ${count("tie")} are ties. ` +
+    `Takhin meets ${met.length} of its ${targets.length} [targets](TARGETS.md). ` +
+    "[Connect, streams and queues](EXTRAS.md) are compared separately.\n",
+  ].join("\n");
+}
+
+/** Returns no text if Kafka wins nowhere. */
+export function kafkaWinsMarkdown(sections: Sections, explanations: Explanations): string[] {
+  const wins = comparisons(sections).filter(({ winner }) => winner === "reference");
+  const rows = wins.map(({ title, name }): SelectedRow => [`${title}, ${name}`, title, name]);
+  const selection = { title: "Figure", reference: APACHE_KAFKA, omitsWinner: true, rows } as const;
+  const table = selectionTable(selection, sections);
+  if (table === null) return [];
+  const causes = [...new Set(wins.map(({ title }) => title))]
+    .map((title) => `- **${title}.** ${explanations[title] ?? "Not profiled."}\n`);
+  return ["## Where Kafka wins\n", table, causes.join("")];
 }

@@ -2,17 +2,17 @@
 import type { Section, TextSection } from "../result_types.ts";
 import { KAFKA, TAKHIN } from "../results.ts";
 import { OTHER_TARGETS, type PublishedTarget, STANDING_TARGETS } from "../targets.ts";
+import { figureOf } from "./figures.ts";
 import { describeRun } from "./method.ts";
 import { type TargetOutcome, targetOutcomes, type Verdict } from "./outcomes.ts";
-import { cell, ratioOf, table } from "./section.ts";
+import { ratioOf, table } from "./section.ts";
 
 /** The causes of missed targets, by label, and of Kafka's wins, by section title. */
 export type Explanations = Readonly<Record<string, string>>;
 
 const LEGEND =
-  `Figures are medians, with the range of the rounds in parentheses; a figure without a range was measured once. A target is met
-only if Takhin's worst round meets it, compared with Kafka's best. If only the medians meet it, the result is inconclusive.
-[RESULTS.md](RESULTS.md) has the machine, the method and all other measurements.
+  `A target is met only if Takhin's worst round meets it, compared with Kafka's best. If only the medians meet it, the result is
+inconclusive. [The results](RESULTS.md) describe the machine and the method.
 `;
 
 function cellsOf({ label, verdict, target, row }: TargetOutcome): string[] {
@@ -20,7 +20,7 @@ function cellsOf({ label, verdict, target, row }: TargetOutcome): string[] {
     label,
     verdict === "missed" ? "**missed**" : verdict,
     target.text,
-    `${cell(row.values[TAKHIN], row.digits)} ${row.unit}`,
+    figureOf(row, TAKHIN),
     target.ratio === undefined ? "" : ratioOf(row, KAFKA)?.toFixed(2) ?? "",
   ];
 }
@@ -60,7 +60,7 @@ export function targetsMarkdown(
     "# Performance targets\n",
     totals(targetOutcomes(sections)),
     LEGEND,
-    ...group("Standing targets: over 100,000 messages/s, and p99 under 10 ms", STANDING_TARGETS),
+    ...group("Over 100,000 messages/s, and p99 under 10 ms", STANDING_TARGETS),
     ...group("Throughput, latency, memory and startup", OTHER_TARGETS),
   ].join("\n");
 }

@@ -8,7 +8,7 @@ import { type Contender, startWindow } from "./workload.ts";
 
 const SETTLED_CORES = 0.3;
 const SETTLE_STEP_MS = 200;
-const SETTLE_STEPS_MAX = 8;
+const SETTLE_STEPS_MAX = 25;
 
 /** Starts a secured cluster of each kind, and of the previous release. `running` owns them. */
 export async function startContenders(
@@ -22,7 +22,7 @@ export async function startContenders(
   return { clusters, floor: await Floor.start(context.directory, running) };
 }
 
-/** Waits for the background work of the previous run, such as the JVM's compiler queue. */
+/** Waits for the background work of the previous run, such as compiling and deleting files. */
 export async function settle(contenders: readonly Contender[]): Promise<void> {
   for (let step = 0; step < SETTLE_STEPS_MAX; step++) {
     const endWindow = startWindow(contenders.flatMap(({ pids }) => pids), 0);

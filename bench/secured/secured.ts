@@ -1,6 +1,7 @@
 /** Compares three secured nodes of Takhin with Kafka, a baseline commit and the floor. */
 import { BASELINE } from "../brokers/baseline.ts";
 import {
+  HEADLINE_SECONDS,
   MIB,
   type Part,
   type PartContext,
@@ -31,11 +32,17 @@ import {
   type Workload,
 } from "./workload.ts";
 
-const LIGHT = paced(200, { ...UNBATCHED, seconds: 5 });
-const SMALL = paced(100_000, { recordBytes: 100, inFlight: 100_000, warmupSeconds: 2, seconds: 5 });
+const LIGHT = paced(200, { ...UNBATCHED, seconds: HEADLINE_SECONDS });
+const SMALL = paced(100_000, {
+  recordBytes: 100,
+  inFlight: 100_000,
+  warmupSeconds: 2,
+  seconds: HEADLINE_SECONDS,
+});
+const LARGE: Workload = { ...BULK, seconds: HEADLINE_SECONDS };
 
-/** Bulk is last, so that its files are deleted before their writeback can disturb another workload. */
-const WORKLOADS = [LIGHT, SMALL, BULK];
+/** Bulk is last, because the topic is deleted after it. */
+const WORKLOADS = [LIGHT, SMALL, LARGE];
 
 const WARMUP_ROUNDS = 2;
 
@@ -52,7 +59,7 @@ function figuresOf(
   { windows: [usage], latencies }: Measured,
 ): Reading[] {
   const rate = { name: "records consumed", unit: "1/s", digits: 0 };
-  if (workload === BULK) {
+  if (workload === LARGE) {
     const cpu = { name: "CPU", unit: "s/GiB", target: atMostOfKafka(0.6), change: atMost(1) };
     return [
       { figure: rate, value: usage.recordsPerSecond },
@@ -90,7 +97,7 @@ async function compare(context: PartContext, results: Results): Promise<void> {
     });
   };
   const measure = async (contender: Contender, workload: Workload) => {
-    using _memory = workload === BULK ? context.supplyWarmMemory() : null;
+    using _memory = workload === LARGE ? context.supplyWarmMemory() : null;
     await settle(clusters);
     const time = scaledTime(context, contender === floor ? FLOOR_TIME : workload);
     const measured = await contender.run({ ...workload, ...time });
@@ -104,8 +111,8 @@ async function compare(context: PartContext, results: Results): Promise<void> {
   };
   const warmupRounds = scaled(context, WARMUP_ROUNDS);
   for (let round = 0; round < warmupRounds + context.rounds; round++) {
-    await using topics = new AsyncDisposableStack();
-    for (const cluster of clusters) topics.use(await cluster.createTopic());
+    const topics = new Map<Contender, AsyncDisposable>();
+    for (const cluster of clusters) topics.set(cluster, await cluster.createTopic());
     for (const workload of workloads) {
       const all = workload === SMALL ? clusters : [...clusters, floor];
       for (const i of all.keys()) {
@@ -113,6 +120,8 @@ async function compare(context: PartContext, results: Results): Promise<void> {
         const contender = all[(i + round) % all.length];
         if (round < warmupRounds) await warmUp(contender, workload);
         else await measure(contender, workload);
+        // A bulk run leaves about 10 GB, whose writeback would slow the next contender.
+        if (workload === workloads.at(-1)) await topics.get(contender)?.[Symbol.asyncDispose]();
       }
     }
   }

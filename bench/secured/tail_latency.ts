@@ -1,5 +1,6 @@
 /** Measures the tail latency of three secured nodes, with and without the machine's own pauses. */
 import {
+  HEADLINE_SECONDS,
   inRounds,
   MIB,
   type Part,
@@ -25,7 +26,7 @@ import { AFTER_PAUSE_MS, BEFORE_PAUSE_MS, type Pause } from "./latencies.ts";
 import { PAUSE_MS_MIN, PauseProbe } from "./pause_probe.ts";
 import { type Measured, paced, UNBATCHED, type Workload } from "./workload.ts";
 
-const TIME = { warmupSeconds: 2, seconds: 20 };
+const TIME = { warmupSeconds: 2, seconds: HEADLINE_SECONDS };
 
 const BATCHED = paced(100_000, {
   ...TIME,
