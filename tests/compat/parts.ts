@@ -410,8 +410,15 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: upgrade,
     lane: "parallel",
     rotates: true,
-    seconds: { small: 110, full: 220 },
-    protects: ["protocol/metadata_records/", "peers/", "tests/compat/in_place/"],
+    seconds: { small: 130, full: 260 },
+    protects: [
+      "protocol/metadata_records/",
+      "peers/",
+      "coordinator/share/",
+      "connect/store/",
+      "storage/remote/",
+      "tests/compat/in_place/",
+    ],
   },
   flink: {
     run: flink,

@@ -1,12 +1,11 @@
 /** The connectors and applications of the drill. Each processes the same consecutive numbers. */
 import { fileURLToPath } from "node:url";
-import { listPages } from "../../../lib/object_store/object_store.ts";
-import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
-import { eventually, until } from "../../../lib/testing/wait.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { connectionConfig } from "../../support/connect/cdc/connection_config.ts";
 import { appendLines, fileSource, waitForValues } from "../../support/connect/connect_node.ts";
 import type { PostgresServer } from "../../support/connect/postgres.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
+import { waitForObjects } from "../../support/s3_objects.ts";
 import type { S3Server } from "../../support/s3_server.ts";
 import type { SecuredCluster } from "./secured_cluster.ts";
 
@@ -121,20 +120,8 @@ export class Workload implements AsyncDisposable {
   }
 
   /** Waits for at least `count` objects, and returns their contents by key. */
-  async archive(count: number): Promise<Map<string, string>> {
-    const location = { ...this.s3, prefix: `topics/${CHANGES}/`, region: null };
-    const store = new S3Store(location, { env: (name) => this.s3.env[name] });
-    using _ = { [Symbol.dispose]: () => store.close() };
-    const keys = await eventually(`${count} archived records`, async (observe) => {
-      const objects = (await Array.fromAsync(listPages(store, ""))).flatMap((page) => page.objects);
-      observe(`${objects.length} objects`);
-      return objects.length < count ? undefined : objects.map(({ key }) => key);
-    });
-    const contents = new Map<string, string>();
-    for (const key of keys) {
-      contents.set(key, new TextDecoder().decode((await store.get(key))!.bytes));
-    }
-    return contents;
+  archive(count: number): Promise<Map<string, string>> {
+    return waitForObjects(this.s3, `topics/${CHANGES}/`, count);
   }
 
   private async sql(statement: string): Promise<void> {

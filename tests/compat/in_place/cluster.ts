@@ -3,7 +3,9 @@ import { readClientConfig } from "../../../cli/connection/client_config.ts";
 import { createSecureConnect } from "../../../cli/connection/client_security.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { freePort, HOST } from "../../support/processes/ports.ts";
+import { ConnectApi } from "../../support/connect/connect_api.ts";
+import { basic } from "../../support/credentials.ts";
+import { HOST } from "../../support/processes/ports.ts";
 import { type ProgramResult, runText } from "../../support/processes/run.ts";
 import {
   RunningNode,
@@ -20,6 +22,7 @@ import {
 import { removeDirectory } from "../paths.ts";
 import { requireTrue } from "../report.ts";
 import {
+  ADMIN,
   adminProperties,
   INITIAL_USERS,
   type Layout,
@@ -32,8 +35,8 @@ export type Software = "Kafka" | "Takhin" | "the previous release";
 export const WAIT_TIMEOUT_MS = 180_000;
 
 /** The nodes share a machine, so they cannot use the default HTTP ports. */
-const httpEnvironment = (): Record<string, string> => ({
-  TAKHIN_HTTP_ADDRESS: `${HOST}:${freePort()}`,
+const httpEnvironment = ({ httpPort }: PlannedNode): Record<string, string> => ({
+  TAKHIN_HTTP_ADDRESS: `${HOST}:${httpPort}`,
   TAKHIN_REGISTRY_ADDRESS: "",
   TAKHIN_PROXY_ADDRESS: "",
   TAKHIN_CONNECT_ADDRESS: "",
@@ -102,10 +105,11 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   private launch(node: PlannedNode, software: Software): Promise<RunningNode> {
-    if (software === "Takhin") return startTakhin(node, httpEnvironment());
+    const environment = { ...this.layout.environment, ...httpEnvironment(node) };
+    if (software === "Takhin") return startTakhin(node, environment);
     if (software === "the previous release") {
       const args = ["start", "--config", node.config, "--set", `cluster.id=${node.clusterId}`];
-      const env = { ...TAKHIN_ENV, ...httpEnvironment(), TAKHIN_INITIAL_USERS: INITIAL_USERS };
+      const env = { ...TAKHIN_ENV, ...environment, TAKHIN_INITIAL_USERS: INITIAL_USERS };
       const command = [...sourceCommand(this.previousSource), ...args];
       return new RunningNode(software, node, command, { env }).ready(new RegExp(TAKHIN_READY));
     }
@@ -124,6 +128,11 @@ export class MixedCluster implements AsyncDisposable {
       retryTimeoutMs: WAIT_TIMEOUT_MS,
     });
     return await run(client);
+  }
+
+  /** The operator's client of the Connect REST API of a node that runs Takhin. */
+  connectApi({ httpPort }: PlannedNode): ConnectApi {
+    return new ConnectApi(`http://${HOST}:${httpPort}/connect`, basic(ADMIN.user, ADMIN.password));
   }
 
   /** Runs a `takhin` command as the operator, and appends its output to `operator.log`. */

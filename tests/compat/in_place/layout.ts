@@ -1,4 +1,4 @@
-/** The layouts of a Kafka cluster, and their configuration files. No file has a key of Takhin's. */
+/** The layouts of a Kafka cluster, and their configuration files. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
@@ -20,6 +20,10 @@ export interface Layout {
   readonly isSecured: boolean;
   /** If set, the load also uses TLS and SASL. */
   readonly loadSecurity?: PasswordSecurity;
+  /** Added to the file of each node. Without them, no file has a key of Takhin's. */
+  readonly configs?: Configs;
+  /** Added to the environment of each Takhin node. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 const NAME = /^(current|\d+\.\d+\.\d+)-(combined|dedicated)-(static|dynamic)-(plaintext|secured)$/;
@@ -45,6 +49,7 @@ interface NodeIdentity {
   readonly port: number;
   readonly adminPort: number;
   readonly controllerPort: number;
+  readonly httpPort: number;
 }
 
 export interface PlannedNode extends NodeIdentity, NodeSite {
@@ -62,6 +67,8 @@ export const LOAD_SECURITY: PasswordSecurity = {
   protocol: "SASL_SSL",
   sasl: { mechanism: SCRAM, user: "application", password: PASSWORD },
 };
+
+export const ADMIN = { user: "admin", password: PASSWORD } as const;
 
 /** The value of `takhin.initial.users`, for a cluster that Kafka has not formatted. */
 export const INITIAL_USERS: string = ["node", "admin", LOAD_SECURITY.sasl.user]
@@ -125,6 +132,7 @@ function identities({ hasDedicatedControllers }: Layout): NodeIdentity[] {
     port: freePort(),
     adminPort: freePort(),
     controllerPort: freePort(),
+    httpPort: freePort(),
   }));
 }
 
@@ -148,6 +156,7 @@ function nodeConfigs(layout: Layout, node: NodeIdentity, voters: readonly NodeId
     ).join(),
     ...COMMON_CONFIGS,
     ...layout.isSecured && SECURITY_CONFIGS,
+    ...layout.configs,
   };
 }
 
@@ -175,6 +184,6 @@ export function writeNodeConfigs(layout: Layout, directory: string): PlannedNode
 
 /** Returns the operator's client properties, without the bootstrap servers. */
 export function adminProperties({ isSecured }: Layout): string {
-  const sasl = { mechanism: SCRAM, user: "admin", password: PASSWORD } as const;
+  const sasl = { mechanism: SCRAM, ...ADMIN } as const;
   return isSecured ? javaProperties({ protocol: "SASL_SSL", sasl }) : "";
 }

@@ -1,4 +1,8 @@
-/** `upgrade`: a rolling upgrade from the previous release and a rollback, on secured nodes under load. */
+/**
+ * `upgrade`: a rolling upgrade from the previous release and a rollback, on secured nodes.
+ * Transactions, a share group, two connectors and tiered storage run throughout.
+ */
+import { groupResource, writeConfigs } from "../../../client/admin/configs.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
@@ -7,16 +11,19 @@ import {
   extractPreviousRelease,
   PREVIOUS_RELEASE,
 } from "../../support/processes/previous_release.ts";
-import { addTopic } from "../../support/topics.ts";
+import { startS3Server } from "../../support/s3_server.ts";
+import { addTopic, addTopics } from "../../support/topics.ts";
 import { takhinClient } from "../clients/security.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Check, Report } from "../report.ts";
+import { JOB_GROUP_CONFIGS, JOB_PARTITIONS, JOBS, ShareWorkers } from "../share/workers.ts";
 import { MixedCluster, type Software, WAIT_TIMEOUT_MS } from "./cluster.ts";
 import { activeController } from "./controller.ts";
 import { LOAD_SECURITY, parseLayout, type PlannedNode } from "./layout.ts";
 import { Load } from "./load.ts";
 import { Milestones } from "./milestones.ts";
 import { requireNoLoggedFaults } from "./node_logs.ts";
+import { TieredPipeline } from "./tiered_pipeline.ts";
 
 const ROLES = ["combined", "dedicated"];
 const PREVIOUS = "the previous release";
@@ -49,23 +56,46 @@ class Upgrade {
   constructor(
     private readonly cluster: MixedCluster,
     private readonly load: Load,
+    private readonly workers: ShareWorkers,
+    private readonly pipeline: TieredPipeline,
     private readonly client: ClusterClient,
   ) {
     this.milestones = new Milestones(cluster);
   }
 
   *steps(): Generator<readonly [name: string, check: Check]> {
-    const { cluster, load, milestones } = this;
-    yield [`${PREVIOUS_RELEASE.version} starts and serves the load`, async () => {
-      await extractPreviousRelease(cluster.previousSource);
-      await cluster.startTogether(cluster.nodes, PREVIOUS);
-      await load.start();
-      await milestones.add();
-    }];
+    const { cluster, load, workers, pipeline, client } = this;
+    yield [`${PREVIOUS_RELEASE.version} starts and serves the load`, () => this.start()];
     yield ["all nodes are upgraded", () => this.replaceAll("Takhin", "upgrade")];
     yield ["all nodes are rolled back", () => this.replaceAll(PREVIOUS, "rollback")];
     yield ["each record was processed exactly once", () => load.finish()];
+    yield ["the share group lost no record", () => workers.finish()];
+    yield ["the share group repeated no committed record", () => workers.requireNoRedelivery()];
+    yield ["the tiered topic and its archive have each line once", () => pipeline.finish(client)];
     yield ["no node logged an error", () => requireNoLoggedFaults(cluster)];
+  }
+
+  private async start(): Promise<void> {
+    const { cluster } = this;
+    await extractPreviousRelease(cluster.previousSource);
+    await cluster.startTogether(cluster.nodes, PREVIOUS);
+    await this.load.start();
+    await cluster.withAdmin(async (admin) => {
+      await addTopics(admin, [{ name: JOBS, partitions: JOB_PARTITIONS }]);
+      await writeConfigs(admin, groupResource(JOBS), Object.entries(JOB_GROUP_CONFIGS));
+    });
+    await this.workers.start(cluster.bootstrap, LOAD_SECURITY);
+    await this.pipeline.start(cluster);
+    await this.waitForProgress();
+    await this.milestones.add();
+  }
+
+  private async waitForProgress(): Promise<void> {
+    await Promise.all([
+      this.load.waitForProgress(),
+      this.workers.waitForProgress(),
+      this.pipeline.waitForProgress(this.client),
+    ]);
   }
 
   /** Two transactions in `topic` stay open throughout. */
@@ -97,21 +127,26 @@ class Upgrade {
     await cluster.waitUntilInSync();
     // The node must also lead partitions, and coordinate groups and transactions.
     await cluster.command("cluster", "elect-leaders");
-    await this.load.waitForProgress();
+    await this.waitForProgress();
   }
 }
 
 export async function upgrade(report: Report): Promise<void> {
   for (const roles of report.sample(ROLES, 1)) {
+    const directory = await emptyDirectory(dataDirectory(`upgrade/${roles}`));
+    await using s3 = await startS3Server();
+    using pipeline = new TieredPipeline(directory, s3);
     const layout = {
       ...parseLayout(`current-${roles}-static-secured`),
       loadSecurity: LOAD_SECURITY,
+      configs: { "share.coordinator.state.topic.num.partitions": "3", ...pipeline.nodeConfigs },
+      environment: s3.env,
     };
-    const directory = await emptyDirectory(dataDirectory(`upgrade/${roles}`));
     await using cluster = new MixedCluster(layout, directory);
     await using load = new Load(cluster);
+    await using workers = new ShareWorkers(directory);
     using client = takhinClient(cluster.bootstrap, LOAD_SECURITY, WAIT_TIMEOUT_MS);
-    for (const [step, check] of new Upgrade(cluster, load, client).steps()) {
+    for (const [step, check] of new Upgrade(cluster, load, workers, pipeline, client).steps()) {
       if (!await report.check(`${roles} controllers: ${step}`, check)) break;
     }
   }

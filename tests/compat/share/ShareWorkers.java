@@ -1,9 +1,11 @@
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -35,10 +37,11 @@ public final class ShareWorkers {
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
         for (int i = 0; i < CONSUMERS; i++) {
             String mode = i % 2 == 0 ? "batch_optimized" : "record_limit";
-            new Thread(() -> consume(args[0], args[1], args[2], mode)).start();
+            Properties configs = consumerConfigs(args[0], args[2], mode);
+            new Thread(() -> consume(configs, args[1])).start();
         }
         System.out.println("started");
-        Map<String, Object> configs = Map.of("bootstrap.servers", args[0], "linger.ms", 100);
+        Properties configs = withSecurity(Map.of("bootstrap.servers", args[0], "linger.ms", 100));
         int count = 0;
         try (KafkaProducer<String, String> producer =
                  new KafkaProducer<>(configs, new StringSerializer(), new StringSerializer())) {
@@ -60,13 +63,23 @@ public final class ShareWorkers {
         Runtime.getRuntime().halt(1);
     }
 
-    private static void consume(String bootstrap, String topic, String group, String mode) {
-        Map<String, Object> configs = Map.of(
+    private static Properties withSecurity(Map<String, Object> values) throws IOException {
+        Properties configs = new Properties();
+        configs.putAll(values);
+        MatrixClient.addSecurity(configs);
+        return configs;
+    }
+
+    private static Properties consumerConfigs(String bootstrap, String group, String mode) throws IOException {
+        return withSecurity(Map.of(
             "bootstrap.servers", bootstrap,
             "group.id", group,
             "share.acknowledgement.mode", "explicit",
             "share.acquire.mode", mode,
-            "max.poll.records", 25);
+            "max.poll.records", 25));
+    }
+
+    private static void consume(Properties configs, String topic) {
         try (KafkaShareConsumer<String, String> consumer =
                  new KafkaShareConsumer<>(configs, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));
